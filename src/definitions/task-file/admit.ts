@@ -42,7 +42,7 @@ export interface TaskInput extends Positions {
  * What the user has said besides the file: `given` wins over the top level of the file, that over `project`, and that over
  * `otherwise`. A given `review: false` or sandbox also wins over the tasks' own values. `tester` is an option too.
  */
-export interface Besides extends Fields<'tester'> {
+export interface KeySources extends Fields<'tester'> {
   readonly given?: TaskDefaults;
   readonly project?: ProjectKeys | undefined;
   readonly otherwise?: TaskDefaults;
@@ -57,7 +57,7 @@ export interface TaskFile extends RunFields {
   readonly tasks: readonly TaskSpec[];
   /** Absent without `criteria`, `assumptions` and `title`. */
   readonly runGoal?: RunGoal;
-  /** What applies to tasks without their own values: the keys of the file, combined with `besides`. */
+  /** What applies to tasks without their own values: the keys of the file, combined with `sources`. */
   readonly defaults: TaskDefaults;
   /** The settings that the file itself has. */
   readonly topLevel: ProjectKeys;
@@ -74,13 +74,13 @@ export interface TaskFile extends RunFields {
  * @throws SwarmError BAD_INPUT with one line for each problem: `name:line:column: problem; remedy`, also in
  *   `details.problems`; or for inline tasks `tasks[INDEX]: problem; remedy`, also in `details.faults`.
  */
-export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
-  const { given = {}, known = [], otherwise = {} } = besides;
+export function admitTasks(input: TaskInput, sources: KeySources = {}): TaskFile {
+  const { given = {}, known = [], otherwise = {} } = sources;
   const { cuts = [], logFields, name, place, root, sha256 } = input;
   const isInline = logFields !== undefined;
   const problems = [...(input.problems ?? [])];
   const { entries, fields = {} } = (root && readTopLevel(root, name, problems)) ?? {};
-  const project = keysForExecutor(besides.project ?? {}, fields.executor);
+  const project = keysForExecutor(sources.project ?? {}, fields.executor);
   const {
     $schema: _forEditors,
     tasks: items = [],
@@ -93,7 +93,7 @@ export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
   }).flat();
   const areAllShared = tasks.length > 0 && tasks.every(({ steps }) => steps === undefined);
   // The planner works in a checkout of the result, which only tasks in worktrees have.
-  const runGoal = runGoalOf({ ...fields, ...defaults, ...(areAllShared && { planner: false }) }, besides);
+  const runGoal = runGoalOf({ ...fields, ...defaults, ...(areAllShared && { planner: false }) }, sources);
   if (isInline) refuseInline(problems);
   else {
     checkHostsAllowed(tasks, { given, project }, problems);
@@ -114,7 +114,7 @@ export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
     tasks: tasks.map(({ spec }) => spec),
     defaults,
     topLevel,
-    hasProjectFile: besides.project !== undefined,
+    hasProjectFile: sources.project !== undefined,
     warnings,
     origin: { name, place, tasks, ...present({ sha256 }) },
   };
@@ -161,7 +161,11 @@ function withOverrides({ steps, ...task }: PlacedTask, given: TaskDefaults, logF
 }
 
 /** A user who asks for `strict` in the options has not allowed the hosts that a task file lists. */
-function checkHostsAllowed(tasks: readonly PlacedTask[], { given = {}, project }: Besides, problems: Problem[]): void {
+function checkHostsAllowed(
+  tasks: readonly PlacedTask[],
+  { given = {}, project }: KeySources,
+  problems: Problem[],
+): void {
   if (given.sandbox !== 'strict' || given.sandboxHosts !== undefined) return;
   const task = tasks.find(({ spec }) => spec.sandboxHosts?.some((host) => !project?.sandboxHosts?.includes(host)));
   if (task === undefined) return;

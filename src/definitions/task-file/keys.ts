@@ -28,7 +28,7 @@ export const FORGES = ['github', 'gitlab'] as const;
 /** The keys of `review` if it is a map. */
 export const REVIEWER = {
   agent: {
-    type: types.REVIEWER_AGENT,
+    type: types.ROLE_AGENT,
     isFreeText: true,
     default: "the project's or your own agent named `reviewer`, otherwise the packaged one",
     description: "The name of an agent in the project's or your own `.claude/agents`.",
@@ -39,7 +39,7 @@ export const REVIEWER = {
     description: 'The executor that runs the reviewer.',
   },
   model: {
-    type: types.REVIEWER_MODEL,
+    type: types.ROLE_MODEL,
     default: "that of the agent file, otherwise the worker's if the executor is the same",
     description: 'The model of the reviewer.',
   },

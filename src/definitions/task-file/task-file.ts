@@ -10,7 +10,7 @@ import { withoutCrLineEnds } from '../agents/line-ends.ts';
 import { readYaml } from '../agents/yaml.ts';
 import { explain } from '../agents/yaml-causes.ts';
 import { lackingVariable } from '../hooks/environment.ts';
-import { admitTasks, type Besides, type TaskFile, type TaskInput } from './admit.ts';
+import { admitTasks, type KeySources, type TaskFile, type TaskInput } from './admit.ts';
 import { findCuts } from './cut-text.ts';
 import type { MergeOptions } from './fields.ts';
 import { firstUse, type Problem, quoted, refuse, suggestion, whileFew } from './problems.ts';
@@ -31,13 +31,13 @@ export async function readTaskText(path: string): Promise<string> {
 }
 
 /**
- * Parses a task file in YAML or JSON. `name` is used in messages. `besides`: for tasks without their own values.
+ * Parses a task file in YAML or JSON. `name` is used in messages. `sources`: for tasks without their own values.
  *
  * @throws SwarmError `BAD_INPUT` with one line for each problem, `file:line:column: problem; remedy`.
  *   `details.problems` has them as objects.
  */
-export function parseTaskFile(name: string, text: string, besides?: Besides): TaskFile {
-  return admitTasks(yamlInput(name, text), besides);
+export function parseTaskFile(name: string, text: string, sources?: KeySources): TaskFile {
+  return admitTasks(yamlInput(name, text), sources);
 }
 
 /** `earlier`: text of which YAML drops a part is accepted, as it was up to release 0.4.0. Only for stored runs. */

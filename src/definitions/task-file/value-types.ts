@@ -470,7 +470,7 @@ export function agentSwitch<Choice>(
 }
 
 /** The type of an agent, executor or model name. Unlike a blank title, a blank name is invalid from programs too. */
-function reviewerName(type: ValueType<string>, errorOf?: (name: string) => string | undefined): ValueType<string> {
+function strictName(type: ValueType<string>, errorOf?: (name: string) => string | undefined): ValueType<string> {
   const read: Reader<string> = (entry, problems, siblings) => {
     const found: Problem[] = [];
     const name = type.read(entry, found, siblings);
@@ -483,17 +483,17 @@ function reviewerName(type: ValueType<string>, errorOf?: (name: string) => strin
 
 const MODEL_EXECUTORS = EXECUTOR_NAMES.filter((name) => name !== 'command');
 
-export const REVIEWER_AGENT = reviewerName(NAME);
+export const ROLE_AGENT = strictName(NAME);
 
 export function executorOf(role: string): ValueType<string> {
-  return reviewerName(executor(MODEL_EXECUTORS), (name) => {
+  return strictName(executor(MODEL_EXECUTORS), (name) => {
     if (isExecutorName(name) && name !== 'command' && commandLineOf(name)?.trim() !== '') return undefined;
     return `${quoted(name)} cannot run a ${role}; ${suggestion(name, [...MODEL_EXECUTORS, ...COMMAND_FORMS])}`;
   });
 }
 
 /** An executor's command line must not take the name for an option. */
-export const REVIEWER_MODEL = reviewerName(NAME, (name) =>
+export const ROLE_MODEL = strictName(NAME, (name) =>
   name.startsWith('-') ? `invalid model ${quoted(name)}; write a model name such as \`sonnet\`` : undefined,
 );
 

@@ -7,7 +7,7 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { execute, recordOf } from '#swarm/client/task-requests.ts';
 import type { FoundTask } from '../project/project.ts';
-import type { Applied } from '../project/run.ts';
+import type { AppliedChange } from '../project/run.ts';
 import { checkApproval } from '../record/own-work.ts';
 
 /**
@@ -20,7 +20,7 @@ export async function changeTask<C extends TaskCommand>(
   found: FoundTask,
   command: C,
   onApplied?: (result: ResultValues[C['kind']], readTask: () => Promise<TaskDetail>) => Promise<void>,
-): Promise<Applied<ResultValues[C['kind']]>> {
+): Promise<AppliedChange<ResultValues[C['kind']]>> {
   if (command.kind === 'approve') checkApproval(found.task, found.run.context.environment);
   return applyToTask(found, async (client) => {
     const result = await execute(client, command);
@@ -37,7 +37,7 @@ export async function changeTask<C extends TaskCommand>(
 export async function applyToTask<T>(
   { run, task }: FoundTask,
   change: (client: TaskClient) => Promise<T>,
-): Promise<Applied<T>> {
+): Promise<AppliedChange<T>> {
   // A task whose own run was cancelled gets the log's answer, such as STALE_FENCE.
   if (run.record !== undefined && hasEnded(run.record.state) && !run.log.isLive) {
     throw new SwarmError('WRONG_STATE', `cannot change ${task.id}: its run is ${run.record.state}; start a new run`);

@@ -15,7 +15,7 @@ import type { Run } from '../project/run.ts';
 import { checkAnswer, checkApproval, checkOutsideTask } from '../record/own-work.ts';
 import { changeTask } from './change-task.ts';
 
-export interface Decided {
+export interface DecideResult {
   /** The task after the decision, with its full id. */
   readonly task: TaskDetail;
   /** Whether the run had stopped and was resumed for the decision. */
@@ -33,7 +33,7 @@ export async function decideTask(
   { id, run, task }: Omit<FoundTask, 'shown'>,
   decision: Decision,
   by: string,
-): Promise<Decided> {
+): Promise<DecideResult> {
   checkMayDecide(task, decision.choice, run.context.environment);
   if (run.record !== undefined && hasEnded(run.record.state)) {
     throw new SwarmError('WRONG_STATE', `cannot ${decision.choice} ${task.id}: its run is ${run.record.state}`);

@@ -14,7 +14,7 @@ import { findRepository } from '#work/worktree/checkout/check.ts';
 import { fetchResult } from '#work/worktree/result/result-branch.ts';
 import { historyNameOf } from '../inspect/transcript.ts';
 import { keepsTarget, planContinuation, withheldTarget } from '../prepare/continuation.ts';
-import { type Destination, destinationIn } from '../prepare/destination.ts';
+import { destinationIn, type RunDestination } from '../prepare/destination.ts';
 import type { FoundTask, Project } from '../project/project.ts';
 import type { RunContext } from '../record/context.ts';
 import type { AddRequest } from '../submit/add.ts';
@@ -86,7 +86,7 @@ async function specOf({ run, task }: FoundTask, request: FollowUpRequest): Promi
 }
 
 /** Where `addFollowUp` would put its task. */
-export function followUpDestination({ run: { context, record: run }, task }: FoundTask): Destination {
+export function followUpDestination({ run: { context, record: run }, task }: FoundTask): RunDestination {
   const destination = destinationIn(context, run);
   if (run === undefined) return destination;
   // Unlike a run that needs review, an interrupted one is not resumed.

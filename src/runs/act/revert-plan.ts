@@ -12,7 +12,7 @@ import { commitOf } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { findTaskCommit } from '#work/worktree/result/revert.ts';
 import { planContinuation } from '../prepare/continuation.ts';
-import { type Destination, destinationAfter, destinationIn } from '../prepare/destination.ts';
+import { destinationAfter, destinationIn, type RunDestination } from '../prepare/destination.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { planResume } from '../prepare/resume.ts';
 import type { Project } from '../project/project.ts';
@@ -32,7 +32,7 @@ export interface PlannedRevert {
   readonly spec: TaskSpec;
   /** The run that has the latest form of the result; undefined for the default run. */
   readonly run: RunJson | undefined;
-  readonly destination: Destination;
+  readonly destination: RunDestination;
   /** The new run that makes the revert. Present if `run` has ended. */
   readonly newRun?: PlannedRun;
 }

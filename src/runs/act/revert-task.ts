@@ -56,7 +56,7 @@ export function dependentsOf(id: string, tasks: readonly TaskJson[]): readonly T
   return tasks.filter((task) => found.has(task.id) && task.state !== 'cancelled');
 }
 
-export interface RevertedTask {
+export interface TaskToRevert {
   readonly task: TaskJson;
   readonly spec: TaskSpec & { readonly worktree: WorktreeSpec };
   /** The commit that added the task to the result, and the subject of the revert. */
@@ -70,7 +70,7 @@ export interface RevertedTask {
  * receives the revert.
  */
 export function revertSpec(
-  { commit, spec, subject, task }: RevertedTask,
+  { commit, spec, subject, task }: TaskToRevert,
   { hasAgent, taken }: { readonly hasAgent: boolean; readonly taken: ReadonlySet<string> },
 ): TaskSpec {
   const stem = `revert-${bareId(task.id).slice(0, MAX_STEM_CHARS)}`;

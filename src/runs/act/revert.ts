@@ -8,8 +8,8 @@ import { resultBranch } from '#work/git/place.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import { taskAfter } from '../inspect/progress.ts';
 import type { FoundTask, Project } from '../project/project.ts';
-import type { Applied, Run } from '../project/run.ts';
-import type { Submission } from '../submit/add.ts';
+import type { AppliedChange, Run } from '../project/run.ts';
+import type { AddResult } from '../submit/add.ts';
 import { stoppedWarning } from '../submit/submit-warnings.ts';
 import type { PlannedRevert } from './revert-plan.ts';
 import { receivingRun } from './submit.ts';
@@ -55,7 +55,7 @@ export async function startRevert(project: Project, plan: PlannedRevert): Promis
 }
 
 function warningsAfter(
-  { result: { warnings }, stopped }: Applied<Submission>,
+  { result: { warnings }, stopped }: AppliedChange<AddResult>,
   { context, record: run }: Run,
 ): readonly string[] {
   if (stopped !== undefined) {

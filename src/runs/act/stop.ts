@@ -8,7 +8,7 @@ import type { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
 import { stopHost } from '../record/stop-request.ts';
 
-export interface Stopped {
+export interface StoppedRuns {
   /** The stopped runs, in their new state. A run may finish during the grace period of its tasks. */
   readonly runs: readonly RunJson[];
   /** Whether a background swarm was stopped. */
@@ -20,7 +20,7 @@ export interface Stopped {
  *
  * @throws SwarmError TIMEOUT; WRONG_STATE if it is hosted elsewhere and not shared.
  */
-export async function stopRun(run: NamedRun): Promise<Stopped> {
+export async function stopRun(run: NamedRun): Promise<StoppedRuns> {
   await stopHost(runFolderOf(run.context.project, run.record.key));
   let record = await run.refresh();
   if (record.endedAt === null && record.sharing !== undefined) {
@@ -39,7 +39,7 @@ export async function stopRun(run: NamedRun): Promise<Stopped> {
  *
  * @throws SwarmError TIMEOUT, after everything else has stopped.
  */
-export async function stopProject(project: Project): Promise<Stopped> {
+export async function stopProject(project: Project): Promise<StoppedRuns> {
   const place = project.context.project;
   const hosted = runFolders(place).filter((folder) => hostOf(folder) !== undefined);
   const outcomes = await Promise.allSettled(hosted.map(stopHost));

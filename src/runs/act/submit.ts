@@ -4,7 +4,7 @@ import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import { openTasks } from '#definitions/task-file/source.ts';
 import type { Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
-import { type AddRequest, checkWithoutLog, isInline, type Submission } from '../submit/add.ts';
+import { type AddRequest, type AddResult, checkWithoutLog, isInline } from '../submit/add.ts';
 import { projectKeysOf } from '../submit/submit-checks.ts';
 
 export interface SubmitRequest extends Omit<AddRequest, 'input' | 'projectKeys'> {
@@ -19,7 +19,7 @@ export interface SubmitRequest extends Omit<AddRequest, 'input' | 'projectKeys'>
  *   WRONG_STATE if the run has ended; DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED;
  *   LEVEL_TOO_LOW; OWN_WORK if the caller is a task and loosens the checks; HOOK_DENIED if the project file is not allowed.
  */
-export async function submitTasks(project: Project, given: SubmitRequest): Promise<Submission> {
+export async function submitTasks(project: Project, given: SubmitRequest): Promise<AddResult> {
   const request = withRunOfIds(given);
   const input = await openTasks(request.tasks);
   try {

@@ -6,7 +6,7 @@ import { findOwnAgents } from '#work/executors/trust/agent-search.ts';
 import { holderOfRole } from '#work/executors/trust/role-trust.ts';
 import type { RunContext } from '../record/context.ts';
 
-export type Caller = Pick<RunContext, 'cwd' | 'environment'>;
+export type CallerShell = Pick<RunContext, 'cwd' | 'environment'>;
 
 export interface RoleFile {
   readonly role: string;
@@ -28,7 +28,7 @@ const SIBLINGS: readonly string[] = [
  *
  * @throws SwarmError DATA_DAMAGED if the trust store cannot be read.
  */
-export async function defaultAgentFiles({ cwd, environment }: Caller) {
+export async function defaultAgentFiles({ cwd, environment }: CallerShell) {
   const { noticesOf, pathOf: find } = await findOwnAgents({ directory: cwd, environment });
   const workers = await Promise.all(
     WORKER_ROLES.map(async (role) => {

@@ -14,7 +14,7 @@ import { detectCommands } from './detect/commands.ts';
 import { detectsClient } from './executor-choice.ts';
 import { findProjectFile, type ProjectFile, whyNotAllowed } from './project-file.ts';
 
-export interface Setting {
+export interface ConfigValue {
   /** The name of the setting. Each variable is a setting of its own: `env.NAME` or `envFrom.NAME`. */
   readonly key: string;
   /** The value as a file would have it, without secrets; null if it is not set. */
@@ -28,7 +28,7 @@ export interface Setting {
 export interface EffectiveConfig {
   /** The project file, or null. If it is not allowed, `settings` are those that would apply if it were. */
   readonly projectFile: Pick<ProjectFile, 'path' | 'trust'> | null;
-  readonly settings: readonly Setting[];
+  readonly settings: readonly ConfigValue[];
   readonly warnings: readonly string[];
 }
 
@@ -68,7 +68,7 @@ export async function effectiveConfig(context: Context, taskFile?: string): Prom
       ? ((await detectCommands(context.cwd, context.environment).catch(ifBadInput)) ?? [])
       : []),
   ];
-  const unsetSetting = (key: ProjectKey): Setting => {
+  const unsetSetting = (key: ProjectKey): ConfigValue => {
     const choice = choices.find(({ what }) => (what === 'client' ? 'executor' : what) === key);
     if (choice !== undefined) return { key, value: choice.value, source: 'detected', detail: choice.reason };
     const isPlanned = admitted === undefined && !(key === 'into' && project.pr);
@@ -79,7 +79,7 @@ export async function effectiveConfig(context: Context, taskFile?: string): Prom
       detail: defaultText(key, isPlanned ? PLAN_DEFAULTS[key] : undefined),
     };
   };
-  const settings = PROJECT_KEYS.flatMap((name): Setting[] => {
+  const settings = PROJECT_KEYS.flatMap((name): ConfigValue[] => {
     const entries = [...values].filter(([key]) => key.split('.')[0] === name);
     if (entries.length === 0) return [unsetSetting(name)];
     return entries.map(([key, value]) => ({

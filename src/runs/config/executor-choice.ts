@@ -6,7 +6,7 @@ import { type ExecutorName, isExecutorName } from '#definitions/agents/executor-
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { type BootstrapOptions, workforceFrom } from '#swarm/hosting/bootstrap.ts';
 import type { RunContext } from '../record/context.ts';
-import type { Choice } from './detect/choice.ts';
+import type { DetectedSetting } from './detect/choice.ts';
 
 /**
  * The executor for a task file, unless the options or their agent files name one: that of the file, else the installed
@@ -43,7 +43,7 @@ export function detectsClient({ defaults, hasProjectFile, origin, runGoal, tasks
 }
 
 /** The executor that a choice of client names; undefined if no client was found. */
-export function executorOf({ value }: Choice): ExecutorName | undefined {
+export function executorOf({ value }: DetectedSetting): ExecutorName | undefined {
   return value !== null && isExecutorName(value) ? value : undefined;
 }
 
@@ -51,7 +51,7 @@ export function executorOf({ value }: Choice): ExecutorName | undefined {
  * The error for a machine without a client. `details.missingClient` is the message without the option, for a surface
  * that has another name for it.
  */
-export function noClient({ reason }: Choice): SwarmError {
+export function noClient({ reason }: DetectedSetting): SwarmError {
   const missingClient = `no coding agent is available: ${reason}; install a client and log in`;
   return new SwarmError('BAD_INPUT', `${missingClient}, or specify --executor`, { missingClient });
 }

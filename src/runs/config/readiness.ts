@@ -18,7 +18,7 @@ import { requireConfinement } from '#work/worktree/isolation/confinement.ts';
 import { checkoutsOf } from '#work/worktree/isolation/other-checkouts.ts';
 import type { RunContext } from '../record/context.ts';
 import { defaultAgentFiles } from './agent-files.ts';
-import type { Choice } from './detect/choice.ts';
+import type { DetectedSetting } from './detect/choice.ts';
 import { detectClient } from './detect/client.ts';
 import { detectCommands } from './detect/commands.ts';
 import { executorOf } from './executor-choice.ts';
@@ -137,7 +137,7 @@ async function chooseCommands(
   keys: ProjectKeys,
 ): Promise<Record<'setup' | 'verify', string | undefined>> {
   const [setup, verify] = keys.verify === undefined ? await detectCommands(cwd, environment) : [];
-  const choose = (key: 'setup' | 'verify', detected: Choice | undefined): string | undefined => {
+  const choose = (key: 'setup' | 'verify', detected: DetectedSetting | undefined): string | undefined => {
     const command = keys[key] ?? detected?.value ?? undefined;
     const source = keys[key] === undefined && detected !== undefined ? detected.reason : PROJECT_FILE_NAME;
     uses[key] = `${withoutSecret(key, command || 'none')} (${source})`;

@@ -10,7 +10,7 @@ import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Overview, Swarm } from '#swarm/port.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { cancelRun } from '../act/cancel.ts';
-import { type Decided, decideTask } from '../act/decide.ts';
+import { type DecideResult, decideTask } from '../act/decide.ts';
 import { type LandOptions, landEndedRun } from '../act/land-ended.ts';
 import { type LandedCommit, readLandedCommit } from '../act/landed-commit.ts';
 import { type Revert, startRevert } from '../act/revert.ts';
@@ -101,7 +101,7 @@ export class DelegatedRuns {
    *
    * @throws SwarmError OWN_WORK if the session approves, or grants a command to, a task that it worked on.
    */
-  async decide(name: string, decision: Decision): Promise<Decided> {
+  async decide(name: string, decision: Decision): Promise<DecideResult> {
     const { names } = this.#delegate;
     const found = await this.#project.task(name);
     const { run, task } = found;

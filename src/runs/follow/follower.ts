@@ -8,7 +8,7 @@ import type { PullRequestState } from '#integrations/forge.ts';
 import { NO_TRIES } from '../record/follow-journal.ts';
 import { fetchPullBase, fetchPullBranch } from '../result/pull-branch.ts';
 import { hasLandedOnBase, removeBranches } from './clean-up.ts';
-import { type Assessment, assess, bareFacts, type Facts, hasWork, isRoundDue, isRunning } from './policy.ts';
+import { type Assessment, assess, bareFacts, hasWork, isRoundDue, isRunning, type PullFacts } from './policy.ts';
 import type { Poller } from './poller.ts';
 import { runsOfPullRequest } from './pull-request-runs.ts';
 import { planRepairRun } from './repair-run.ts';
@@ -79,7 +79,7 @@ export class PullRequestFollower {
 
   async #poll(): Promise<Ending | undefined> {
     const { forge, host, ledger, poller } = this.#options;
-    if (!(await poller.isDue())) {
+    if (!(await poller.needsReading())) {
       const until = poller.pausedUntil && new Date(poller.pausedUntil).toISOString();
       if (until)
         await ledger.save({ status: { reason: `waiting: the rest of your API quota is spared until ${until}` } });
@@ -116,7 +116,7 @@ export class PullRequestFollower {
     return true;
   }
 
-  #record(facts: Facts, assessment: Assessment): Promise<void> {
+  #record(facts: PullFacts, assessment: Assessment): Promise<void> {
     const seen = observationOf(facts.pull, assessment);
     const reasons = [seen.reason, this.#rounds.obstacles, stuckText(facts, assessment)];
     const status = { ...seen, reason: reasons.filter((one) => one !== '').join('; ') };
@@ -166,7 +166,7 @@ export class PullRequestFollower {
   }
 
   /** Gives failed jobs their one rerun. Returns the `rerunId`s of those that wait for it. */
-  async #rerunFailed(facts: Facts): Promise<ReadonlySet<string>> {
+  async #rerunFailed(facts: PullFacts): Promise<ReadonlySet<string>> {
     // A rerun needs no agent, so a check at its limit of rounds gets it too: the last of them may have fixed it.
     const unlimited = { ...facts, journal: { ...facts.journal, tries: NO_TRIES } };
     const failed = assess(unlimited).work.checks.filter(({ id }) => !this.#spentChecks.has(id));
@@ -189,7 +189,7 @@ export class PullRequestFollower {
     return { headAge: ageOf(this.#since.head), workAge: ageOf(this.#since.work) };
   }
 
-  async #repair(facts: Facts, { work }: Assessment): Promise<void> {
+  async #repair(facts: PullFacts, { work }: Assessment): Promise<void> {
     const { forge, host, ledger, place, run } = this.#options;
     const { journal, pull } = facts;
     this.#rounds.checkBudget();

@@ -9,11 +9,11 @@ import type { RoundItem } from '../record/follow-journal.ts';
 import { type AgentAnswer, answersIn } from './prompt.ts';
 
 /** The reply for one item. `isFinal` means that no decision of the user can change it. */
-export interface Outcome extends Reply {
+export interface ItemOutcome extends Reply {
   readonly isFinal: boolean;
 }
 
-export interface Repaired {
+export interface RepairResult {
   readonly task: TaskJson | undefined;
   /**
    * The transcript of all attempts of the task, oldest first. An agent may not repeat its answers after a failed check
@@ -29,9 +29,9 @@ export interface Repaired {
  * The outcome of an item according to its repair task. Undefined while the task can still progress by itself. A check
  * or a conflict is judged by the next reading instead.
  */
-export function outcomeOf({ number, revision }: RoundItem, repaired: Repaired): Outcome | undefined {
+export function outcomeOf({ number, revision }: RoundItem, repaired: RepairResult): ItemOutcome | undefined {
   const { isDelivered, runState, task } = repaired;
-  const undecided = (why: string): Outcome => ({ revision, outcome: 'needs-decision', text: why, isFinal: true });
+  const undecided = (why: string): ItemOutcome => ({ revision, outcome: 'needs-decision', text: why, isFinal: true });
   if (task?.state !== 'completed' || (task.merged && !isDelivered)) {
     if (hasEnded(runState) || task?.state === 'cancelled') return undecided('The work on this comment was cancelled.');
     const isWaiting =

@@ -6,7 +6,7 @@ import { asksNothing, botName } from '#integrations/remarks.ts';
 import { buildRevision, CONFLICT_KEY, checkKey, type Journal } from '../record/follow-journal.ts';
 import { countersOf, isStuck } from './counters.ts';
 
-export interface Facts {
+export interface PullFacts {
   readonly pull: PullRequestState;
   readonly journal: Journal;
   /** The logins of the authors of kind `user` who have write access. */
@@ -16,20 +16,20 @@ export interface Facts {
 }
 
 /** The facts of a reading about which nothing else was asked: no `user` has write access, and no job waits for a rerun. */
-export function bareFacts(pull: PullRequestState, journal: Journal): Facts {
+export function bareFacts(pull: PullRequestState, journal: Journal): PullFacts {
   return { pull, journal, writers: new Set(), rerunning: new Set() };
 }
 
 export interface Assessment {
   readonly checks: readonly { readonly check: Check; readonly state: CheckState }[];
   readonly comments: readonly { readonly comment: Comment; readonly state: CommentState }[];
-  readonly work: Work;
+  readonly work: RoundWork;
   /** Whether the pull request has a conflict with its base that no round will resolve. */
   readonly isConflictLeft: boolean;
 }
 
 /** What the next round would be sent. */
-export interface Work {
+export interface RoundWork {
   readonly checks: readonly Check[];
   readonly comments: readonly Comment[];
   readonly hasConflict: boolean;
@@ -41,7 +41,7 @@ export interface Work {
  */
 const MAX_ROUND_COMMENTS = 50;
 
-export function assess(facts: Facts): Assessment {
+export function assess(facts: PullFacts): Assessment {
   const { journal, pull } = facts;
   const sent = new Set(journal.rounds.flatMap(({ items }) => items.map(({ key }) => key)));
   const failingOnBase = new Set(pull.base.checks.filter(({ state }) => state === 'failed').map(({ name }) => name));
@@ -83,7 +83,7 @@ export function isBaseFailing({ base }: PullRequestState): boolean {
 
 function commentState(
   comment: Comment,
-  facts: Facts,
+  facts: PullFacts,
   sent: ReadonlySet<string>,
   bots: readonly string[],
 ): CommentState {
@@ -104,7 +104,7 @@ function commentState(
 const MAX_EARLIER_COMMENTS = 10;
 
 /** The latest comments before `comment` in its thread that its agent may read, without those that it is `sent` anyway. */
-export function earlierComments(comment: Comment, sent: readonly Comment[], facts: Facts): readonly Comment[] {
+export function earlierComments(comment: Comment, sent: readonly Comment[], facts: PullFacts): readonly Comment[] {
   const { comments } = facts.pull;
   return comments
     .slice(0, comments.indexOf(comment))
@@ -114,12 +114,12 @@ export function earlierComments(comment: Comment, sent: readonly Comment[], fact
 }
 
 /** Whether the words of this author may reach an agent. */
-function isTrusted({ kind, login }: Author, { journal, writers }: Pick<Facts, 'journal' | 'writers'>): boolean {
+function isTrusted({ kind, login }: Author, { journal, writers }: Pick<PullFacts, 'journal' | 'writers'>): boolean {
   if (kind === 'bot') return journal.bots.some((listed) => botName(listed) === botName(login));
   return kind === 'viewer' || kind === 'writer' || (kind === 'user' && writers.has(login));
 }
 
-export function hasWork({ checks, comments, hasConflict }: Work): boolean {
+export function hasWork({ checks, comments, hasConflict }: RoundWork): boolean {
   return hasConflict || checks.length + comments.length > 0;
 }
 

@@ -77,7 +77,7 @@ export class Poller {
    *
    * @throws as `Forge.poll`
    */
-  async isDue(): Promise<boolean> {
+  async needsReading(): Promise<boolean> {
     const { folder, intervalMs, now } = this.#options;
     const shared = load(folder);
     const isFresh = shared !== undefined && shared.at > this.#latest.at && now() - shared.at < this.delayMs;

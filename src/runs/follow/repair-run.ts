@@ -18,15 +18,15 @@ import { buildRevision, CONFLICT_KEY, checkKey, type RoundItem } from '../record
 import { settingsOf } from '../record/settings.ts';
 import { runName } from '../submit/worktree-plan.ts';
 import { type CommitRange, changedByBoth, tasksBehind } from './authors.ts';
-import { earlierComments, type Facts, isBaseFailing, type Work } from './policy.ts';
+import { earlierComments, isBaseFailing, type PullFacts, type RoundWork } from './policy.ts';
 import { MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt, repairTitle } from './prompt.ts';
 import { type MergedTask, mergedTasksOf, runsOfPullRequest } from './pull-request-runs.ts';
 
 export interface RepairRequest {
   /** The run that is followed. */
   readonly run: NamedRun;
-  readonly facts: Facts;
-  readonly work: Work;
+  readonly facts: PullFacts;
+  readonly work: RoundWork;
   readonly forge: Pick<Forge, 'reportOf'>;
   readonly remote: string;
   /** The head and the base of the pull request. The repository has both commits. */
@@ -132,7 +132,7 @@ async function divide(
   return shares;
 }
 
-function repairOf(share: Share, facts: Facts, situation: Pick<Repair, 'hasSiblings' | 'mergesBase'>): Repair {
+function repairOf(share: Share, facts: PullFacts, situation: Pick<Repair, 'hasSiblings' | 'mergesBase'>): Repair {
   return {
     ...{ ...share, ...situation, base: facts.pull.base.name, earlierPrompt: share.author?.spec.prompt },
     comments: share.comments.map((comment) => ({ comment, earlier: earlierComments(comment, share.comments, facts) })),

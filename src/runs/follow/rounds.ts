@@ -22,7 +22,7 @@ import {
   CONFLICT_KEY,
   isCommentKey,
   type Journal,
-  type Round,
+  type RepairRound,
   type RoundItem,
   type Tries,
   usageWith,
@@ -62,7 +62,7 @@ export class Rounds {
     return [...new Set(this.#open.flatMap(({ runKey }) => this.#obstacles.get(runKey) ?? []))].join('; ');
   }
 
-  get #open(): readonly Round[] {
+  get #open(): readonly RepairRound[] {
     return this.#options.ledger.journal.rounds.filter(({ items }) => items.length > 0);
   }
 
@@ -129,7 +129,7 @@ export class Rounds {
     }
   }
 
-  #runOf({ runKey }: Round): Promise<NamedRun | undefined> {
+  #runOf({ runKey }: RepairRound): Promise<NamedRun | undefined> {
     return new Project(this.#options.run.context).run(runKey).catch(ifCode('UNKNOWN_RUN'));
   }
 
@@ -137,7 +137,7 @@ export class Rounds {
    * Abandons a round, and cancels its run. The round does not count as a try. Its items are sent again, even those
    * whose reply has asked for a decision.
    */
-  async #drop(round: Round, used = round.used): Promise<void> {
+  async #drop(round: RepairRound, used = round.used): Promise<void> {
     await this.cancel([round]);
     const outdated = round.items.map(({ key }) => [key, { revision: '', outcome: 'needs-decision' }] as const);
     const { answers } = this.#options.ledger.journal;
@@ -145,7 +145,7 @@ export class Rounds {
     await this.#update(round, change, { answers: { ...answers, ...Object.fromEntries(outdated) } });
   }
 
-  async #settle(round: Round, repair: NamedRun, pull: PullRequestState): Promise<boolean> {
+  async #settle(round: RepairRound, repair: NamedRun, pull: PullRequestState): Promise<boolean> {
     const { id, key, queue, result, state } = repair.record;
     const { place } = this.#options;
     const used = usedBy(repair.record);
@@ -180,7 +180,7 @@ export class Rounds {
    * The counts of tries after this round. A round that has merged the base has resolved its conflict, even if the base
    * has caused another one since.
    */
-  async #triesWith({ base, counters = [], head }: Round, pull: PullRequestState): Promise<Tries> {
+  async #triesWith({ base, counters = [], head }: RepairRound, pull: PullRequestState): Promise<Tries> {
     const { ledger, place } = this.#options;
     const has = async (commit: string): Promise<boolean> => base !== undefined && isAncestor(place, base, commit);
     const isResolved = counters.includes(CONFLICT_KEY) && (await has(pull.head)) && !(await has(head));
@@ -201,7 +201,7 @@ export class Rounds {
 
   /** Posts the replies that are due. Returns the new answers, and the items whose outcome may still change. */
   async #answer(
-    round: Round,
+    round: RepairRound,
     repair: NamedRun,
     { isDelivered, pull }: { readonly isDelivered: boolean; readonly pull: PullRequestState },
   ): Promise<{ readonly answers: Journal['answers']; readonly items: readonly RoundItem[] }> {
@@ -224,7 +224,7 @@ export class Rounds {
 
   /** Posts the reply to a comment. Returns false if the reply must wait. */
   async #reply(
-    { runKey }: Round,
+    { runKey }: RepairRound,
     comment: Comment,
     { pull, reply }: { readonly pull: PullRequestState; readonly reply: Reply },
   ): Promise<boolean> {
@@ -253,7 +253,7 @@ export class Rounds {
    * Tries again to add the work of a repair run to the pull request. It does so once for each head, because someone may
    * have pushed at the same moment.
    */
-  async #deliverAgain(round: Round, repair: NamedRun, pull: PullRequestState): Promise<void> {
+  async #deliverAgain(round: RepairRound, repair: NamedRun, pull: PullRequestState): Promise<void> {
     const { host, place } = this.#options;
     const { context, record } = repair;
     const { id, key, queue, result, state } = record;
@@ -271,14 +271,18 @@ export class Rounds {
     this.#tried.delivery.set(key, pull.head);
   }
 
-  #update({ runKey }: Pick<Round, 'runKey'>, change: Partial<Round>, journal: Partial<Journal> = {}): Promise<void> {
+  #update(
+    { runKey }: Pick<RepairRound, 'runKey'>,
+    change: Partial<RepairRound>,
+    journal: Partial<Journal> = {},
+  ): Promise<void> {
     const { ledger } = this.#options;
     const rounds = ledger.journal.rounds.map((round) => (round.runKey === runKey ? { ...round, ...change } : round));
     return ledger.save({ journal: { ...journal, rounds } });
   }
 }
 
-function usedBy({ usage }: RunJson): Round['used'] {
+function usedBy({ usage }: RunJson): RepairRound['used'] {
   return { tokens: tokensOf(usage), costMicros: usage.costMicros, usage };
 }
 

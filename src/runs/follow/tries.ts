@@ -2,15 +2,15 @@
 import { counted } from '#base/values/text.ts';
 import { CONFLICT_KEY, checkKey, type Tries } from '../record/follow-journal.ts';
 import { ALL_BOTS, countersOf, isStuck, ONE_BOT } from './counters.ts';
-import type { Assessment, Facts, Work } from './policy.ts';
+import type { Assessment, PullFacts, RoundWork } from './policy.ts';
 
-export function countersOfRound({ checks, comments, hasConflict }: Work): readonly string[] {
+export function countersOfRound({ checks, comments, hasConflict }: RoundWork): readonly string[] {
   const conflict = hasConflict ? [CONFLICT_KEY] : [];
   return [...new Set([...conflict, ...checks.map(({ name }) => checkKey(name)), ...comments.flatMap(countersOf)])];
 }
 
 /** Why items are left to the user, and what to do about it. Empty if none is stuck. */
-export function stuckText({ journal: { tries } }: Facts, { checks, comments, isConflictLeft }: Assessment): string {
+export function stuckText({ journal: { tries } }: PullFacts, { checks, comments, isConflictLeft }: Assessment): string {
   const left = [
     ...(isConflictLeft ? [[CONFLICT_KEY]] : []),
     ...checks.flatMap(({ check, state }) => (state === 'needs-decision' ? [[checkKey(check.name)]] : [])),
@@ -29,7 +29,7 @@ export function withRound(tries: Tries, counters: readonly string[], head: strin
 }
 
 /** The tries after a reading of the pull request, without the counts of the items that have made progress. */
-export function afterReading({ journal: { tries }, pull }: Facts, { checks, work }: Assessment): Tries {
+export function afterReading({ journal: { tries }, pull }: PullFacts, { checks, work }: Assessment): Tries {
   // Two checks may break each other, so a pass counts only if no further round is due to checks. Other work need not wait
   // for that, because a check may stay pending for ever.
   const hasOtherWork = work.hasConflict || work.comments.length > 0;

@@ -7,7 +7,7 @@ import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { upgradeReleasedRun } from '#swarm/data-dir/run-folder.ts';
 import { openHost } from '#swarm/hosting/host.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
-import type { RunEntry } from '../read/catalog.ts';
+import type { CatalogEntry } from '../read/catalog.ts';
 import { adoptionOf } from '../read/released-run.ts';
 import type { RunContext } from '../record/context.ts';
 import { PATIENT } from '../record/host-wait.ts';
@@ -20,7 +20,7 @@ import { PATIENT } from '../record/host-wait.ts';
  */
 export async function withRunClient<T>(
   context: Pick<RunContext, 'environment' | 'identity' | 'project'>,
-  { log: { folder, kind }, run }: RunEntry,
+  { log: { folder, kind }, run }: CatalogEntry,
   use: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
   if (kind === 'archive') throw new SwarmError('WRONG_STATE', `run ${run.id} is ${run.state}; start a new run`);

@@ -43,7 +43,7 @@ import {
   projectKeysOf,
   unusedKeyWarnings,
 } from '../submit/submit-checks.ts';
-import { type SubmitContext, type Target, targetOf } from '../submit/submit-target.ts';
+import { type SubmitContext, type SubmitTarget, targetOf } from '../submit/submit-target.ts';
 import { warningsAbout } from '../submit/submit-warnings.ts';
 import { checkPlacement, planBranches } from '../submit/submit-worktrees.ts';
 import { checkNoWorktrees } from '../submit/worktree-plan.ts';
@@ -144,7 +144,7 @@ interface Import {
   readonly request: ImportRequest;
 }
 
-async function importInto(target: Target, job: Import): Promise<ImportResult> {
+async function importInto(target: SubmitTarget, job: Import): Promise<ImportResult> {
   const { context, projectKeys, request, source } = job;
   const { client, run } = target;
   const tasks = await client.query({ kind: 'tasks' });
@@ -185,7 +185,11 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
  *
  * @throws SwarmError BAD_INPUT for a run of a release before runs were in the log, which takes no imports.
  */
-function isOnlyFollowed({ folder, run }: Target, { context, request }: Import, earlier: readonly TaskJson[]): boolean {
+function isOnlyFollowed(
+  { folder, run }: SubmitTarget,
+  { context, request }: Import,
+  earlier: readonly TaskJson[],
+): boolean {
   const { dryRun, writeBack } = request;
   if (run !== undefined) {
     return writeBack !== undefined && earlier.length > 0 && (request.run === undefined || hasEnded(run.state));
@@ -202,7 +206,7 @@ function isOnlyFollowed({ folder, run }: Target, { context, request }: Import, e
  * as the `latest` task of the same source.
  */
 async function placementOf(
-  target: Target,
+  target: SubmitTarget,
   { context, projectKeys, request }: Import,
   latest: TaskJson | undefined,
 ): Promise<{ readonly placement: Placement; readonly isChosen: boolean; readonly notes: readonly string[] }> {

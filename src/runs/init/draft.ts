@@ -8,7 +8,7 @@ import { type Environment, lackingVariable } from '#definitions/hooks/environmen
 import { parseProjectFile } from '#definitions/task-file/project-file.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
-import type { Choice } from '../config/detect/choice.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
 import {
   findProjectFile,
@@ -22,7 +22,7 @@ import type { GoalRequest } from '../planning/goal-plan.ts';
 import type { RunContext } from '../record/context.ts';
 import { isInsideTask } from '../record/own-work.ts';
 import { type ProjectSettings, projectFileText } from './file-text.ts';
-import { type PlannerOptions, type Proposal, proposeChecks } from './proposal.ts';
+import { type InitProposal, type PlannerOptions, proposeChecks } from './proposal.ts';
 
 export interface InitRequest
   extends PlannerOptions,
@@ -82,8 +82,8 @@ export async function draftProjectFile(request: InitRequest, context: RunContext
   return { path, origin: isAccepted ? 'accepted' : 'suggested', ...content, ...present({ usage: answer?.usage }) };
 }
 
-function withProposal(detected: ProjectSettings, proposal: Proposal, environment: Environment): ProjectSettings {
-  const choices = detected.choices.map((choice): Choice => {
+function withProposal(detected: ProjectSettings, proposal: InitProposal, environment: Environment): ProjectSettings {
+  const choices = detected.choices.map((choice): DetectedSetting => {
     if (choice.what === 'client') return choice;
     const { command, source } = proposal[choice.what];
     if (command === '' || command === choice.value) return choice;

@@ -2,12 +2,12 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { writeKeys } from '#definitions/task-file/fields.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
-import type { Choice } from '../config/detect/choice.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
 import { editableYaml, textNode, yamlText } from '../planning/yaml-text.ts';
 
 export interface ProjectSettings {
   /** `setup` and `verify`, with their sources. */
-  readonly choices: readonly Choice[];
+  readonly choices: readonly DetectedSetting[];
   /** The other settings. */
   readonly keys: ProjectKeys;
   /** Notes on what the commands need or leave out. They may be the words of a model. */
@@ -29,7 +29,7 @@ export function projectFileText({ choices, keys, notes }: ProjectSettings): stri
   return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join('\n')}\n`)).join('\n');
 }
 
-function commandLines({ reason, source, value, what }: Choice): readonly string[] {
+function commandLines({ reason, source, value, what }: DetectedSetting): readonly string[] {
   const purpose = what === 'setup' ? '# Prepares each new worktree.' : '# Must pass before work is merged.';
   const label = value === null ? 'No command was found' : 'Source';
   const comments = source === 'request' ? [purpose] : [purpose, `# ${label}: ${plain(reason)}`];

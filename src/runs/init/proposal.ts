@@ -10,12 +10,12 @@ import type { ExecutionResult } from '#work/executors/port.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
 import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
 import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
-import type { Choice } from '../config/detect/choice.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
 import { checkLocalSettings, removeClientFiles } from '../planning/client-files.ts';
 import { chooseClient, choosePlanner, PLANNER_TIMEOUT_MS } from '../planning/draft.ts';
 import type { GoalRequest } from '../planning/goal-plan.ts';
 import { TEXT_FORMAT } from '../planning/messages.ts';
-import { type Assignment, askPlanner, type CheckedAnswer } from '../planning/planner.ts';
+import { askPlanner, type CheckedAnswer, type PlannerRequest } from '../planning/planner.ts';
 import { plannerConfinement } from '../planning/planner-sandbox.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
@@ -42,11 +42,11 @@ const proposalSchema = z.strictObject({
 });
 
 /** The planner's answer. An empty command means that the planner has found none. */
-export type Proposal = z.infer<typeof proposalSchema>;
+export type InitProposal = z.infer<typeof proposalSchema>;
 
 const { $schema: _dialect, ...schema } = z.toJSONSchema(proposalSchema);
 
-const ASSIGNMENT: Assignment = {
+const ASSIGNMENT: PlannerRequest = {
   noun: 'proposal',
   schema,
   rules: [
@@ -77,7 +77,7 @@ export type PlannerOptions = Pick<GoalRequest, 'executor' | 'model' | 'planner' 
 
 interface ProposalRequest extends PlannerOptions, CheckedRepository, Pick<GoalRequest, 'setup' | 'verify'> {
   /** The detected and given commands. */
-  readonly choices: readonly Choice[];
+  readonly choices: readonly DetectedSetting[];
   readonly projectKeys: ProjectKeys;
 }
 
@@ -89,7 +89,7 @@ interface ProposalRequest extends PlannerOptions, CheckedRepository, Pick<GoalRe
 export async function proposeChecks(
   request: ProposalRequest,
   context: RunContext,
-): Promise<{ readonly plan: Proposal; readonly usage: Usage | undefined }> {
+): Promise<{ readonly plan: InitProposal; readonly usage: Usage | undefined }> {
   const { base, choices, onEvent, projectKeys, repository, timeoutMs = PLANNER_TIMEOUT_MS } = request;
   const options = { ...request, ...context };
   const chosen = await choosePlanner(options, { client: await chooseClient(options), repository });
@@ -115,7 +115,7 @@ export async function proposeChecks(
   });
 }
 
-function readProposal({ output, structured }: ExecutionResult): CheckedAnswer<Proposal> {
+function readProposal({ output, structured }: ExecutionResult): CheckedAnswer<InitProposal> {
   const found = structured === undefined ? findAnswer(output, 'verify') : { value: structured };
   if ('error' in found) return { errors: [found.error], said: output };
   const { data, error } = proposalSchema.safeParse(found.value);

@@ -22,10 +22,13 @@ interface TrialFailure {
   readonly output?: string;
 }
 
-export type Trial = { readonly kind: 'passed' } | ({ readonly kind: 'failed' } & TrialFailure);
+export type TrialResult = { readonly kind: 'passed' } | ({ readonly kind: 'failed' } & TrialFailure);
 
 /** The outcome for a file that has nothing to try. */
-export const NO_VERIFY: Trial = { kind: 'failed', reason: 'there is no `verify` command to test the work of agents' };
+export const NO_VERIFY: TrialResult = {
+  kind: 'failed',
+  reason: 'there is no `verify` command to test the work of agents',
+};
 
 interface TrialOptions {
   /** The parent directory of the checkout. */
@@ -48,7 +51,7 @@ export function trialTaskFile(project: ProjectKeys): TaskFile {
  *
  * @throws the reason of `signal`; SwarmError as `allowProjectFile`.
  */
-export async function tryAndAllow(file: ProjectFile, options: TrialOptions, context: RunContext): Promise<Trial> {
+export async function tryAndAllow(file: ProjectFile, options: TrialOptions, context: RunContext): Promise<TrialResult> {
   if (file.keys.verify === undefined) return NO_VERIFY;
   const failure = await tryCommands(file, { ...options, areShown: true }, context);
   if (failure !== undefined) return { kind: 'failed', reason: failure.reason, ...present({ output: failure.output }) };

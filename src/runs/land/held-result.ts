@@ -21,7 +21,7 @@ import { lastMerged, type RunStore } from '../read/run-store.ts';
 import type { RunListener } from '../record/events.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import type { ResultWork } from '../result/result-work.ts';
-import type { Verdict } from '../result/verify-commit.ts';
+import type { CommitVerdict } from '../result/verify-commit.ts';
 import type { LandingPort } from './port.ts';
 
 export interface ResultOptions {
@@ -187,7 +187,7 @@ export class HeldResult {
    *
    * @throws SwarmError STOPPED after the signal.
    */
-  async verify(commit: string, task: TaskSpec): Promise<Verdict> {
+  async verify(commit: string, task: TaskSpec): Promise<CommitVerdict> {
     const { environment, onEvent, place, stateDir, verifyJobs } = this.#options;
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);

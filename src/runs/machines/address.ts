@@ -13,7 +13,7 @@ export interface AddressOptions {
   readonly advertise?: string;
 }
 
-export type Address = Required<Pick<AddressOptions, 'host' | 'port'>> & Pick<AddressOptions, 'advertise'>;
+export type InviteAddress = Required<Pick<AddressOptions, 'host' | 'port'>> & Pick<AddressOptions, 'advertise'>;
 
 /**
  * The start of the default port range. The range lies below the ports that systems hand out, so that its ports are
@@ -31,7 +31,7 @@ const LAST_PORT = 8100;
 export async function chooseAddress(
   options: AddressOptions,
   { count, peer }: { readonly count: number; readonly peer?: string },
-): Promise<Address> {
+): Promise<InviteAddress> {
   const { advertise, port: given } = options;
   const host = options.host ?? onlyAddress(await ownAddresses(peer));
   if (advertise === undefined && isWildcard(host)) {
@@ -47,7 +47,7 @@ export async function chooseAddress(
 }
 
 /** The roster with its instances at that address. */
-export function withAddress(roster: Roster, { advertise: text, host, port }: Address): Roster {
+export function withAddress(roster: Roster, { advertise: text, host, port }: InviteAddress): Roster {
   const nodes = roster.nodes.map(({ advertised: _former, ...node }, at) => {
     const advertised = text === undefined ? undefined : advertisedAt(at, { text, instances: roster.nodes.length });
     return { ...node, port: port === 0 ? 0 : port + at, ...present({ advertised }) };
@@ -65,7 +65,7 @@ function onlyAddress(addresses: readonly string[]): string {
   throw new SwarmError('BAD_INPUT', `${found}; specify the one that the other machines reach with --host`);
 }
 
-async function areFree({ host, port }: Address, count: number): Promise<boolean> {
+async function areFree({ host, port }: InviteAddress, count: number): Promise<boolean> {
   for (let at = 0; at < count; at += 1) {
     const error = await tryToListen(host, port + at);
     if (error === undefined) continue;

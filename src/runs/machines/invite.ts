@@ -24,9 +24,9 @@ import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
 import { describeRemote, type SharedRemote } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
 import { loadTrustedProject } from './trust.ts';
-import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
+import { checkClients, chooseWorkers, type WorkerFlags, workerOptionsOf } from './workers.ts';
 
-export interface InviteOptions extends AddressOptions, WorkerOptions {
+export interface InviteOptions extends AddressOptions, WorkerFlags {
   /** The git remote through which machines share branches. Default: that of the project file, else `origin` or the only one. */
   readonly remote?: string;
   /** How long the token is valid. */

@@ -33,11 +33,11 @@ import { instanceStem, nameInSwarm } from './name.ts';
 import { checkSameRemote, hasFileAt } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
 import { loadTrustedProject } from './trust.ts';
-import { spreadVoters, type Tolerance } from './voters.ts';
-import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
+import { type FaultTolerance, spreadVoters } from './voters.ts';
+import { checkClients, chooseWorkers, type WorkerFlags, workerOptionsOf } from './workers.ts';
 
 /** The options of `join`. `url`, `token`, `remote`, `commit` and `engine` are those of the invitation. */
-export interface JoinOptions extends AddressOptions, WorkerOptions {
+export interface JoinOptions extends AddressOptions, WorkerFlags {
   readonly url: string;
   readonly token: string;
   readonly remote: string;
@@ -49,12 +49,12 @@ export interface JoinOptions extends AddressOptions, WorkerOptions {
   readonly signal: AbortSignal;
 }
 
-export interface Joined {
+export interface JoinResult {
   readonly machine: string;
   /** The member ids of its agents. */
   readonly members: readonly string[];
   /** How many machines the swarm has, and how many of them may fail. Null if the log is in etcd. */
-  readonly tolerance: Tolerance | null;
+  readonly tolerance: FaultTolerance | null;
 }
 
 const REGISTRATION_TIMEOUT_MS: Millis = 60_000;
@@ -67,7 +67,7 @@ const POLL_MS: Millis = 200;
  * @throws SwarmError BAD_INPUT if a check fails; UNAUTHORIZED for a used or expired token; NOT_RUNNING; ALREADY_RUNNING
  *   or WRONG_STATE if this clone has a swarm of its own that is still needed; TIMEOUT.
  */
-export async function joinMachine(options: JoinOptions, context: RunContext): Promise<Joined> {
+export async function joinMachine(options: JoinOptions, context: RunContext): Promise<JoinResult> {
   const { identity, project, warn, inform = warn } = context;
   const clusterId = checkInvitation(options);
   const folder = standingSwarm(project);

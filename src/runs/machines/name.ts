@@ -2,7 +2,7 @@
 import { hostOfUrl } from '#swarm/data-dir/own-address.ts';
 import { idStem } from '#swarm/hosting/plan-swarm.ts';
 import type { MemberJson, Swarm } from '#swarm/port.ts';
-import type { Address } from './address.ts';
+import type { InviteAddress } from './address.ts';
 
 /** A member of the swarm, with the name of its machine while it is up. */
 export interface KnownMember extends MemberJson {
@@ -51,7 +51,7 @@ export function chooseMachineName({ address, memberId, wanted }: Newcomer, membe
 /** Chooses the name of this machine with `chooseMachineName`, from the members that the swarm has now. */
 export async function nameInSwarm(
   swarm: Pick<Swarm, 'query'>,
-  { advertise, host, memberId, wanted }: Address & Omit<Newcomer, 'address'>,
+  { advertise, host, memberId, wanted }: InviteAddress & Omit<Newcomer, 'address'>,
 ): Promise<string> {
   const [members, { instances }] = await Promise.all([
     swarm.query({ kind: 'members' }),

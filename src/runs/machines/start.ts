@@ -8,7 +8,7 @@ import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '#swarm/hosting/bootst
 import { detachKeeper } from '#swarm/hosting/detach.ts';
 import { prepareAndStart } from '#swarm/hosting/prepare-start.ts';
 import type { RunContext } from '../record/context.ts';
-import type { WorkerOptions } from './workers.ts';
+import type { WorkerFlags } from './workers.ts';
 
 /**
  * Starts the swarm in the background, as `up` does, so that it stays up when sessions end. `founding` applies to a new
@@ -16,7 +16,7 @@ import type { WorkerOptions } from './workers.ts';
  */
 export async function startSwarm(
   context: RunContext,
-  { founding, given }: { readonly founding?: Partial<BootstrapOptions>; readonly given: WorkerOptions },
+  { founding, given }: { readonly founding?: Partial<BootstrapOptions>; readonly given: WorkerFlags },
 ): Promise<void> {
   const { project, warn } = context;
   const folder = standingSwarm(project);

@@ -5,7 +5,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { quorumManager } from '#siblings/quorum-manager/client.ts';
 import type { Swarm } from '#swarm/port.ts';
 
-export interface Tolerance {
+export interface FaultTolerance {
   /** The number of failure domains among the members that can vote. By default, each machine is one domain. */
   readonly machines: number;
   /** How many of those domains may fail. */
@@ -24,7 +24,7 @@ const POLL_MS: Millis = 500;
  * Turns on the automatic choice of voters, and applies the first changes now, because automatic ones wait for a minute.
  * Returns how many machines may then fail.
  */
-export async function spreadVoters(client: Pick<Swarm, 'ask'>): Promise<Tolerance> {
+export async function spreadVoters(client: Pick<Swarm, 'ask'>): Promise<FaultTolerance> {
   const manager = quorumManager(client);
   for (const deadline = performance.now() + TIMEOUT_MS; ; await delay(POLL_MS)) {
     const { members, policy, survivesDomains: survives } = await manager.status();

@@ -11,26 +11,26 @@ import { executorOf, noClient } from '../config/executor-choice.ts';
 import type { RunContext } from '../record/context.ts';
 
 /** Each option has the name of its command-line flag. */
-export type WorkerOptions = Pick<BootstrapOptions, 'agentFile' | 'agents' | 'executor' | 'maxTurns' | 'model'>;
+export type WorkerFlags = Pick<BootstrapOptions, 'agentFile' | 'agents' | 'executor' | 'maxTurns' | 'model'>;
 
 /** Picks the worker options that are set. */
-export function workerOptionsOf({ agentFile, agents, executor, maxTurns, model }: WorkerOptions): WorkerOptions {
+export function workerOptionsOf({ agentFile, agents, executor, maxTurns, model }: WorkerFlags): WorkerFlags {
   return present({ agentFile, agents, executor, maxTurns, model });
 }
 
 /** The options, completed from the agent files, the project file and the installed client. There may be no executor. */
 export async function chooseWorkers(
-  given: WorkerOptions,
+  given: WorkerFlags,
   keys: ProjectKeys,
   { environment }: RunContext,
-): Promise<WorkerOptions> {
+): Promise<WorkerFlags> {
   const options = { ...present({ agents: keys.agents }), ...workerOptionsOf(given) };
   if (given.executor !== undefined || (await executorsOf(options)).some((name) => name !== 'command')) return options;
   return { ...options, ...present({ executor: keys.executor ?? executorOf(await detectClient(environment)) }) };
 }
 
 /** @throws SwarmError BAD_INPUT unless the workers have a client that is logged in, or the user has asked for none. */
-export async function checkClients(workers: WorkerOptions, { environment, warn }: RunContext): Promise<void> {
+export async function checkClients(workers: WorkerFlags, { environment, warn }: RunContext): Promise<void> {
   const executors = new Set(await executorsOf(workers));
   if (workers.executor === undefined && executors.has('command')) throw noClient(await detectClient(environment));
   for (const executor of executors) {
@@ -44,6 +44,6 @@ export async function checkClients(workers: WorkerOptions, { environment, warn }
   }
 }
 
-function executorsOf(options: WorkerOptions): ReturnType<typeof workerExecutors> {
+function executorsOf(options: WorkerFlags): ReturnType<typeof workerExecutors> {
   return workerExecutors({ ...BOOTSTRAP_DEFAULTS, ...options });
 }

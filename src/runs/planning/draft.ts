@@ -35,7 +35,7 @@ import type { Worktree } from '#work/git/place.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
 import { checkDirectory, enterDirectory } from '#work/worktree/files/directory.ts';
 import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
-import type { Choice } from '../config/detect/choice.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectClient } from '../config/detect/client.ts';
 import { detectCommands } from '../config/detect/commands.ts';
 import { executorOf, noClient } from '../config/executor-choice.ts';
@@ -47,7 +47,7 @@ import { goalSchema, readGoalAnswer } from './answer.ts';
 import { checkLocalSettings, removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
-import { PLANNING_RULES, planningMessage, type Reply, repliesMessage, TEXT_FORMAT } from './messages.ts';
+import { PLANNING_RULES, planningMessage, repliesMessage, TEXT_FORMAT, type UserReply } from './messages.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
@@ -176,7 +176,7 @@ async function withRoles(
 export async function chooseClient(
   { environment, executor, projectKeys }: Pick<Planning, 'environment' | 'executor' | 'projectKeys'>,
   current?: GoalPlan,
-): Promise<Choice> {
+): Promise<DetectedSetting> {
   if (executor === undefined)
     return (
       current?.choices.find(({ what }) => what === 'client') ??
@@ -201,7 +201,7 @@ async function openExecutor(name: string, environment: Context['environment']): 
 }
 
 interface PlannerSource {
-  readonly client: Choice;
+  readonly client: DetectedSetting;
   readonly current?: GoalPlan | undefined;
   /** The content of `current`. */
   readonly edited?: TaskFile | undefined;
@@ -247,7 +247,7 @@ async function plannerNotices({ definition, executor }: ConsultedAgent): Promise
 }
 
 interface NewPlan extends Pick<GoalPlan, 'goal' | 'specification'> {
-  readonly client: Choice;
+  readonly client: DetectedSetting;
   readonly directory: string | undefined;
   readonly repository: string;
 }
@@ -271,9 +271,9 @@ async function newDraft(
 
 /** Replaces the commands that the request names. An empty one means none. */
 export function withRequestedCommands(
-  choices: readonly Choice[],
+  choices: readonly DetectedSetting[],
   request: Pick<GoalRequest, 'setup' | 'verify'>,
-): readonly Choice[] {
+): readonly DetectedSetting[] {
   return choices.map((choice) => {
     const command = choice.what === 'client' ? undefined : request[choice.what];
     return command === undefined ? choice : { what: choice.what, value: command.trim() || null, ...REQUESTED };
@@ -286,7 +286,7 @@ const SAMPLE: AnsweredTask = { id: 'sample', prompt: 'sample' };
 interface Consulted {
   readonly agent: ConsultedAgent;
   readonly checkout: Worktree;
-  readonly client: Choice;
+  readonly client: DetectedSetting;
   readonly directory: string | undefined;
   /** The plan to fill or revise. */
   readonly start: PlanDraft;
@@ -387,7 +387,7 @@ async function offerAgents(
  *
  * @throws SwarmError BAD_INPUT if `ask` returns anything but strings.
  */
-async function askUser({ ask, signal }: Planning, questions: readonly string[]): Promise<readonly Reply[]> {
+async function askUser({ ask, signal }: Planning, questions: readonly string[]): Promise<readonly UserReply[]> {
   const answers = await Promise.race([ask?.(questions), whenAborted(signal)]);
   signal.throwIfAborted();
   if (!Array.isArray(answers) || answers.some((answer) => typeof answer !== 'string'))

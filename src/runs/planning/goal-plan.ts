@@ -5,7 +5,7 @@ import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Fields, KeyOf } from '#definitions/task-file/fields.ts';
-import type { Choice } from '../config/detect/choice.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { PlannedTask } from './planned-task.ts';
 
 /**
@@ -56,7 +56,7 @@ export type PlanDraft = Pick<GoalPlan, 'text'> &
 export type PlanningEvent =
   | { readonly type: 'warning'; readonly text: string }
   /** The planner is about to be called for the first time. */
-  | { readonly type: 'started'; readonly planner: ExecutorName; readonly choices: readonly Choice[] }
+  | { readonly type: 'started'; readonly planner: ExecutorName; readonly choices: readonly DetectedSetting[] }
   /** Progress output of the planner, in arbitrary pieces. */
   | { readonly type: 'output'; readonly text: string }
   /** The planner's answer was invalid, and it is asked to correct these errors. */
@@ -86,7 +86,7 @@ export interface GoalPlan extends GoalSummary {
   /** The executor that made the plan. */
   readonly planner?: ExecutorName;
   /** The client, `setup` and `verify`, as they apply to `text`. */
-  readonly choices: readonly Choice[];
+  readonly choices: readonly DetectedSetting[];
   readonly into?: string;
   /** The result is pushed and opened as a pull request, with `into` as its base. */
   readonly pr?: boolean;

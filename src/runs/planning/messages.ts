@@ -140,13 +140,13 @@ function revisionLines({ summary, tasks, text }: NonNullable<PlanningBrief['revi
 }
 
 /** A question of the planner, with the user's answer. An empty answer leaves the choice to the planner. */
-export interface Reply {
+export interface UserReply {
   readonly question: string;
   readonly answer: string;
 }
 
 /** The message that continues the conversation with the user's answers to the planner's questions. */
-export function repliesMessage(replies: readonly Reply[], { isShared }: Pick<PlanningBrief, 'isShared'>): string {
+export function repliesMessage(replies: readonly UserReply[], { isShared }: Pick<PlanningBrief, 'isShared'>): string {
   return [
     `answers: ${asData(replies)}`,
     `The user's answers are now part of the goal; an empty one leaves the choice to you. Answer with the plan, and ask nothing more. ${ASSUME}`,

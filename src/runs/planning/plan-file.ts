@@ -10,7 +10,7 @@ import { withCommentGaps } from '#definitions/task-file/cut-text.ts';
 import { keysOf, writeKeys } from '#definitions/task-file/fields.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
-import type { Choice } from '../config/detect/choice.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { GoalRequest, PlanningKeys } from './goal-plan.ts';
 import type { PlannedTask } from './planned-task.ts';
 import { editableYaml, textNode, yamlText } from './yaml-text.ts';
@@ -20,7 +20,7 @@ export interface PlanSettings extends PlanningKeys, Pick<GoalRequest, 'executor'
   readonly name: string;
   readonly goal: string;
   readonly directory: string | undefined;
-  readonly choices: readonly Choice[];
+  readonly choices: readonly DetectedSetting[];
   /** The keys of the project file. They are not copied into the plan, so that an edit of that file applies to it. */
   readonly projectKeys?: ProjectKeys;
 }

@@ -23,13 +23,13 @@ import type { PlanningEvent } from './goal-plan.ts';
 import { rejectionMessage } from './messages.ts';
 
 /** How many invalid answers end the conversation: the first answer, and two corrections. */
-const MAX_CALLS = 3;
+const MAX_INVALID_ANSWERS = 3;
 
 /** How much of the planner's own words an error message quotes. */
 const MAX_QUOTED_CHARS = 1_000;
 
 /** What a planner is asked for. */
-export interface Assignment {
+export interface PlannerRequest {
   /** The word for the answer in messages. */
   readonly noun: 'plan' | 'proposal';
   readonly rules: readonly string[];
@@ -44,7 +44,7 @@ export type CheckedAnswer<Plan> =
   | { readonly noPlanReason: string }
   | { readonly errors: readonly string[]; readonly said?: string };
 
-export interface Conversation<Plan> extends Assignment {
+export interface PlannerCall<Plan> extends PlannerRequest {
   readonly agent: ConsultedAgent;
   readonly checkout: Worktree;
   readonly cwd: string;
@@ -70,7 +70,7 @@ export interface Conversation<Plan> extends Assignment {
  *   reason of `signal`.
  */
 export async function askPlanner<Plan>(
-  conversation: Conversation<Plan>,
+  conversation: PlannerCall<Plan>,
 ): Promise<{ readonly plan: Plan; readonly usage: Usage | undefined }> {
   const spent: { usage?: Usage | undefined } = {};
   try {
@@ -81,7 +81,7 @@ export async function askPlanner<Plan>(
 }
 
 /** Calls the planner until its answer is valid, and keeps the usage of all calls in `spent`. */
-async function converse<Plan>(conversation: Conversation<Plan>, spent: { usage?: Usage | undefined }): Promise<Plan> {
+async function converse<Plan>(conversation: PlannerCall<Plan>, spent: { usage?: Usage | undefined }): Promise<Plan> {
   const { accept, agent, checkout, confinement, noun, onEvent, signal, timeoutMs } = conversation;
   // An outage is waited out here, up to the time limit: there is no run yet that could be resumed, and a user waits for
   // the plan.
@@ -122,8 +122,8 @@ async function converse<Plan>(conversation: Conversation<Plan>, spent: { usage?:
     const errors = checked.errors.map(plain);
     // The first refusal has the reason; later ones refer to it.
     said = checked.said === undefined ? '' : said || checked.said.trim();
-    if (rejections === MAX_CALLS) {
-      const message = `the planner gave no valid ${noun} in ${MAX_CALLS} attempts: ${errors.join('; ')}${quote('It said', said)}`;
+    if (rejections === MAX_INVALID_ANSWERS) {
+      const message = `the planner gave no valid ${noun} in ${MAX_INVALID_ANSWERS} attempts: ${errors.join('; ')}${quote('It said', said)}`;
       throw new SwarmError('PLANNING_FAILED', message, { errors, ...present({ usage }) });
     }
     onEvent({ type: 'rejected', errors });
@@ -150,7 +150,7 @@ interface CallState {
 }
 
 function executionOf(
-  { agent, checkout, confinement, cwd, environment, onEvent, rules, schema, signal, textFormat }: Conversation<unknown>,
+  { agent, checkout, confinement, cwd, environment, onEvent, rules, schema, signal, textFormat }: PlannerCall<unknown>,
   { attempt, followUp, message, saved, timeoutMs, usage: spent = NO_USAGE }: CallState,
 ): Execution {
   const env = { ...planningMark(checkout.place), RAFT_PLAN_ATTEMPT: String(attempt) };
@@ -177,7 +177,7 @@ function executionOf(
   };
 }
 
-function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: Conversation<unknown>): string {
+function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: PlannerCall<unknown>): string {
   const { code, hold, outcome, output, reason = outcome } = result;
   if (outcome === 'timed-out') {
     const advice = noun === 'plan' ? '; narrow the goal, or plan one part at a time' : '';

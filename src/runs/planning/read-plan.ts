@@ -6,7 +6,7 @@ import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { ownModelOf, searchFor } from '#work/executors/trust/named-agents.ts';
-import type { Choice } from '../config/detect/choice.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectClient } from '../config/detect/client.ts';
 import { executorOf } from '../config/executor-choice.ts';
 import { loadProjectFile } from '../config/project-file.ts';
@@ -32,7 +32,7 @@ export async function readPlan(
   const file = parseTaskFile(name, text, { project });
   const { defaults, executor, into, pr, runGoal, tasks, warnings } = file;
   for (const warning of warnings) warn(warning);
-  const choiceOf = (what: Choice['what'], value: string | null): Choice =>
+  const choiceOf = (what: DetectedSetting['what'], value: string | null): DetectedSetting =>
     [...earlier, projectChoice(what, project)].find((one) => one?.what === what && one.value === value) ?? {
       what,
       value,
@@ -90,7 +90,7 @@ export function summaryOf({ assumptions = [], criteria = [], title }: GoalSummar
  * The client or command that the project file chooses; undefined if it makes no such choice. A file with `verify` and
  * no `setup` has chosen to have no `setup`.
  */
-export function projectChoice(what: Choice['what'], keys: ProjectKeys): Choice | undefined {
+export function projectChoice(what: DetectedSetting['what'], keys: ProjectKeys): DetectedSetting | undefined {
   const value = keys[what === 'client' ? 'executor' : what];
   if (value !== undefined) return { what, value, reason: `set in ${PROJECT_FILE_NAME}`, source: 'project-file' };
   if (what !== 'setup' || keys.verify === undefined) return undefined;

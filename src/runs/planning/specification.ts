@@ -7,7 +7,7 @@ import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
 import { clip, shortened } from '#base/values/text.ts';
 import { decode } from '#integrations/import/source.ts';
 import type { GoalRequest } from './goal-plan.ts';
-import type { Reply } from './messages.ts';
+import type { UserReply } from './messages.ts';
 
 /** The size limit of a specification: about 64,000 tokens, which leaves most of a model's context for the repository. */
 export const MAX_SPECIFICATION_BYTES = 256 * 1024;
@@ -37,7 +37,7 @@ export async function readObjective(request: GoalRequest, cwd: string): Promise<
 }
 
 /** Appends the answered questions to `request`, so that they reach every agent. @throws SwarmError as `checkedText` */
-export function withReplies(request: string, replies: readonly Reply[]): Objective {
+export function withReplies(request: string, replies: readonly UserReply[]): Objective {
   const answered = replies
     .filter(({ answer }) => answer !== '')
     .map(

@@ -9,7 +9,7 @@ import { loadWorkers, workerNotices } from '#swarm/data-dir/node-agents.ts';
 import { readingWarnings } from '#work/attempt/reviewer/agent.ts';
 import { findOwnAgents } from '#work/executors/trust/agent-search.ts';
 import { agentNotices } from '#work/executors/trust/file-trust.ts';
-import { type Caller, type RoleFile, textOfFiles } from '../config/agent-files.ts';
+import { type CallerShell, type RoleFile, textOfFiles } from '../config/agent-files.ts';
 import type { RunContext } from '../record/context.ts';
 import type { PlannedRun } from './plan.ts';
 
@@ -28,7 +28,7 @@ export interface RunAgentFiles {
 }
 
 /** The files of the roles that a run has. @throws SwarmError BAD_INPUT if a file of `--agent-file` is missing or invalid. */
-export async function agentFilesOfRun(run: PlannedRun, { cwd, environment }: Caller): Promise<RunAgentFiles> {
+export async function agentFilesOfRun(run: PlannedRun, { cwd, environment }: CallerShell): Promise<RunAgentFiles> {
   const { roster, worktrees } = run.settings;
   const { isEmbedded } = run.settings;
   const agents = (await loadWorkers(roster)).map((one) => (isEmbedded ? { ...one, executor: 'program' } : one));

@@ -4,7 +4,7 @@ import type { RunContext } from '../record/context.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import type { PlannedRun } from './plan.ts';
 
-export interface Destination {
+export interface RunDestination {
   /** The run that receives the task, or whose result a new run continues; null for the default run. */
   readonly runId: string | null;
   /**
@@ -19,7 +19,7 @@ export interface Destination {
 }
 
 /** The destination of a task that is delivered like the other work of `run`, or of the default run if `run` is undefined. */
-export function destinationIn({ project }: Pick<RunContext, 'project'>, run: RunJson | undefined): Destination {
+export function destinationIn({ project }: Pick<RunContext, 'project'>, run: RunJson | undefined): RunDestination {
   if (run === undefined) return { runId: null, placement: 'added', into: null, pullRequestBase: null };
   const { id: runId, into, state } = run;
   const placement = hasEnded(state) ? 'new' : state === 'running' ? 'added' : 'resumed';
@@ -27,7 +27,7 @@ export function destinationIn({ project }: Pick<RunContext, 'project'>, run: Run
 }
 
 /** The destination of the task of a planned run that continues the result of `run`. */
-export function destinationAfter(run: RunJson, { into, settings }: PlannedRun): Destination {
+export function destinationAfter(run: RunJson, { into, settings }: PlannedRun): RunDestination {
   return { runId: run.id, placement: 'new', into: into ?? null, pullRequestBase: pullRequestBaseIn(settings) };
 }
 

@@ -41,7 +41,7 @@ import type { PlannedRun } from './plan.ts';
 
 const STATUS_TIMEOUT_MS: Millis = 2_000;
 
-export interface Placement {
+export interface RunPlacement {
   readonly folder: SwarmFolder;
   /** Whether the project's swarm was created for this run. */
   readonly isCreated: boolean;
@@ -51,7 +51,7 @@ export interface Placement {
  * Chooses the swarm of a run. That is the project's swarm unless the run cannot use it; the run then gets a private
  * one, with a warning that says why.
  */
-export async function placeRun(run: PlannedRun, context: RunContext): Promise<Placement> {
+export async function placeRun(run: PlannedRun, context: RunContext): Promise<RunPlacement> {
   const { project, warn } = context;
   const { roster } = run.settings;
   const standing = standingSwarm(project);

@@ -18,7 +18,7 @@ import { isJoined, outlineOf } from '#swarm/data-dir/discovery.ts';
 import { chooseRetention } from '#swarm/data-dir/etcd-retention.ts';
 import { readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import type { Workforce } from '#work/executors/registry.ts';
-import { Catalog, type RunEntry } from '../read/catalog.ts';
+import { Catalog, type CatalogEntry } from '../read/catalog.ts';
 import type { RunContext } from '../record/context.ts';
 import { isRunOfFile, type RunSettings, settingsOf, taskFileOf, worksInOriginal } from '../record/settings.ts';
 import { checkTargetCurrent } from '../result/shared-result.ts';
@@ -164,7 +164,7 @@ async function workforceFor(
 }
 
 /** @throws SwarmError BAD_INPUT if this clone has joined the run's swarm, and the run needs the machine that started it. */
-async function checkHostable({ log, run }: RunEntry, { project }: RunContext): Promise<void> {
+async function checkHostable({ log, run }: CatalogEntry, { project }: RunContext): Promise<void> {
   if (!isJoined(outlineOf(log.folder))) return;
   if (!isShared(settingsOf(project, run))) {
     const message = `run ${run.id} was started without --remote, so its work is only on the machine that started it; resume it there`;
@@ -215,16 +215,20 @@ function checkAccepted(tasks: readonly TaskSpec[], workforce: Workforce): void {
   if (reason !== undefined) throw new SwarmError('BAD_INPUT', `cannot change the executor: ${reason}`);
 }
 
-async function findStopped(catalog: Catalog, which: ResumeChoice, context: RunContext): Promise<RunEntry> {
+async function findStopped(catalog: Catalog, which: ResumeChoice, context: RunContext): Promise<CatalogEntry> {
   const entry = which.run === undefined ? await findLatest(catalog, which.file, context) : await catalog.run(which.run);
   checkResumable(entry.run);
   return entry;
 }
 
-async function findLatest(catalog: Catalog, file: string | undefined, { cwd, project }: RunContext): Promise<RunEntry> {
+async function findLatest(
+  catalog: Catalog,
+  file: string | undefined,
+  { cwd, project }: RunContext,
+): Promise<CatalogEntry> {
   const all = await catalog.runs();
   const unfinished = all.filter(({ run }) => !hasEnded(run.state));
-  const isWanted = ({ run }: RunEntry): boolean =>
+  const isWanted = ({ run }: CatalogEntry): boolean =>
     file === undefined || (run.file === null ? file === '-' : isRunOfFile(project, run, resolve(cwd, file)));
   const wanted = unfinished.filter(isWanted);
   const entry =

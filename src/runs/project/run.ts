@@ -18,9 +18,9 @@ import type { Review } from '../host/start.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { withReverts } from '../read/later-reverts.ts';
 import type { SwarmLog } from '../read/log-reader.ts';
-import { pollRun, type RunChange, subscribe, type WaitOptions, type WatchEnd, watchRun } from '../read/watch.ts';
+import { pollRun, type RunChange, type RunWaitOptions, subscribe, type WatchEnd, watchRun } from '../read/watch.ts';
 import { checkUnattendedKeys } from '../record/unattended-keys.ts';
-import type { AddRequest, Submission } from '../submit/add.ts';
+import type { AddRequest, AddResult } from '../submit/add.ts';
 import { targetOf } from '../submit/submit-target.ts';
 
 /**
@@ -30,7 +30,7 @@ import { targetOf } from '../submit/submit-target.ts';
  */
 export type ResumePolicy = 'never' | 'if-unblocked' | 'if-needed-review' | 'always';
 
-export interface Applied<T> {
+export interface AppliedChange<T> {
   readonly result: T;
   /** The state of a run that had no workers and is still unfinished. Absent for other runs, and with the policy `never`. */
   readonly stopped?: { readonly runId: string; readonly resumed: boolean; readonly needsReview: boolean };
@@ -141,7 +141,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   }
 
   /** Waits until the run is not running, or until an abort, without reporting changes. @throws as `watch` */
-  wait(this: NamedRun, options: WaitOptions): Promise<void> {
+  wait(this: NamedRun, options: RunWaitOptions): Promise<void> {
     return pollRun(this, options);
   }
 
@@ -182,7 +182,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   async apply<T>(
     change: (client: TaskClient) => Promise<T>,
     { resume }: { readonly resume: ResumePolicy },
-  ): Promise<Applied<T>> {
+  ): Promise<AppliedChange<T>> {
     const result = await this.connect(change);
     if (resume === 'never' || this.log.isLive) return { result };
     // A run that was running may have stopped just before the change.
@@ -211,7 +211,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   async add(
     request: AddRequest | { readonly continuation: PlannedRun },
     options: { readonly resume: ResumePolicy },
-  ): Promise<Applied<Submission>> {
+  ): Promise<AppliedChange<AddResult>> {
     if ('continuation' in request) {
       const { startUnattended } = await import('../host/detach.ts');
       const runId = await startUnattended(request.continuation, {}, this.context);

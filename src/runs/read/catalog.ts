@@ -16,7 +16,7 @@ import type { ReadContext } from '../record/context.ts';
 import { laterRevertsAmong } from './later-reverts.ts';
 import { SwarmLog } from './log-reader.ts';
 
-export interface RunEntry {
+export interface CatalogEntry {
   readonly log: SwarmLog;
   readonly run: RunJson;
 }
@@ -58,16 +58,16 @@ export class Catalog {
   }
 
   /** Lists the runs of all logs, newest first. */
-  async runs(coverage = this.#coverage): Promise<readonly RunEntry[]> {
+  async runs(coverage = this.#coverage): Promise<readonly CatalogEntry[]> {
     const entries = await this.collect(async (log) => (await log.runs()).map((run) => ({ log, run })), coverage);
     return entries.toSorted((a, b) => b.run.createdAt - a.run.createdAt);
   }
 
   /** Lists the runs as `runs` does, and adds to each what later runs have reverted in it. */
-  async currentRuns(): Promise<readonly RunEntry[]> {
+  async currentRuns(): Promise<readonly CatalogEntry[]> {
     const entries = await this.runs();
     const withLaterReverts = laterRevertsAmong(entries);
-    const current: RunEntry[] = [];
+    const current: CatalogEntry[] = [];
     for (const entry of entries) current.push({ ...entry, run: await withLaterReverts(entry) });
     return current;
   }
@@ -77,8 +77,8 @@ export class Catalog {
    *
    * @throws SwarmError UNKNOWN_RUN with the candidates.
    */
-  async run(name: string): Promise<RunEntry> {
-    const findIn = (entries: readonly RunEntry[]): RunEntry =>
+  async run(name: string): Promise<CatalogEntry> {
+    const findIn = (entries: readonly CatalogEntry[]): CatalogEntry =>
       findRun(
         entries.map((entry) => ({ ...entry.run, entry })),
         name,

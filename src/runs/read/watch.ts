@@ -30,7 +30,7 @@ interface WatchedRun {
   refresh(): Promise<RunJson | undefined>;
 }
 
-export interface WaitOptions {
+export interface RunWaitOptions {
   /** A `settledIndex` of the run. The wait also ends when a task has settled since then. */
   readonly after?: number;
   readonly signal?: AbortSignal | undefined;
@@ -101,12 +101,12 @@ export async function* watchRun(run: WatchedRun, end: WatchEnd, signal?: AbortSi
 }
 
 /**
- * Polls a run until it is not running, or `WaitOptions` end the wait; see `Run.wait`. The record is read only when
+ * Polls a run until it is not running, or `RunWaitOptions` end the wait; see `Run.wait`. The record is read only when
  * `mayHaveChanged` returns true.
  */
 export function pollRun(
   run: WatchedRun,
-  { after = Number.POSITIVE_INFINITY, signal }: WaitOptions,
+  { after = Number.POSITIVE_INFINITY, signal }: RunWaitOptions,
   mayHaveChanged: (record: RunJson) => boolean = () => true,
 ): Promise<void> {
   const isPrivate = run.log.kind === 'private';

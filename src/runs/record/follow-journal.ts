@@ -77,7 +77,7 @@ const schema = z.object({
 });
 
 export type Journal = Readonly<z.output<typeof schema>>;
-export type Round = Readonly<z.output<typeof round>>;
+export type RepairRound = Readonly<z.output<typeof round>>;
 export type RoundItem = Readonly<z.output<typeof item>>;
 export type Tries = Readonly<z.output<typeof tries>>;
 
@@ -101,11 +101,11 @@ export function buildRevision(build: { readonly head: string; readonly isBaseFai
 }
 
 /** The usage of the run and these rounds together. One budget covers them. */
-export function usageWith({ usage }: RunJson, rounds: readonly Round[]): Usage {
+export function usageWith({ usage }: RunJson, rounds: readonly RepairRound[]): Usage {
   return rounds.map(usageOfRound).reduce(addUsage, usage);
 }
 
-export function usageOfRound({ used: { costMicros, tokens, usage } }: Round): Usage {
+export function usageOfRound({ used: { costMicros, tokens, usage } }: RepairRound): Usage {
   return usage ?? { ...NO_USAGE, inputTokens: tokens, costMicros };
 }
 

@@ -10,7 +10,7 @@ import { workingTreesAround } from '#base/state/state-layout.ts';
 import { gitFolder } from '#work/git/place.ts';
 
 /** The directory that has the project's state directory: when the run stored its paths, and now. */
-export interface Move {
+export interface ProjectMove {
   readonly from: string;
   readonly to: string;
 }
@@ -18,7 +18,7 @@ export interface Move {
 interface Search {
   /** The checkout, or the bare repository, that the run has stored. */
   readonly stored: string;
-  readonly home: Move;
+  readonly home: ProjectMove;
   /** Where the command runs. */
   readonly cwd: string | undefined;
   /** A commit by which the run's repository is recognized. */
@@ -46,22 +46,22 @@ export function findCheckout({ commit, cwd, home, stored }: Search): string | un
 }
 
 /** Whether another repository is still at the former location. */
-export function isCopy({ from, to }: Move): boolean {
+export function isCopy({ from, to }: ProjectMove): boolean {
   return from !== to && ![undefined, sharedOf(to)].includes(sharedOf(from));
 }
 
 /** Whether `checkout` belongs to the repository from which the project was copied. */
-export function isOfOriginal(home: Move, checkout: string): boolean {
+export function isOfOriginal(home: ProjectMove, checkout: string): boolean {
   return isCopy(home) && sharedOf(checkout) === sharedOf(home.from);
 }
 
 /** Where `path` is after `move`; undefined if it is outside the directory that moved. */
-export function followMove({ from, to }: Move, path: string): string | undefined {
+export function followMove({ from, to }: ProjectMove, path: string): string | undefined {
   return isWithin(from, path) ? join(to, relative(from, path)) : undefined;
 }
 
 /** Where a path that no longer exists is, if it moved with `move` or with a directory around that. Otherwise `path`. */
-export function movedPath(move: Move, path: string): string {
+export function movedPath(move: ProjectMove, path: string): string {
   if (existsSync(path)) return path;
   const moved = followMove(move, path);
   if (moved !== undefined) return existsSync(moved) || !existsSync(move.from) ? moved : path;
@@ -70,7 +70,7 @@ export function movedPath(move: Move, path: string): string {
 }
 
 /** `path`, or where the first of `moves` has put it, whichever exists. Otherwise `path`. */
-export function existingPath(path: string, moves: readonly Move[]): string {
+export function existingPath(path: string, moves: readonly ProjectMove[]): string {
   return moves.map((move) => movedPath(move, path)).find((moved) => existsSync(moved)) ?? path;
 }
 

@@ -28,7 +28,15 @@ import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { type RunWorktrees, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { possibleRoots } from '#work/worktree/checkout/directory-names.ts';
 import { defaultRoot } from '#work/worktree/checkout/worktree-root.ts';
-import { existingPath, findCheckout, followMove, isCopy, isOfOriginal, type Move, movedPath } from './relocation.ts';
+import {
+  existingPath,
+  findCheckout,
+  followMove,
+  isCopy,
+  isOfOriginal,
+  movedPath,
+  type ProjectMove,
+} from './relocation.ts';
 
 /**
  * The schema of a key's stored value. It lacks the bounds that apply when a file is read, so that the values of every
@@ -221,7 +229,7 @@ function readSettings({ id, settings }: RunJson): z.output<typeof schema> {
   return parsed.data;
 }
 
-function homeMove({ runs }: Project, storedIn: string): Move {
+function homeMove({ runs }: Project, storedIn: string): ProjectMove {
   return { from: dirname(dirname(storedIn)), to: dirname(dirname(runs)) };
 }
 

@@ -9,7 +9,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import type { Authorship } from '#work/worktree/result/base-commits.ts';
-import { Catalog, type RunEntry } from '../read/catalog.ts';
+import { Catalog, type CatalogEntry } from '../read/catalog.ts';
 import { mergedSpecs, type RunStore, readerOf } from '../read/run-store.ts';
 import type { ReadContext } from '../record/context.ts';
 import { settingsOf } from '../record/settings.ts';
@@ -63,7 +63,7 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
 }
 
 /** The runs with these ids that are still in the history, newest first. */
-async function entriesOf(context: ReadContext, ids: readonly string[]): Promise<readonly RunEntry[]> {
+async function entriesOf(context: ReadContext, ids: readonly string[]): Promise<readonly CatalogEntry[]> {
   return ids.length === 0 ? [] : (await new Catalog(context).runs()).filter(({ run }) => ids.includes(run.id));
 }
 

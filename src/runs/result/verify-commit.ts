@@ -10,7 +10,7 @@ import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import type { CheckOutcome, CheckPhase, WaitListener } from '#work/merge-queue/port.ts';
 
 /** The outcome of verifying a commit. `flaky` says how the first of two runs failed. */
-export type Verdict =
+export type CommitVerdict =
   | { readonly kind: 'passed'; readonly flaky?: string }
   | { readonly kind: 'failed'; readonly reason: string; readonly output: string };
 
@@ -35,7 +35,7 @@ interface Check {
  *
  * @throws SwarmError STOPPED after `signal`; the errors of git.
  */
-export async function verifyCommit(commit: string, check: Check): Promise<Verdict> {
+export async function verifyCommit(commit: string, check: Check): Promise<CommitVerdict> {
   try {
     const first = await verifyOnce(commit, check);
     if (first.kind === 'passed') return { kind: 'passed' };

@@ -9,7 +9,7 @@ import { TOP_DIRECTORY, worktreeSpec } from '#consensus/tasks/task/directory.ts'
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { fullIdOf, renameTask } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import { admitTasks, type Besides, type TaskFile, type TaskInput } from '#definitions/task-file/admit.ts';
+import { admitTasks, type KeySources, type TaskFile, type TaskInput } from '#definitions/task-file/admit.ts';
 import { withRunChecks, worktreeStepsOf } from '#definitions/task-file/checks.ts';
 import { type KeyOptions, mergeOptionsOf, START_KEYS, taskDefaults } from '#definitions/task-file/fields.ts';
 import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
@@ -26,7 +26,7 @@ import {
   unusedKeyWarnings,
   withKnownHints,
 } from './submit-checks.ts';
-import type { SubmitContext, Target } from './submit-target.ts';
+import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
 import { checkPlacement, planBranches } from './submit-worktrees.ts';
 import { checkNoWorktrees } from './worktree-plan.ts';
@@ -56,7 +56,7 @@ export interface AddRequest extends Omit<KeyOptions, 'into' | 'tester'> {
   readonly withRecords?: boolean;
 }
 
-export interface Submission {
+export interface AddResult {
   /** The ids of the tasks as the log has them, in the order of the request: `RUN/TASK` in a run. */
   readonly taskIds: readonly FullId[];
   /** The run that has received the tasks; null for the default run. */
@@ -73,8 +73,8 @@ export function isInline(source: AddRequest['tasks']): source is readonly Inline
   return Array.isArray(source);
 }
 
-function admitFor(request: AddRequest, input: TaskInput, besides: Besides): TaskFile {
-  const admitted = admitTasks(input, { ...besides, given: taskDefaults(request), tester: false });
+function admitFor(request: AddRequest, input: TaskInput, sources: KeySources): TaskFile {
+  const admitted = admitTasks(input, { ...sources, given: taskDefaults(request), tester: false });
   if (admitted.origin.tasks.every(({ steps }) => steps === undefined)) checkNoWorktrees(request);
   return admitted;
 }
@@ -84,7 +84,7 @@ export function checkWithoutLog(request: AddRequest, input: TaskInput): void {
   commandOf(admitFor(request, input, { known: 'any', project: request.projectKeys }).tasks);
 }
 
-export async function addTasks(target: Target, request: AddRequest, context: SubmitContext): Promise<Submission> {
+export async function addTasks(target: SubmitTarget, request: AddRequest, context: SubmitContext): Promise<AddResult> {
   const input = request.input ?? (await openTasks(request.tasks));
   const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
   const known = existing.map(({ id }) => id);
@@ -138,7 +138,7 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
  * readers of agent files.
  */
 async function checkAgents(
-  target: Target,
+  target: SubmitTarget,
   context: SubmitContext,
   tasks: readonly TaskSpec[],
 ): Promise<readonly string[]> {
@@ -146,7 +146,7 @@ async function checkAgents(
   return (await import('./named-agents.ts')).checkAddedAgents(target, context, tasks);
 }
 
-function ignoredKeyWarnings(admitted: TaskFile, target: Target): readonly string[] {
+function ignoredKeyWarnings(admitted: TaskFile, target: SubmitTarget): readonly string[] {
   const { executor, into, runGoal } = admitted;
   return [
     ...(into === undefined || into === target.run?.into

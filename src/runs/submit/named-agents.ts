@@ -19,7 +19,7 @@ import { decideUnasked, sandboxModeOf } from '#work/executors/trust/sandbox-trus
 import { sandboxProblem } from '#work/sandbox/availability.ts';
 import { settingsOf } from '../record/settings.ts';
 import { workersHere } from './sharing.ts';
-import type { SubmitContext, Target } from './submit-target.ts';
+import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 
 type Task = Pick<TaskSpec, 'agentName' | 'id'> & Placement;
 
@@ -119,7 +119,7 @@ async function commandsAllowedAnyway(
 
 /** Runs `checkNamedAgents` for tasks that are added to `target`. A machine that only submits leaves the check to the workers. */
 export async function checkAddedAgents(
-  { folder, run }: Target,
+  { folder, run }: SubmitTarget,
   { environment, project }: SubmitContext,
   tasks: readonly TaskSpec[],
 ): Promise<readonly string[]> {

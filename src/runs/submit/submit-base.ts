@@ -23,10 +23,10 @@ import {
 } from '#work/worktree/result/later-base.ts';
 import type { RunSettings } from '../record/settings.ts';
 import { baseWarnings } from '../result/manual-merge.ts';
-import type { Target } from './submit-target.ts';
+import type { SubmitTarget } from './submit-target.ts';
 
 /** Where new tasks are merged. */
-export interface Branches {
+export interface MergePlace {
   readonly place: Pick<WorktreeSpec, 'base' | 'directory' | 'remote' | 'run'> & MergeOptions;
   /** What the user should know about the repository, such as uncommitted changes. */
   readonly notes: readonly string[];
@@ -53,7 +53,7 @@ export async function joinRun(
   run: RunJson & { readonly base: string },
   { merging: stored, worktrees }: RunSettings,
   request: Request,
-): Promise<Branches> {
+): Promise<MergePlace> {
   const { dryRun, remote = worktrees?.remote } = request;
   const kept = {
     run: run.id,
@@ -87,19 +87,19 @@ interface ResultRequest extends Request {
  *
  * @throws SwarmError as `joinRun`.
  */
-export async function joinResult(target: Target, place: RunPlace, request: ResultRequest): Promise<Branches> {
+export async function joinResult(target: SubmitTarget, place: RunPlace, request: ResultRequest): Promise<MergePlace> {
   const { dryRun, latest, remote } = request;
-  const { earlier, hasUnfinished, isSpent, start, tips } = await inspectResult(target, place, request);
+  const { earlier, hasUnfinished, isFullyLanded, start, tips } = await inspectResult(target, place, request);
   const restart = async (): Promise<boolean> => dryRun || restartResult(place, tips, { base: latest.commit, remote });
   const branches = { run: place.run, ...present({ remote }) };
-  if (isSpent && !hasUnfinished && (await restart())) {
+  if (isFullyLanded && !hasUnfinished && (await restart())) {
     if (!dryRun) await recordOrigin(place, latest);
     const merging = { ...mergeOptionsOf(request.earlier), ...request.merging };
     return { place: { ...branches, base: latest.commit, ...merging }, notes: [] };
   }
   const merging = earlier === undefined ? request.merging : inherit(place.run, earlier, request);
   const { base, notes } = await chooseBase(place, { start, latest });
-  const isRestarted = base === latest.commit && isSpent && (await restart());
+  const isRestarted = base === latest.commit && isFullyLanded && (await restart());
   if (base === latest.commit && !dryRun) {
     if (remote !== undefined) await pushBase(place, base, remote);
     await recordOrigin(place, { commit: base, branch: start.branch ?? latest.branch });
@@ -114,13 +114,13 @@ interface ResultState {
   readonly earlier: WorktreeSpec | undefined;
   readonly hasUnfinished: boolean;
   /** Whether the result has no merge queue, and no work that the user's HEAD lacks. */
-  readonly isSpent: boolean;
+  readonly isFullyLanded: boolean;
   /** The latest commit of the user that the result builds on. */
   readonly start: Origin;
   readonly tips: ResultTips;
 }
 
-async function inspectResult({ client }: Target, place: RunPlace, request: ResultRequest): Promise<ResultState> {
+async function inspectResult({ client }: SubmitTarget, place: RunPlace, request: ResultRequest): Promise<ResultState> {
   const { dryRun, latest, remote } = request;
   const queue = await client.query({ kind: 'queue', name: place.run });
   const { finished, unfinished } = await tasksOfResult(client, place.run, queue);
@@ -128,14 +128,14 @@ async function inspectResult({ client }: Target, place: RunPlace, request: Resul
   const known = (await readOrigin(place)) ?? (earlier && { commit: earlier.base, branch: undefined });
   const tips = await readResultTips(place, dryRun ? undefined : remote);
   const commits = [...new Set([tips.pushed, tips.local].filter((tip) => tip !== undefined))];
-  const isSpent = queue === null && (await allLanded(place, commits, { latest, start: known }));
+  const isFullyLanded = queue === null && (await allLanded(place, commits, { latest, start: known }));
   const start = known ?? (await guessStart(place, commits[0], latest));
-  return { earlier, hasUnfinished: unfinished !== undefined, isSpent, start, tips };
+  return { earlier, hasUnfinished: unfinished !== undefined, isFullyLanded, start, tips };
 }
 
 /** The `WorktreeSpec` of an unfinished task of the result, or else that of its latest merged one. */
 async function tasksOfResult(
-  client: Target['client'],
+  client: SubmitTarget['client'],
   run: string,
   queue: QueueView | null,
 ): Promise<{ readonly unfinished?: WorktreeSpec; readonly finished?: WorktreeSpec }> {

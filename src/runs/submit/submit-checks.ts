@@ -26,7 +26,7 @@ import { loadProjectFile } from '../config/project-file.ts';
 import { isInsideTask } from '../record/own-work.ts';
 import { settingsOf } from '../record/settings.ts';
 import { checkUnattendedKeys, type UnattendedKeys } from '../record/unattended-keys.ts';
-import type { SubmitContext, Target } from './submit-target.ts';
+import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 import { defaultsOf } from './submit-worktrees.ts';
 
 /**
@@ -35,7 +35,7 @@ import { defaultsOf } from './submit-worktrees.ts';
  *
  * @throws SwarmError as `loadProjectFile`
  */
-export async function projectKeysOf(run: Target['run'], context: SubmitContext): Promise<ProjectKeys> {
+export async function projectKeysOf(run: SubmitTarget['run'], context: SubmitContext): Promise<ProjectKeys> {
   if (run === undefined) return (await loadProjectFile(context))?.keys ?? {};
   const { besides, defaults = {} } = settingsOf(context.project, run);
   const { project = {} } = besides;
@@ -58,7 +58,7 @@ export function unusedKeyWarnings(keys: ProjectKeys, tasks: readonly TaskSpec[])
  * defaults name one.
  */
 export async function defaultsFor(
-  target: Target,
+  target: SubmitTarget,
   context: SubmitContext,
   projectKeys: ProjectKeys = {},
 ): Promise<TaskDefaults> {
@@ -129,7 +129,7 @@ function loosenedStep({ worktree }: TaskSpec, defaults: TaskDefaults): string | 
  * @throws SwarmError LEVEL_TOO_LOW if a task has a key that a member of the swarm would not apply.
  */
 export async function checkLevelForChecks(
-  target: Target,
+  target: SubmitTarget,
   specs: readonly ((CheckSpec & SandboxSpec & UnattendedKeys) | undefined)[],
 ): Promise<void> {
   await checkUnattendedKeys(target.client, specs);
@@ -142,14 +142,14 @@ export async function checkLevelForChecks(
 }
 
 /** Removes the hints `goal` and `files` if a member of the swarm would not know them. */
-export async function withKnownHints(target: Target, specs: readonly TaskSpec[]): Promise<readonly TaskSpec[]> {
+export async function withKnownHints(target: SubmitTarget, specs: readonly TaskSpec[]): Promise<readonly TaskSpec[]> {
   const hasHints = specs.some(({ files, goal }) => (goal ?? files) !== undefined);
   if (!hasHints || (await olderLevelOf(target)) === undefined) return specs;
   return specs.map(({ files: _files, goal: _goal, ...spec }) => spec);
 }
 
 /** The swarm's log level, if it is below that of runs. */
-async function olderLevelOf({ client, run }: Target): Promise<number | undefined> {
+async function olderLevelOf({ client, run }: SubmitTarget): Promise<number | undefined> {
   if (run !== undefined) return undefined;
   const { level } = await client.query({ kind: 'overview' });
   return level < RUN_LEVEL ? level : undefined;

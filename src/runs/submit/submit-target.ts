@@ -6,7 +6,7 @@ import type { RunContext } from '../record/context.ts';
 
 export type SubmitContext = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project'>;
 
-export interface Target {
+export interface SubmitTarget {
   /** A client that sees only the tasks of the run, under their bare ids. */
   readonly client: TaskClient;
   readonly folder: SwarmFolder;
@@ -18,7 +18,7 @@ export interface Target {
 export function targetOf(
   { folder, record }: { readonly folder: SwarmFolder; readonly record: RunJson | undefined },
   client: TaskClient,
-): Target {
+): SubmitTarget {
   return { client: record === undefined ? withoutRuns(client) : client, folder, run: record };
 }
 

@@ -16,7 +16,7 @@ import type { Overview } from '#swarm/port.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { settingsOf } from '../record/settings.ts';
 import { checkReviews } from './review-preflight.ts';
-import type { SubmitContext, Target } from './submit-target.ts';
+import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 
 /** The capabilities of one worker. */
 type Worker = readonly string[];
@@ -35,7 +35,7 @@ const MAX_IDS = 5;
 /** What the user should know about tasks, with bare ids, that were just added to `target`. */
 export async function warningsAbout(
   tasks: readonly TaskSpec[],
-  target: Target,
+  target: SubmitTarget,
   context: SubmitContext,
 ): Promise<readonly string[]> {
   if (tasks.length === 0) return [];
@@ -51,7 +51,7 @@ export async function warningsAbout(
 /** The sandbox warnings for tasks of the default run. Any other run has given these warnings when it started. */
 async function swarmSandboxWarnings(
   tasks: readonly TaskSpec[],
-  { folder, run }: Target,
+  { folder, run }: SubmitTarget,
   { environment }: SubmitContext,
 ): Promise<readonly string[]> {
   if (run !== undefined || !tasks.some((task) => isPrompt(task) || task.sandbox === 'strict')) return [];
@@ -65,7 +65,7 @@ async function swarmSandboxWarnings(
  */
 async function reviewWarnings(
   tasks: readonly TaskSpec[],
-  { folder, run }: Target,
+  { folder, run }: SubmitTarget,
   { environment, project }: SubmitContext,
 ): Promise<readonly string[]> {
   if (tasks.every(({ worktree }) => worktree?.review === undefined)) return [];
@@ -93,7 +93,7 @@ export function stoppedWarning(run: RunJson, context: SubmitContext): string {
  */
 async function findStranded(
   tasks: readonly TaskSpec[],
-  target: Target,
+  target: SubmitTarget,
   context: SubmitContext,
 ): Promise<readonly Stranded[]> {
   const { instances } = await target.client.query({ kind: 'overview' });
@@ -106,7 +106,7 @@ async function findStranded(
 }
 
 async function expectedWorkers(
-  { folder, run }: Target,
+  { folder, run }: SubmitTarget,
   instances: Overview['instances'],
   { project }: SubmitContext,
 ): Promise<readonly Worker[]> {
@@ -163,7 +163,7 @@ async function workersOf(roster: Roster): Promise<readonly Worker[]> {
   return (await Promise.all(workers)).flat();
 }
 
-async function warningOf(group: Stranded, target: Target, context: SubmitContext): Promise<string> {
+async function warningOf(group: Stranded, target: SubmitTarget, context: SubmitContext): Promise<string> {
   const { tasks, why } = group;
   const { run } = target;
   const inLog = (id: string): string => (run === undefined ? id : qualifiedId(run.id, id));
@@ -186,7 +186,7 @@ async function warningOf(group: Stranded, target: Target, context: SubmitContext
 
 async function workerRemedy(
   { needsExecutorOnly, tasks: [first] }: Stranded,
-  { folder }: Target,
+  { folder }: SubmitTarget,
   context: SubmitContext,
 ): Promise<readonly string[]> {
   // A swarm that is embedded in a program, or on another machine, has no supervisor here.

@@ -20,8 +20,8 @@ import { fetchRun, pushResult } from '#work/worktree/result/remote.ts';
 import { settingsOf } from '../record/settings.ts';
 import { checkResult } from '../result/manual-merge.ts';
 import { checkStrict } from './strict-checks.ts';
-import { type Branches, inherit, joinResult, joinRun } from './submit-base.ts';
-import type { SubmitContext, Target } from './submit-target.ts';
+import { inherit, joinResult, joinRun, type MergePlace } from './submit-base.ts';
+import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 import { checkTasksIn } from './task-checks.ts';
 import { directoryOf } from './task-directories.ts';
 import { isSharedResult, runName, SINGLE_TASKS, STRICT_TASKS, unusedRunName } from './worktree-plan.ts';
@@ -41,7 +41,7 @@ interface BranchRequest extends Pick<SubmitContext, 'cwd' | 'project'> {
 }
 
 /** The values of a run's plan for tasks that do not set their own; none for the default run. */
-export function defaultsOf({ run }: Target, { project }: Pick<SubmitContext, 'project'>): TaskDefaults {
+export function defaultsOf({ run }: SubmitTarget, { project }: Pick<SubmitContext, 'project'>): TaskDefaults {
   if (run === undefined) return {};
   const { besides, defaults } = settingsOf(project, run);
   return defaults ?? { ...besides.otherwise, ...besides.given };
@@ -55,7 +55,7 @@ export function defaultsOf({ run }: Target, { project }: Pick<SubmitContext, 'pr
  * @throws SwarmError BAD_INPUT if worktrees cannot be created, or the result has another `history`; DISK_FULL;
  *   LEVEL_TOO_LOW for `history` or `batch` in a swarm without merge queues.
  */
-export async function planBranches(target: Target, request: BranchRequest): Promise<Branches> {
+export async function planBranches(target: SubmitTarget, request: BranchRequest): Promise<MergePlace> {
   const directory = await defaultDirectory(target, request);
   const { notes, place } = await chooseBranches(target, request);
   return { notes, place: { ...place, ...present({ directory }) } };
@@ -63,7 +63,7 @@ export async function planBranches(target: Target, request: BranchRequest): Prom
 
 /** Where the workers would execute a task that has no worktree: where the run, or else the swarm, was started. */
 async function defaultDirectory(
-  { client, folder, run }: Target,
+  { client, folder, run }: SubmitTarget,
   { project }: Pick<SubmitContext, 'project'>,
 ): Promise<string | undefined> {
   if (run !== undefined) {
@@ -82,7 +82,7 @@ async function defaultDirectory(
  * @throws SwarmError BAD_INPUT with the cause; SANDBOX_UNAVAILABLE.
  */
 export async function checkPlacement(
-  { run }: Target,
+  { run }: SubmitTarget,
   { cwd, environment, project }: SubmitContext,
   tasks: readonly TaskSpec[],
 ): Promise<readonly string[]> {
@@ -97,7 +97,7 @@ export async function checkPlacement(
   return [...warnings, ...(await checkTasksIn(repository, tasks, environment))];
 }
 
-async function chooseBranches(target: Target, request: BranchRequest): Promise<Branches> {
+async function chooseBranches(target: SubmitTarget, request: BranchRequest): Promise<MergePlace> {
   const { run } = target;
   const { dryRun, joined, merging, project, remote = joined?.remote } = request;
   if (run !== undefined && run.base !== null && (joined?.run ?? run.id) === run.id) {
@@ -113,7 +113,7 @@ async function chooseBranches(target: Target, request: BranchRequest): Promise<B
   return { place, notes: [...notes, note] };
 }
 
-async function planOutsideRuns(target: Target, request: BranchRequest): Promise<Branches> {
+async function planOutsideRuns(target: SubmitTarget, request: BranchRequest): Promise<MergePlace> {
   const { cwd, dryRun, file, joined, merging, tasks } = request;
   const { level } = await target.client.query({ kind: 'overview' });
   if (level < QUEUE_LEVEL) checkNoMergeOptions(merging, level);
@@ -138,7 +138,7 @@ async function planOutsideRuns(target: Target, request: BranchRequest): Promise<
  * Chooses the shared result that tasks without a run join. A task follows its dependency, so that the log rejects
  * another sandbox and the task does not start without that work.
  */
-async function sharedResultFor(target: Target, { sandbox, tasks }: BranchRequest): Promise<string> {
+async function sharedResultFor(target: SubmitTarget, { sandbox, tasks }: BranchRequest): Promise<string> {
   const needed = (await worktreeOfDependency(target, tasks))?.run;
   if (needed !== undefined && isSharedResult(needed)) return needed;
   const mode = tasks.find(({ spec, steps }) => (steps ?? spec.worktree) !== undefined)?.spec.sandbox ?? sandbox;
@@ -165,7 +165,7 @@ function checkNoMergeOptions(merging: MergeOptions, level: number): void {
  * Chooses the branches in a swarm below `QUEUE_LEVEL`. There a task cannot bring a newer base, so the shared result is
  * reset to HEAD once HEAD contains it.
  */
-async function planWithoutQueue({ cwd, dryRun, remote }: BranchRequest): Promise<Branches> {
+async function planWithoutQueue({ cwd, dryRun, remote }: BranchRequest): Promise<MergePlace> {
   const { base, repository, root } = await checkRepository(cwd);
   const place = { repository, root, run: SINGLE_TASKS };
   if (!dryRun) {
@@ -177,7 +177,7 @@ async function planWithoutQueue({ cwd, dryRun, remote }: BranchRequest): Promise
   return { place: result, notes: dryRun ? [] : await checkResult(cwd, result) };
 }
 
-async function planFileBranches(file: string, { cwd, merging, remote }: BranchRequest): Promise<Branches> {
+async function planFileBranches(file: string, { cwd, merging, remote }: BranchRequest): Promise<MergePlace> {
   // The second worktree is for merging.
   const { base, notes, repository, root } = await checkRepository(cwd, { count: 2, taskFile: file });
   const place = { repository, root, run: await unusedRunName(repository, runName(file, new Date())) };
@@ -191,7 +191,7 @@ async function planFileBranches(file: string, { cwd, merging, remote }: BranchRe
  * only if both are merged into the same result branch.
  */
 async function worktreeOfDependency(
-  { client }: Target,
+  { client }: SubmitTarget,
   tasks: readonly UnplacedTask[],
 ): Promise<WorktreeSpec | undefined> {
   const own = new Set(tasks.map(({ spec }) => spec.id));

@@ -10,8 +10,8 @@ import {
   DOMAIN_LABEL_FORMAT,
   encodeRequest,
   type Plan,
-  type PlanOptions,
   type PolicyChanges,
+  type QuorumPlanOptions,
   type QuorumStatus,
   type Request,
   type Responses,
@@ -22,7 +22,7 @@ export interface QuorumManager {
   /** What the coordinator observes of each member, and how well the voters hold up. */
   status(): Promise<QuorumStatus>;
   /** The voters as they should be, and the steps to get there. Changes nothing. @throws SwarmError BAD_INPUT */
-  plan(wish?: PlanOptions): Promise<Plan>;
+  plan(wish?: QuorumPlanOptions): Promise<Plan>;
   /**
    * Applies a plan; by default the one that `plan()` would return now.
    *
@@ -75,7 +75,7 @@ export function quorumManager(
       throw reworded(error, message);
     }
   };
-  const plan = (wish: PlanOptions = {}): Promise<Plan> => ask({ op: 'plan', wish });
+  const plan = (wish: QuorumPlanOptions = {}): Promise<Plan> => ask({ op: 'plan', wish });
   return {
     plan,
     status: () => ask({ op: 'status' }),

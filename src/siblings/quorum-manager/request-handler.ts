@@ -24,7 +24,7 @@ import {
   LEADER_ONLY,
   type MemberView,
   type Plan,
-  type PlanOptions,
+  type QuorumPlanOptions,
   type QuorumStatus,
   type Report,
   type Request,
@@ -149,7 +149,7 @@ export class QuorumRequestHandler {
   }
 
   /** The operator who asks for a plan has decided not to wait for the policy's full times. */
-  async #plan(wish: PlanOptions): Promise<Plan> {
+  async #plan(wish: QuorumPlanOptions): Promise<Plan> {
     const { host } = this.#options;
     await host.readBarrier();
     const observations = await this.#observe();

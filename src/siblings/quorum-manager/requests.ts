@@ -98,7 +98,7 @@ const schema = z.discriminatedUnion('op', [
 export type Request = z.output<typeof schema>;
 
 /** Options of a plan. Default: the policy in force. */
-export type PlanOptions = z.output<typeof wish>;
+export type QuorumPlanOptions = z.output<typeof wish>;
 
 /** Changes of the policy; what is missing stays. */
 export type PolicyChanges = z.output<typeof changes>;

@@ -22,7 +22,7 @@ import { loadProjectFile } from '#runs/config/project-file.ts';
 import { Project, type TaskLookup } from '#runs/project/project.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { checkSender } from '#runs/record/own-work.ts';
-import type { Submission } from '#runs/submit/add.ts';
+import type { AddResult } from '#runs/submit/add.ts';
 import { execute } from '#swarm/client/task-requests.ts';
 import { lineCommentText } from '#views/line-comments.ts';
 import { choicesFor } from './cards.ts';
@@ -102,7 +102,7 @@ export async function taskNameOf(run: ShownRun, id: string): Promise<string> {
 }
 
 /** Submits a task. Unless it or the project file sets `workspace`, it works where the latest task does. */
-export async function addTask(actor: Actor, run: ShownRun, body: unknown): Promise<Submission> {
+export async function addTask(actor: Actor, run: ShownRun, body: unknown): Promise<AddResult> {
   const given = parseBody('task', body) as InlineTask;
   const { runId } = run;
   // Nothing would take the task, or it would be added to the run that has started the swarm.

@@ -15,7 +15,7 @@ import { Project } from '#runs/project/project.ts';
 import type { Run } from '#runs/project/run.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { isInsideTask } from '#runs/record/own-work.ts';
-import type { Submission } from '#runs/submit/add.ts';
+import type { AddResult } from '#runs/submit/add.ts';
 import type { TaskWithAttachments } from '#runs/submit/attachments.ts';
 import { holdLines } from '#swarm/client/account-holds.ts';
 import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
@@ -125,7 +125,7 @@ export class Session {
   /** Adds tasks; see `submitTasks`. A worker adds them only to its own run, whose budget it must not leave. */
   async submit(
     request: Omit<SubmitRequest, 'tasks'> & { readonly tasks: readonly TaskWithAttachments[] },
-  ): Promise<Submission> {
+  ): Promise<AddResult> {
     const [{ attachmentContext, checkAgentVariables }, { attachToTasks }, { submitTasks }] = await Promise.all([
       import('#runs/delegate/delegated-plan.ts'),
       import('#runs/submit/attachments.ts'),

@@ -17,7 +17,7 @@ import { leaseOf, type TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { afterMerge, afterRejection } from './machines.ts';
 import { returnWork } from './merge-request.ts';
-import { fenceOf, findQueue, type HeldQueue, type Requester, vacate, wakeStandby } from './queue-lease.ts';
+import { fenceOf, findQueue, type LeasedQueue, type Requester, vacate, wakeStandby } from './queue-lease.ts';
 import { isMergeable, type MergeDecision, type QueueRecord } from './queue-record.ts';
 
 type Decide = CommandOf<'decide-merge'>;
@@ -54,7 +54,7 @@ function isRepair({ tasks }: MachineState, taskId: string): boolean {
   return tasks.get(taskId)?.replannedFor === 'defects';
 }
 
-function whyNotAtHead({ decision, head, name }: HeldQueue, commit: string): Refusal | undefined {
+function whyNotAtHead({ decision, head, name }: LeasedQueue, commit: string): Refusal | undefined {
   if (decision !== undefined) return refuse('WRONG_STATE', `the previous merge of ${name} is not recorded yet`);
   return commit === head ? undefined : refuse('WRONG_STATE', `the head of ${name} is ${head}, not ${commit}`);
 }

@@ -21,7 +21,7 @@ import {
 } from './machines.ts';
 import { baseFailureNotice, isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
 
-export type HeldQueue = QueueRecord & Required<Pick<QueueRecord, 'lease'>>;
+export type LeasedQueue = QueueRecord & Required<Pick<QueueRecord, 'lease'>>;
 export type Requester = TaskRecord & { readonly merge: MergeRequest };
 
 export function startQueue(change: Change, { head, queue, task }: CommandOf<'start-queue'>): TaskResult<'start-queue'> {
@@ -136,7 +136,7 @@ function explainDelay(change: Change, name: string, reason: string): void {
   }
 }
 
-function emitOutput({ events, state }: Change, { lease, name }: HeldQueue, output: string): void {
+function emitOutput({ events, state }: Change, { lease, name }: LeasedQueue, output: string): void {
   const text = clip(output, MAX_PROGRESS_CHARS);
   for (const record of requestersOf(state, name)) {
     if (record.merge.status !== 'verifying') continue;
@@ -216,7 +216,7 @@ export function requestersOf({ index, tasks }: MachineState, name: string): read
 }
 
 /** The queue that is held under this fence. Otherwise STALE_FENCE, so that the old holder stops. */
-export function findQueue({ queues }: MachineState, { fence, queue: name }: QueueFence): HeldQueue | Refusal {
+export function findQueue({ queues }: MachineState, { fence, queue: name }: QueueFence): LeasedQueue | Refusal {
   const queue = queues.get(name);
   if (queue?.lease?.fence === fence) return { ...queue, lease: queue.lease };
   const holder = queue?.lease === undefined ? 'has no holder' : `is held by ${queue.lease.holder}`;

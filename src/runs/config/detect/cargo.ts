@@ -3,19 +3,19 @@ import { posix } from 'node:path';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { tableAt } from '#base/values/table.ts';
 import {
+  type Detections,
   type Ecosystem,
-  type Findings,
   found,
   manifestPath,
   neither,
   notInstalled,
+  type PackageRoot,
   readToml,
-  type Site,
 } from './ecosystem.ts';
 
 export const cargo: Ecosystem = { language: 'Rust', manifests: ['Cargo.toml'], detect };
 
-async function detect(site: Site): Promise<Findings> {
+async function detect(site: PackageRoot): Promise<Detections> {
   const { tree, directory, from } = site;
   const path = manifestPath(site);
   const manifest = await readToml(tree, directory, site.manifest);
@@ -33,7 +33,7 @@ async function detect(site: Site): Promise<Findings> {
 }
 
 /** The directory in which the package's `Cargo.lock` belongs: the root of its workspace, or else its own. */
-async function workspaceRootOf({ tree, directory }: Site): Promise<string> {
+async function workspaceRootOf({ tree, directory }: PackageRoot): Promise<string> {
   if (tree.has(directory, 'Cargo.lock')) return directory;
   for (const candidate of upwardsFrom(directory)) {
     const workspace = tableAt(await readToml(tree, candidate, 'Cargo.toml'), 'workspace');

@@ -1,5 +1,5 @@
 /** A setting that was detected, or looked for in vain. */
-export interface Choice {
+export interface DetectedSetting {
   readonly what: 'client' | 'setup' | 'verify';
   /** The name of an executor, or a shell command. Null if there is none to use. */
   readonly value: string | null;

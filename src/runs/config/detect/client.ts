@@ -1,6 +1,6 @@
 /** Chooses the executor for a user who has named none. No client is started, so its login is not checked. */
 import { createExecutor } from '#work/executors/registry.ts';
-import type { Choice } from './choice.ts';
+import type { DetectedSetting } from './choice.ts';
 
 /** The supported clients, in order of preference. */
 const CLIENTS = [
@@ -14,7 +14,7 @@ const CLIENTS = [
  * The first client whose override variable is set, else the first in `PATH`, else the API executor if it has credentials.
  * A variable that names no executable gives no value, because another client would use another account.
  */
-export async function detectClient(environment: NodeJS.ProcessEnv): Promise<Choice> {
+export async function detectClient(environment: NodeJS.ProcessEnv): Promise<DetectedSetting> {
   const problemOf = async (name: Parameters<typeof createExecutor>[0]): Promise<string | undefined> =>
     (await createExecutor(name)).preflight?.(environment);
   const named = CLIENTS.find(({ variable }) => (environment[variable] ?? '') !== '');
@@ -33,6 +33,6 @@ export async function detectClient(environment: NodeJS.ProcessEnv): Promise<Choi
   return choice(null, `none of ${programs} is in PATH, and ANTHROPIC_API_KEY is not set`);
 }
 
-function choice(value: string | null, reason: string): Choice {
+function choice(value: string | null, reason: string): DetectedSetting {
   return { what: 'client', value, reason };
 }

@@ -7,15 +7,15 @@ import { absolutePath } from '#base/shell/program.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { cargo } from './cargo.ts';
-import type { Choice } from './choice.ts';
+import type { DetectedSetting } from './choice.ts';
 import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';
-import type { Ecosystem, Finding, Findings, Site, Step } from './ecosystem.ts';
+import type { DetectedStep, Detection, Detections, Ecosystem, PackageRoot } from './ecosystem.ts';
 import { go } from './go.ts';
 import { make } from './make.ts';
 import { maven } from './maven.ts';
 import { node } from './node.ts';
 import { python } from './python.ts';
-import { Tree } from './tree.ts';
+import { GitTree } from './tree.ts';
 
 const LANGUAGES: readonly Ecosystem[] = [node, python, cargo, go, maven];
 const MANIFESTS = ['package.json', 'pyproject.toml', 'requirements.txt', 'Cargo.toml', 'go.mod', 'pom.xml', 'Makefile'];
@@ -23,9 +23,9 @@ const MANIFESTS = ['package.json', 'pyproject.toml', 'requirements.txt', 'Cargo.
 /** The most projects side by side that are examined. With more, the user has to say which matter. */
 const MAX_SUBPROJECTS = 4;
 
-type Project = Findings & TestedProject;
+type Project = Detections & TestedProject;
 
-interface Search extends Pick<Site, 'isInstalled' | 'tree'> {
+interface Search extends Pick<PackageRoot, 'isInstalled' | 'tree'> {
   /** The directory in which the commands will start. */
   readonly start: string;
 }
@@ -39,10 +39,10 @@ interface Search extends Pick<Site, 'isInstalled' | 'tree'> {
 export async function detectCommands(
   directory: string,
   environment: NodeJS.ProcessEnv = process.env,
-): Promise<Choice[]> {
+): Promise<DetectedSetting[]> {
   const repository = await findRepository(directory);
   const start = relative(repository, realpathSync.native(directory)) || '.';
-  const tree = await Tree.open(repository);
+  const tree = await GitTree.open(repository);
   const lookup = { cwd: '/', environment: { PATH: absolutePath(environment.PATH) } };
   const isInstalled = (program: string): boolean => 'path' in findProgram({ ...lookup, program });
   const { projects, remarks } = await findProjects({ tree, start, isInstalled });
@@ -101,11 +101,11 @@ async function projectsIn(directory: string, { isInstalled, start, tree }: Searc
   return projects.some(hasTests) ? projects : [...projects, ...(await detect(make))];
 }
 
-function hasTests({ verify }: Findings): boolean {
+function hasTests({ verify }: Detections): boolean {
   return verify.steps.length > 0;
 }
 
-function commandLine(steps: readonly Step[], start: string): string | null {
+function commandLine(steps: readonly DetectedStep[], start: string): string | null {
   const commands = steps.map(({ command, directory }) => {
     const path = posix.relative(`/${start}`, `/${directory}`);
     // With `./`, the name is neither an option nor looked up in CDPATH.
@@ -115,7 +115,7 @@ function commandLine(steps: readonly Step[], start: string): string | null {
 }
 
 /** The evidence for the commands, then what they leave out. */
-function reasonOf(findings: readonly Finding[], remarks: readonly string[]): string {
+function reasonOf(findings: readonly Detection[], remarks: readonly string[]): string {
   const used = findings.filter(({ steps }) => steps.length > 0);
   const unused = findings.filter(({ steps }) => steps.length === 0);
   return [...new Set([...[...used, ...unused].map(({ reason }) => reason), ...remarks])].join('; ');

@@ -1,7 +1,7 @@
 /** Finds the parts of a repository that the detected tests leave out. */
 import { posix } from 'node:path';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
-import type { Tree } from './tree.ts';
+import type { GitTree } from './tree.ts';
 
 /** The names of each language's source files and manifests, whether or not its commands can be detected. */
 const LANGUAGES = {
@@ -43,7 +43,7 @@ export interface TestedProject {
 }
 
 /** Describes the code below `start` that belongs to none of the `projects`, by language, the largest part first. */
-export function findUntestedParts(tree: Tree, start: string, projects: readonly TestedProject[]): readonly string[] {
+export function findUntestedParts(tree: GitTree, start: string, projects: readonly TestedProject[]): readonly string[] {
   const paths = tree.below('.');
   const lockedDirectories = new Set(paths.filter((path) => LOCK_FILE.test(path)).map(posix.dirname));
   const ownFiles = tree.below(start).filter(isOwnCode);

@@ -4,11 +4,11 @@ import { posix } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import type { Table } from '#base/values/table.ts';
 import type { Language } from './coverage.ts';
-import type { Tree } from './tree.ts';
+import type { GitTree } from './tree.ts';
 
 /** A directory to examine. Paths are relative to the top of the repository. */
-export interface Site {
-  readonly tree: Tree;
+export interface PackageRoot {
+  readonly tree: GitTree;
   readonly directory: string;
   /** Where to start a tool that searches parent directories for its manifest, so that it finds this one. */
   readonly from: string;
@@ -17,20 +17,20 @@ export interface Site {
   isInstalled(program: string): boolean;
 }
 
-export interface Step {
+export interface DetectedStep {
   readonly directory: string;
   readonly command: string;
 }
 
 /** Commands that run in order, with their evidence; or no commands, and why. */
-export interface Finding {
-  readonly steps: readonly Step[];
+export interface Detection {
+  readonly steps: readonly DetectedStep[];
   readonly reason: string;
 }
 
-export interface Findings {
-  readonly setup: Finding;
-  readonly verify: Finding;
+export interface Detections {
+  readonly setup: Detection;
+  readonly verify: Detection;
 }
 
 export interface Ecosystem {
@@ -38,31 +38,31 @@ export interface Ecosystem {
   readonly language?: Language;
   /** File names that mark a project. */
   readonly manifests: readonly string[];
-  detect(site: Site): Promise<Findings>;
+  detect(site: PackageRoot): Promise<Detections>;
 }
 
-export function found(directory: string, command: string, reason: string): Finding {
+export function found(directory: string, command: string, reason: string): Detection {
   return { steps: [{ directory, command }], reason };
 }
 
-export function none(reason: string): Finding {
+export function none(reason: string): Detection {
   return { steps: [], reason };
 }
 
-export function neither(reason: string): Findings {
+export function neither(reason: string): Detections {
   return { setup: none(reason), verify: none(reason) };
 }
 
-export function notInstalled(program: string, evidence: string): Findings {
+export function notInstalled(program: string, evidence: string): Detections {
   return neither(`${evidence} requires ${program}, which is not in PATH`);
 }
 
-export function manifestPath({ directory, manifest }: Site): string {
+export function manifestPath({ directory, manifest }: PackageRoot): string {
   return posix.join(directory, manifest);
 }
 
 /** Parses a committed TOML file. Returns undefined if it is invalid, and an empty table if it is missing. */
-export async function readToml(tree: Tree, directory: string, name: string): Promise<Table | undefined> {
+export async function readToml(tree: GitTree, directory: string, name: string): Promise<Table | undefined> {
   try {
     return parseToml(await tree.read(directory, name), { integersAsBigInt: 'asNeeded' });
   } catch (error) {

@@ -2,19 +2,19 @@
 import { posix } from 'node:path';
 import { shellWord } from '#base/values/shell-word.ts';
 import {
+  type Detections,
   type Ecosystem,
-  type Findings,
   found,
   manifestPath,
   neither,
   none,
   notInstalled,
-  type Site,
+  type PackageRoot,
 } from './ecosystem.ts';
 
 export const go: Ecosystem = { language: 'Go', manifests: ['go.work', 'go.mod'], detect };
 
-async function detect(site: Site): Promise<Findings> {
+async function detect(site: PackageRoot): Promise<Detections> {
   const { tree, directory } = site;
   const path = manifestPath(site);
   if (!site.isInstalled('go')) return notInstalled('go', path);

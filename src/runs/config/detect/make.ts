@@ -1,13 +1,13 @@
 /** Detects the commands in Makefiles. Included files and computed targets are not read. */
 import {
+  type Detections,
   type Ecosystem,
-  type Findings,
   found,
   manifestPath,
   neither,
   none,
   notInstalled,
-  type Site,
+  type PackageRoot,
 } from './ecosystem.ts';
 
 /** The detector for Makefiles. Their names are in the order in which GNU make tries them. */
@@ -20,7 +20,7 @@ const SETUP_TARGETS = ['setup', 'deps'];
 /** The targets and prerequisites of a rule, but not of an assignment such as `test := 1` or `test: FLAGS = -v`. */
 const RULE = /^(?!\t)([^:=#]+)::?(?![:=])([^=#;]*)(?:$|[#;])/;
 
-async function detect(site: Site): Promise<Findings> {
+async function detect(site: PackageRoot): Promise<Detections> {
   const { tree, directory } = site;
   const path = manifestPath(site);
   const lines = (await tree.read(directory, site.manifest)).replaceAll('\\\n', ' ').split('\n');

@@ -2,7 +2,15 @@
 import { posix } from 'node:path';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import { type Ecosystem, type Findings, found, manifestPath, none, notInstalled, type Site } from './ecosystem.ts';
+import {
+  type Detections,
+  type Ecosystem,
+  found,
+  manifestPath,
+  none,
+  notInstalled,
+  type PackageRoot,
+} from './ecosystem.ts';
 
 export const maven: Ecosystem = { language: 'JVM', manifests: ['pom.xml'], detect };
 
@@ -12,7 +20,7 @@ export const maven: Ecosystem = { language: 'JVM', manifests: ['pom.xml'], detec
  */
 const FILE_LOCKS = '-Daether.syncContext.named.factory=file-lock -Daether.syncContext.named.nameMapper=file-gav';
 
-async function detect(site: Site): Promise<Findings> {
+async function detect(site: PackageRoot): Promise<Detections> {
   const { tree, directory } = site;
   const root = await reactorRootOf(site);
   const hasWrapper = tree.has(root, 'mvnw') && tree.has(root, '.mvn/wrapper/maven-wrapper.properties');
@@ -29,7 +37,7 @@ async function detect(site: Site): Promise<Findings> {
 }
 
 /** The outermost project that has the site's as a module, directly or through others. */
-async function reactorRootOf({ tree, directory }: Site): Promise<string> {
+async function reactorRootOf({ tree, directory }: PackageRoot): Promise<string> {
   let root = directory;
   for (const parent of upwardsFrom(directory).slice(1)) {
     const modules = (await tree.read(parent, 'pom.xml')).matchAll(/<module>([^<]*)<\/module>/g);

@@ -3,10 +3,10 @@ import { posix } from 'node:path';
 import { parseDocument } from 'yaml';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
-import type { Tree } from './tree.ts';
+import type { GitTree } from './tree.ts';
 
 /** Parses the `package.json` in `directory`. Undefined if the file is missing or is not a JSON object. */
-export async function readPackage(tree: Tree, directory: string): Promise<Table | undefined> {
+export async function readPackage(tree: GitTree, directory: string): Promise<Table | undefined> {
   try {
     return tableAt(JSON.parse(await tree.read(directory, 'package.json')));
   } catch (error) {
@@ -16,7 +16,7 @@ export async function readPackage(tree: Tree, directory: string): Promise<Table 
 }
 
 /** The directories of the packages in the workspace at `root`, without `root` itself. */
-export async function membersOf(tree: Tree, root: string): Promise<readonly string[]> {
+export async function membersOf(tree: GitTree, root: string): Promise<readonly string[]> {
   const patterns = await patternsOf(tree, root);
   if (patterns.length === 0) return [];
   const split = (pattern: string): string[] => posix.normalize(pattern).split('/').filter(Boolean);
@@ -32,14 +32,14 @@ export async function membersOf(tree: Tree, root: string): Promise<readonly stri
 }
 
 /** The root of the workspace that has the package in `directory` as a member; otherwise `directory`. */
-export async function workspaceRootOf(tree: Tree, directory: string): Promise<string> {
+export async function workspaceRootOf(tree: GitTree, directory: string): Promise<string> {
   for (const parent of upwardsFrom(directory).slice(1)) {
     if ((await membersOf(tree, parent)).includes(directory)) return parent;
   }
   return directory;
 }
 
-async function patternsOf(tree: Tree, root: string): Promise<readonly string[]> {
+async function patternsOf(tree: GitTree, root: string): Promise<readonly string[]> {
   if (tree.has(root, 'pnpm-workspace.yaml')) {
     const packages = parseDocument(await tree.read(root, 'pnpm-workspace.yaml')).get('packages');
     return stringsIn(tableAt(JSON.parse(JSON.stringify({ packages })))?.packages);

@@ -2,15 +2,15 @@
 import { posix } from 'node:path';
 import { type Table, tableAt } from '#base/values/table.ts';
 import {
+  type Detection,
+  type Detections,
   type Ecosystem,
-  type Finding,
-  type Findings,
   found,
   manifestPath,
   neither,
   none,
   notInstalled,
-  type Site,
+  type PackageRoot,
 } from './ecosystem.ts';
 import { type TestScript, testScriptOf } from './node-scripts.ts';
 import { membersOf, readPackage, workspaceRootOf } from './node-workspace.ts';
@@ -63,7 +63,7 @@ interface Manager {
   readonly evidence: string;
 }
 
-async function detect(site: Site): Promise<Findings> {
+async function detect(site: PackageRoot): Promise<Detections> {
   const { tree, directory } = site;
   const manifest = await readPackage(tree, directory);
   if (manifest === undefined) return neither(`${manifestPath(site)} is not a valid JSON object`);
@@ -84,7 +84,7 @@ async function detect(site: Site): Promise<Findings> {
   return { setup, verify: await verifyOf(site, { manager, manifest, members }) };
 }
 
-async function managerOf({ tree, isInstalled }: Site, root: string): Promise<Manager> {
+async function managerOf({ tree, isInstalled }: PackageRoot, root: string): Promise<Manager> {
   const at = (file: string): string => posix.join(root, file);
   const declared = declaredManager((await readPackage(tree, root)) ?? {});
   const locks = LOCK_FILES.filter(({ file }) => tree.has(root, file));
@@ -131,7 +131,7 @@ interface Package {
   readonly members: readonly string[];
 }
 
-async function verifyOf(site: Site, { manager, manifest, members }: Package): Promise<Finding> {
+async function verifyOf(site: PackageRoot, { manager, manifest, members }: Package): Promise<Detection> {
   const own = testScriptOf(manifest);
   const path = manifestPath(site);
   if (own.kind === 'found')
@@ -161,7 +161,7 @@ function commandOf({ program }: Manager, { name, needsCi }: Extract<TestScript, 
 }
 
 /** The command that runs the script `test` in each workspace member that has it; undefined if there is no such command. */
-async function recursiveCommand(site: Site, { kind }: Manager, own: TestScript): Promise<string | undefined> {
+async function recursiveCommand(site: PackageRoot, { kind }: Manager, own: TestScript): Promise<string | undefined> {
   if (kind === 'pnpm') return 'pnpm -r run test';
   // `yarn workspaces run` of Yarn 1 fails at a package without the script.
   if (kind !== 'berry') return site.isInstalled('npm') ? 'npm test --workspaces --if-present' : undefined;

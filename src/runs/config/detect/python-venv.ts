@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { shellWord } from '#base/values/shell-word.ts';
 import { type Table, tableAt } from '#base/values/table.ts';
-import { type Finding, found, manifestPath, type Site } from './ecosystem.ts';
+import { type Detection, found, manifestPath, type PackageRoot } from './ecosystem.ts';
 
 export const VENV_PYTHON = '.venv/bin/python';
 
@@ -32,11 +32,11 @@ interface Installation {
   readonly addsPytest: boolean;
 }
 
-export function requirementsFiles({ tree, directory }: Site): readonly string[] {
+export function requirementsFiles({ tree, directory }: PackageRoot): readonly string[] {
   return REQUIREMENTS.flatMap((names) => names.find((name) => tree.has(directory, name)) ?? []);
 }
 
-export async function pipSetup(site: Site, installation: Installation): Promise<Finding> {
+export async function pipSetup(site: PackageRoot, installation: Installation): Promise<Detection> {
   const { tree, directory } = site;
   const { dependencies, project } = installation;
   const files = requirementsFiles(site);
@@ -59,7 +59,7 @@ export async function pipSetup(site: Site, installation: Installation): Promise<
   return found(directory, inNewEnvironment(installs.map(pipInstall), installation), `${evidence}${remark}`);
 }
 
-export function poetrySetup(site: Site, installation: Installation): Finding {
+export function poetrySetup(site: PackageRoot, installation: Installation): Detection {
   const { dependencies } = installation;
   const option = dependencies?.kind === 'group' ? '--with' : '--extras';
   const selection = dependencies === undefined ? '' : ` ${option} ${shellWord(dependencies.name)}`;

@@ -4,15 +4,15 @@ import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
 import {
+  type Detections,
   type Ecosystem,
-  type Findings,
   found,
   manifestPath,
   neither,
   none,
   notInstalled,
+  type PackageRoot,
   readToml,
-  type Site,
 } from './ecosystem.ts';
 import { pipSetup, poetrySetup, requirementsFiles, type TestDependencies, VENV_PYTHON } from './python-venv.ts';
 
@@ -44,7 +44,7 @@ interface Runner {
   readonly addsPytest?: boolean;
 }
 
-async function detect(site: Site): Promise<Findings> {
+async function detect(site: PackageRoot): Promise<Detections> {
   const { tree, directory } = site;
   const path = manifestPath(site);
   const project = await readToml(tree, directory, 'pyproject.toml');
@@ -68,7 +68,7 @@ async function detect(site: Site): Promise<Findings> {
   };
 }
 
-function installerOf(site: Site, project: Table, uvLock: string | undefined): 'uv' | 'poetry' | 'python3' {
+function installerOf(site: PackageRoot, project: Table, uvLock: string | undefined): 'uv' | 'poetry' | 'python3' {
   const hasPoetry = site.tree.has(site.directory, 'poetry.lock') || tableAt(project, 'tool', 'poetry') !== undefined;
   if (uvLock === undefined && hasPoetry) return 'poetry';
   // pip ignores these keys, and would look for private packages in the public index.
@@ -89,7 +89,7 @@ interface UvProject {
   readonly runner: Runner;
 }
 
-function uvCommands(site: Site, { dependencies, lock, project, runner }: UvProject): Findings {
+function uvCommands(site: PackageRoot, { dependencies, lock, project, runner }: UvProject): Detections {
   const isDefault = dependencies === undefined || (dependencies.kind === 'group' && dependencies.name === 'dev');
   const selection = isDefault ? '' : ` --${dependencies.kind} ${shellWord(dependencies.name)}`;
   const options = `${tableAt(project, 'tool', 'uv', 'workspace') === undefined ? '' : ' --all-packages'}${selection}`;
@@ -109,7 +109,7 @@ function uvCommands(site: Site, { dependencies, lock, project, runner }: UvProje
 }
 
 /** Chooses the test runner of a project whose manifest does not list pytest. */
-async function unlistedRunner(site: Site): Promise<Runner> {
+async function unlistedRunner(site: PackageRoot): Promise<Runner> {
   const { tree, directory } = site;
   for (const requirements of requirementsFiles(site).toReversed()) {
     if (!(await tree.read(directory, requirements)).split('\n').some((line) => PYTEST.test(line))) continue;
@@ -128,7 +128,7 @@ async function unlistedRunner(site: Site): Promise<Runner> {
 }
 
 /** The path of the project's `uv.lock`; undefined if it has none. The members of a workspace share the lock file at its root. */
-async function lockFileOf({ tree, directory }: Site): Promise<string | undefined> {
+async function lockFileOf({ tree, directory }: PackageRoot): Promise<string | undefined> {
   const root = upwardsFrom(directory).find((one) => tree.has(one, 'uv.lock'));
   if (root === undefined) return undefined;
   const isMember =
@@ -138,7 +138,7 @@ async function lockFileOf({ tree, directory }: Site): Promise<string | undefined
 
 /** The group or extra that has pytest, or else is named after tests. */
 async function testDependenciesOf(
-  { tree, directory }: Site,
+  { tree, directory }: PackageRoot,
   project: Table,
 ): Promise<{ readonly dependencies?: TestDependencies | undefined; readonly listsPytest: boolean }> {
   // Poetry has tables in place of lists.
@@ -172,7 +172,10 @@ async function testDependenciesOf(
  * The arguments of `python` that run the tests with unittest. Undefined unless the tests need only that runner, and it
  * would find them all.
  */
-async function unittestArguments({ tree, directory }: Site, tests: readonly string[]): Promise<string | undefined> {
+async function unittestArguments(
+  { tree, directory }: PackageRoot,
+  tests: readonly string[],
+): Promise<string | undefined> {
   const sample = tests.slice(0, SAMPLE_SIZE);
   await tree.load(sample.map((file) => posix.join(directory, file)));
   const texts = await Promise.all(sample.map((file) => tree.read(directory, file)));

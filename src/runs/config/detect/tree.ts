@@ -13,7 +13,7 @@ const SYMBOLIC_LINK = '120000';
 const EXECUTABLE = '100755';
 
 /** The files of one commit. Paths are relative to the top of the repository, which is `.`. */
-export class Tree {
+export class GitTree {
   readonly #repository: string;
   readonly #entries: ReadonlyMap<string, Entry>;
   readonly #texts = new Map<string, string>();
@@ -24,7 +24,7 @@ export class Tree {
   }
 
   /** The tree of `HEAD` without its omitted paths; empty if there is no commit. */
-  static async open(repository: string): Promise<Tree> {
+  static async open(repository: string): Promise<GitTree> {
     const { stdout } = await runGit(['ls-tree', '-r', '-z', '--full-tree', 'HEAD'], {
       cwd: repository,
       exitCodes: [128],
@@ -36,7 +36,7 @@ export class Tree {
       if (mode !== undefined && id !== undefined && path !== undefined && !isOmitted(omitted, path))
         entries.set(path, { mode, id });
     }
-    return new Tree(repository, entries);
+    return new GitTree(repository, entries);
   }
 
   has(directory: string, name: string): boolean {

@@ -4,7 +4,7 @@ import { MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
 import { elapsed } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { RunTiming } from '#views/timing.ts';
-import type { Breakdown } from './breakdown.ts';
+import type { TimeBreakdown } from './breakdown.ts';
 import type { CriticalPath } from './critical-path.ts';
 import type { RecordedRun } from './periods.ts';
 
@@ -16,7 +16,7 @@ export interface SpeedSettings {
   readonly usesMembers?: boolean;
 }
 
-type Analysis = RecordedRun & CriticalPath & Breakdown & SpeedSettings;
+type Analysis = RecordedRun & CriticalPath & TimeBreakdown & SpeedSettings;
 
 /** A change that could shorten the run. `share` is how much of the time at stake the change is assumed to save. */
 type Option = readonly [setting: string, atStakeMs: Millis, share: number, action: string];

@@ -14,7 +14,7 @@ type TimedFact = Interval & { readonly fact: Fact };
 /** Time that a setting can remove or shorten. It is included in the parts. */
 type Delay = 'agentsBusy' | 'behindVerify' | 'unknownInputs' | 'model' | 'commands' | 'reviewCommands';
 
-export interface Breakdown {
+export interface TimeBreakdown {
   readonly partsMs: Readonly<Record<TimePart, Millis>>;
   readonly delaysMs: Readonly<Record<Delay, Millis>>;
 }
@@ -51,7 +51,7 @@ const RULES: readonly (readonly [readonly Fact[], TimePart, Delay?])[] = [
   ...TIME_PARTS.map((part) => [[`log:${part}`], part] as const),
 ];
 
-export function breakDown(recorded: RecordedRun, timeline: ClosedTimeline, { legs }: CriticalPath): Breakdown {
+export function breakDown(recorded: RecordedRun, timeline: ClosedTimeline, { legs }: CriticalPath): TimeBreakdown {
   const edges = within(timeline, factsOf(recorded, timeline, legs))
     .flatMap(({ fact, from, to }) => [
       { fact, at: from, step: 1 },

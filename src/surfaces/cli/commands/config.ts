@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
-import { type EffectiveConfig, effectiveConfig, type Setting } from '#runs/config/effective.ts';
+import { type ConfigValue, type EffectiveConfig, effectiveConfig } from '#runs/config/effective.ts';
 import { printable, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions, parseExecutor } from '../options.ts';
 import type { InitFlags } from '../plan/project-init.ts';
@@ -57,7 +57,7 @@ async function showConfig(file: string | undefined, options: PlaceOptions): Prom
 
 /** Not a table, which would shorten the commands. */
 function configLines({ projectFile, settings }: EffectiveConfig, taskFile = ''): readonly string[] {
-  const labels: Readonly<Record<Setting['source'], string>> = {
+  const labels: Readonly<Record<ConfigValue['source'], string>> = {
     'task-file': taskFile,
     'project-file': PROJECT_FILE_NAME,
     detected: 'detected',
@@ -65,7 +65,7 @@ function configLines({ projectFile, settings }: EffectiveConfig, taskFile = ''):
   };
   const keyWidth = Math.max(...settings.map(({ key }) => key.length));
   const sourceWidth = Math.max(...settings.map(({ source }) => labels[source].length));
-  const settingLine = ({ detail, key, source, value }: Setting): string => {
+  const settingLine = ({ detail, key, source, value }: ConfigValue): string => {
     const text = valueText(value ?? (source === 'default' ? detail : null) ?? 'none');
     const evidence = source === 'detected' ? `  (${key === 'executor' ? '' : 'for "plan": '}${detail})` : '';
     return `${key.padEnd(keyWidth)}  ${labels[source].padEnd(sourceWidth)}  ${text}${evidence}`;

@@ -3,7 +3,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { durationText } from '#base/values/duration.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { InviteOptions } from '#runs/machines/invite.ts';
-import type { Joined, JoinOptions } from '#runs/machines/join.ts';
+import type { JoinOptions, JoinResult } from '#runs/machines/join.ts';
 import { agentsByMachine, TRUST_NOTICE } from '#views/machines.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { Interrupts, warn } from '../exit.ts';
@@ -98,7 +98,7 @@ async function executeJoin(
   printResult(options, joined, () => joinedLines(joined, options.remote));
 }
 
-function joinedLines({ machine, members, tolerance }: Joined, remote: string): readonly string[] {
+function joinedLines({ machine, members, tolerance }: JoinResult, remote: string): readonly string[] {
   const { machines = 0, survives } = tolerance ?? {};
   const shortfall =
     machines < 3

@@ -12,7 +12,7 @@ import {
   type ProjectDraft,
   readDraft,
 } from '#runs/init/draft.ts';
-import { NO_VERIFY, type Trial, tryAndAllow } from '#runs/init/trial.ts';
+import { NO_VERIFY, type TrialResult, tryAndAllow } from '#runs/init/trial.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { EXIT, Interrupts, printable, warn } from '../exit.ts';
 import type { PlaceOptions } from '../options.ts';
@@ -31,7 +31,7 @@ export type InitFlags = Omit<InitRequest, 'onEvent' | 'signal'> & PlaceOptions;
 interface Outcome {
   readonly state: 'allowed' | 'not-allowed' | 'discarded';
   /** Null if the final content was not tried to the end. */
-  readonly trial: Trial | null;
+  readonly trial: TrialResult | null;
 }
 
 interface Invocation {
@@ -207,7 +207,7 @@ function shownPath({ path }: Pick<ProjectFile, 'path'>): string {
   return shortPath(path, process.cwd());
 }
 
-async function runTrial(file: ProjectFile, { context, flags: { worktrees } }: Invocation): Promise<Trial | null> {
+async function runTrial(file: ProjectFile, { context, flags: { worktrees } }: Invocation): Promise<TrialResult | null> {
   print(['trying the commands in a clean checkout of HEAD ...']);
   const onPhase = (line: string): void => print([`  ${line}`]);
   const trial = await unlessInterrupted((signal) => tryAndAllow(file, { onPhase, signal, worktrees }, context));

@@ -3,7 +3,7 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
-import type { Choice } from '#runs/config/detect/choice.ts';
+import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import { type Column, pad, type TableOptions, table, width } from './table.ts';
@@ -35,8 +35,8 @@ export function planLines(plan: GoalPlan, settings: readonly Setting[], options:
 }
 
 /** Commands are never truncated. A choice of the user has no reason, and no line if it is to have no `setup`. */
-function choiceLines(choices: readonly Choice[]): readonly string[] {
-  const textOf = ({ reason, source, value, what }: Choice): string => {
+function choiceLines(choices: readonly DetectedSetting[]): readonly string[] {
+  const textOf = ({ reason, source, value, what }: DetectedSetting): string => {
     if (value === null) return source === undefined ? `none (${reason}); ${FLAGS[what]} sets one` : 'none';
     return source === undefined ? `${visibleCommand(value)}  (${reason})` : visibleCommand(value);
   };

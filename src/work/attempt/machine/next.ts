@@ -132,12 +132,8 @@ function onSetUp(state: AttemptState, { value: failure }: EffectResult<'runSetup
  * because its worktree is opened in any case.
  */
 function firstRound(state: AttemptState, message: string | undefined): Transition {
-  return (
-    examineEarlier(state, message) ?? {
-      state: { ...state, phase: { kind: 'working' } },
-      step: { kind: 'runAgent', message },
-    }
-  );
+  const working: AttemptState = { ...state, phase: { kind: 'working' } };
+  return examineEarlier(state, message) ?? { state: working, step: { kind: 'runAgent', message } };
 }
 
 /** Continues after the verdict on earlier work. `message` is what a claimant is told unless `verdict` asks for a revision. */

@@ -48,12 +48,8 @@ function withFinishedWork(state: AttemptState): AttemptState | undefined {
 /** Examines the verdict on earlier work; undefined if there is none. */
 export function examineEarlier(state: AttemptState, message?: string): Transition | undefined {
   const { earlier: verdict } = state.facts;
-  return (
-    verdict && {
-      state: { ...state, phase: { kind: 'examining-earlier', message } },
-      step: { kind: 'showEarlierVerdict', verdict },
-    }
-  );
+  const phase = { kind: 'examining-earlier', message } as const;
+  return verdict && { state: { ...state, phase }, step: { kind: 'showEarlierVerdict', verdict } };
 }
 
 function initialRound({ entry }: AttemptFacts): RoundReport {

@@ -25,18 +25,20 @@ export async function removeRemoteBranches(place: RunPlace, { head, remote }: La
   const prefix = branchPrefix(place.run);
   const listed = await listRemote(place, `${prefix}*`, { remote });
   const merged = await commitsIn(place, head, [...listed.values()]);
-  const isSpent = ([ref, commit]: readonly [string, string]): boolean =>
+  const isObsolete = ([ref, commit]: readonly [string, string]): boolean =>
     /^(?:staging\/|base$|base-)/.test(ref.slice(prefix.length)) ||
     (ref.startsWith(`${prefix}task/`) && merged.has(commit));
-  const spent = [...listed].filter(isSpent);
+  const obsolete = [...listed].filter(isObsolete);
   await pushRefs(
     place,
-    spent.map(([ref, from]) => ({ ref, from, to: undefined })),
+    obsolete.map(([ref, from]) => ({ ref, from, to: undefined })),
     { remote },
   );
   // Git removes the remote-tracking branches only in the clone that pushes.
   const copies = `refs/remotes/${remote}/${prefix.slice('refs/heads/'.length)}`;
-  const remaining = new Set([...listed].filter((entry) => !isSpent(entry)).map(([ref]) => ref.replace(prefix, copies)));
+  const remaining = new Set(
+    [...listed].filter((entry) => !isObsolete(entry)).map(([ref]) => ref.replace(prefix, copies)),
+  );
   const stale = [...(await readRefs(place, [copies])).keys()].filter((ref) => !remaining.has(ref));
   await updateRefs(
     place,

@@ -30,7 +30,7 @@ export interface SharedOptions extends AbortOptions {
   readonly remote?: string | undefined;
 }
 
-export interface FollowOptions extends SharedOptions {
+export interface HeadOptions extends SharedOptions {
   readonly head: string;
   /** The head before this one, which a restack has replaced. */
   readonly previous?: string | undefined;
@@ -147,7 +147,7 @@ export async function dropStaging(
  * @throws SwarmError transient if a ref is locked or the remote is unreachable; BAD_INPUT if the remote rejects the push;
  *   what `confirm` throws.
  */
-export async function followHead(place: RunPlace, options: FollowOptions): Promise<string | undefined> {
+export async function followHead(place: RunPlace, options: HeadOptions): Promise<string | undefined> {
   const { remote } = options;
   const local = await untilSettled(refsOf(place).result, () => followLocally(place, options));
   const pushed = remote === undefined ? [] : await followInRemote(place, { ...options, remote });
@@ -155,7 +155,7 @@ export async function followHead(place: RunPlace, options: FollowOptions): Promi
 }
 
 /** Does the local part of `followHead`. Returns notices for the user, or false if it lost a race. */
-async function followLocally(place: RunPlace, options: FollowOptions): Promise<readonly string[] | false> {
+async function followLocally(place: RunPlace, options: HeadOptions): Promise<readonly string[] | false> {
   const { head } = options;
   const { behind, pin, result } = refsOf(place);
   const refs = await readRefs(place, [result, pin, behind], options);
@@ -182,7 +182,7 @@ async function followLocally(place: RunPlace, options: FollowOptions): Promise<r
 async function moveBranch(
   place: RunPlace,
   branch: Ref | undefined,
-  { head, relation, signal }: FollowOptions & { readonly relation: Relation },
+  { head, relation, signal }: HeadOptions & { readonly relation: Relation },
 ): Promise<readonly string[] | string | false> {
   if (branch?.checkout !== undefined) return (await moveCheckout(place, branch, { head, relation })) ?? [];
   const operation = await operationOn(place, refsOf(place).result);
@@ -192,7 +192,7 @@ async function moveBranch(
   return (await updateRefs(place, [...rescue, move], { signal })) && notices;
 }
 
-function followInRemote(place: RunPlace, options: FollowOptions & RemoteOptions): Promise<readonly string[]> {
+function followInRemote(place: RunPlace, options: HeadOptions & RemoteOptions): Promise<readonly string[]> {
   const { result } = refsOf(place);
   return untilSettled(result, async () => {
     const tip = await fetchResult(place, options);
@@ -219,7 +219,7 @@ type Relation = 'equal' | 'ancestor' | 'missing' | 'replaced' | 'foreign';
 async function relationOf(
   place: RunPlace,
   tip: string | undefined,
-  { head, previous }: FollowOptions,
+  { head, previous }: HeadOptions,
 ): Promise<Relation> {
   if (tip === undefined) return 'missing';
   if (tip === head) return 'equal';
@@ -272,7 +272,7 @@ async function moveCheckout(
 export async function followDecision(
   place: RunPlace,
   decision: Pick<MergeDecision, 'tasks'> | undefined,
-  options: FollowOptions,
+  options: HeadOptions,
 ): Promise<string | undefined> {
   const notice = await followHead(place, options);
   await followTasks(place, decision?.tasks.map((move) => ({ ...move, taskId: bareId(move.taskId) })) ?? [], options);

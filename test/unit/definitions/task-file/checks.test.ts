@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Besides } from '#definitions/task-file/admit.ts';
+import type { KeySources } from '#definitions/task-file/admit.ts';
 import { withRunChecks } from '#definitions/task-file/checks.ts';
 import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { readInlineTasks } from './task-files.ts';
@@ -9,7 +9,7 @@ const CODEX = { executor: 'codex' };
 const FINDINGS = { when: 'findings' } as const;
 const BOTH = { ...CODEX, ...FINDINGS };
 
-function checksOf(plan: object, task: object, besides?: Besides): object {
+function checksOf(plan: object, task: object, besides?: KeySources): object {
   const text = JSON.stringify({ workspace: 'worktree', ...plan, tasks: [{ id: 'a', run: 'x', ...task }] });
   const [spec] = inWorktrees(parseTaskFile('plan.json', text, besides), PLACE).tasks;
   const { base: _base, run: _run, ...checks } = spec?.worktree ?? PLACE;

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { Besides } from '#definitions/task-file/admit.ts';
+import type { KeySources } from '#definitions/task-file/admit.ts';
 import { parseProjectFile } from '#definitions/task-file/project-file.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 
 const keysOf = (text: string) => parseProjectFile('p.yaml', text)?.keys;
-const admit = (project: string, topLevel: string, besides?: Besides) =>
+const admit = (project: string, topLevel: string, besides?: KeySources) =>
   parseTaskFile('t.yaml', `${topLevel}\ntasks: [{id: a, prompt: x}]`, { ...besides, project: keysOf(project) });
 
 test.each([

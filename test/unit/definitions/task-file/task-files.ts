@@ -1,5 +1,5 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import { admitTasks, type Besides, type TaskFile } from '#definitions/task-file/admit.ts';
+import { admitTasks, type KeySources, type TaskFile } from '#definitions/task-file/admit.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
 import { type InlineTask, inlineInput } from '#definitions/task-file/inline-tasks.ts';
 import type { UnplacedTask } from '#definitions/task-file/read-task.ts';
@@ -21,7 +21,7 @@ export function refusal(act: () => unknown): readonly string[] {
 export const faults = (text: string): readonly string[] => refusal(() => parseTaskFile('t.yaml', text));
 
 /** One task in a worktree, with the top-level `keys` in flow style on line 2. */
-export const planWith = (keys: string, besides?: Besides): TaskFile =>
+export const planWith = (keys: string, besides?: KeySources): TaskFile =>
   parseTaskFile('t.yaml', `{workspace: worktree, tasks: [{id: a, prompt: x}],\n${keys}}`, besides);
 
 /** A task list in which `lines` belong to task `a`, from line 3 and column 5 on. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { splitBlocks } from '#base/values/quote.ts';
-import { outcomeOf, type Repaired } from '#runs/follow/outcome.ts';
+import { outcomeOf, type RepairResult } from '#runs/follow/outcome.ts';
 import { answersIn, MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt } from '#runs/follow/prompt.ts';
 import { comment } from '../../../support/forge/readings.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
@@ -135,7 +135,7 @@ test.each([
   { why: 'work that is not pushed yet', task: MERGED, isDelivered: false, expected: 'none' },
   { why: 'a task that has not run', task: { ...UNCHANGED, state: 'queued' }, expected: 'none' },
 ])('the reply after $why', ({ expected, task, ...more }) => {
-  const repaired = { transcript: [], isDelivered: true, runState: 'interrupted', ...more, task } as Repaired;
+  const repaired = { transcript: [], isDelivered: true, runState: 'interrupted', ...more, task } as RepairResult;
   const outcome = outcomeOf({ key: 'C', revision: 'r1', taskId: 't', number: 1 }, repaired) ?? 'none';
   expect({ outcome }).toMatchObject({ outcome: expected });
 });

@@ -32,7 +32,7 @@ function setting() {
     const queue = pollers.map((poller, at) => ({ poller, at: world.now + 1_000 * at }));
     for (let [next] = queue; next !== undefined && next.at < end; [next] = queue.sort((a, b) => a.at - b.at)) {
       world.now = next.at;
-      world.readings += Number(await next.poller.isDue());
+      world.readings += Number(await next.poller.needsReading());
       next.at += next.poller.delayMs;
     }
   };
@@ -58,14 +58,14 @@ test('a poll leaves out other hosts and unreadable files', async () => {
   const { open, runs, world } = setting();
   const [own] = [open('own'), open('enterprise', 'git.example.com'), open('damaged')];
   writeFileSync(join(runs, 'damaged/poll.json'), '{"host":');
-  await own.isDue();
+  await own.needsReading();
   expect(world.polls).toEqual([['own']]);
 });
 
 test('a change is read at once and ends the back-off, and a failed reading is repeated later', async () => {
   const { open, world } = setting();
   const poller = open('a');
-  const step = async () => [await poller.isDue(), poller.delayMs];
+  const step = async () => [await poller.needsReading(), poller.delayMs];
   expect([await step(), await step()]).toEqual([
     [true, 45_000],
     [false, 67_500],

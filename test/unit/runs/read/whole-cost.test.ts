@@ -4,7 +4,7 @@ import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { reportJson } from '#runs/host/report.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
-import { encodeJournal, NO_TRIES, type Round } from '#runs/record/follow-journal.ts';
+import { encodeJournal, NO_TRIES, type RepairRound } from '#runs/record/follow-journal.ts';
 import { summaryOf } from '#surfaces/api/run-handle.ts';
 import { entryOf } from '#surfaces/board/run-list.ts';
 import { runPage } from '#surfaces/cli/view/run-page.ts';
@@ -17,9 +17,9 @@ import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
 
 const usd = (dollars: number): Usage => ({ ...NO_USAGE, turns: 1, inputTokens: 100, costMicros: dollars * 1e6 });
 const planned = (planning: Usage): Partial<RunJson> => ({ settings: JSON.stringify({ format: 1, planning }) });
-const repair = (usage: Usage): Round['used'] => ({ tokens: 100, costMicros: usage.costMicros, usage });
+const repair = (usage: Usage): RepairRound['used'] => ({ tokens: 100, costMicros: usage.costMicros, usage });
 
-function repaired(...repairs: readonly Round['used'][]): Partial<RunJson> {
+function repaired(...repairs: readonly RepairRound['used'][]): Partial<RunJson> {
   const rounds = repairs.map((used) => ({ runKey: 'k', head: 'h', items: [], used }));
   const budget = { maxTokens: null, maxCostMicros: null, hardBudget: false };
   const rest = { pullRequestId: 'PR_1', bots: [], sharesBudget: false, answers: {}, tries: NO_TRIES };

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
 import { checkLevelForChecks, checkNotLoosened, defaultsFor, withKnownHints } from '#runs/submit/submit-checks.ts';
-import type { SubmitContext, Target } from '#runs/submit/submit-target.ts';
+import type { SubmitContext, SubmitTarget } from '#runs/submit/submit-target.ts';
 
 const SCRIPT = { RAFT_MANAGER_DIR: '/project/state/swarm', FENCE: '7', TASK_ID: 'parent' };
 const AGENT = { ...SCRIPT, RAFT_MANAGER_WORK: 'w' };
@@ -10,7 +10,8 @@ const RUN: TaskDefaults = { verify: 'npm test', review: true, checkChanges: 'all
 const USUAL = { verify: 'npm test', review: {}, checkChanges: 'allow' };
 
 const contextOf = (environment: object) => ({ environment, project: { state: '/project/state' } }) as SubmitContext;
-const targetOf = (answer: object) => ({ client: { query: async () => answer }, run: undefined }) as unknown as Target;
+const targetOf = (answer: object) =>
+  ({ client: { query: async () => answer }, run: undefined }) as unknown as SubmitTarget;
 
 function submit(worktree: object | undefined, environment: object, defaults = RUN): () => void {
   return () => checkNotLoosened([{ id: 'child', worktree } as TaskSpec], defaults, contextOf(environment));

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
-import type { Target } from '#runs/submit/submit-target.ts';
+import type { SubmitTarget } from '#runs/submit/submit-target.ts';
 import { warningsAbout } from '#runs/submit/submit-warnings.ts';
 import { createSwarmFolder } from '#swarm/data-dir/roster.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
@@ -25,7 +25,7 @@ async function reasons(requirements: readonly (readonly string[])[], overview: (
     project.standing,
     await planFromOptions({ ...BOOTSTRAP_DEFAULTS, agents: 1 }, swarm),
   );
-  const target = { folder, run: undefined, client: { query: async () => overview() } } as unknown as Target;
+  const target = { folder, run: undefined, client: { query: async () => overview() } } as unknown as SubmitTarget;
   const tasks = readInlineTasks(
     requirements.map((requires, at) => ({ id: `t${at}`, run: 'true', requires })),
     {},

@@ -4,7 +4,7 @@ import { swarmFolder } from '#base/state/state-layout.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunSettings } from '#runs/record/settings.ts';
 import { joinRun } from '#runs/submit/submit-base.ts';
-import type { Target } from '#runs/submit/submit-target.ts';
+import type { SubmitTarget } from '#runs/submit/submit-target.ts';
 import { planBranches } from '#runs/submit/submit-worktrees.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
@@ -21,7 +21,7 @@ function openResult(answers: Readonly<Record<string, unknown>>) {
     client: { query },
     folder: swarmFolder(join(repository.folder, 'swarm')),
     run: undefined,
-  } as unknown as Target;
+  } as unknown as SubmitTarget;
   const request = { cwd: repository.top, project: openProject({ dir: join(repository.folder, 'state') }), tasks: [] };
   const plan = (more: object = {}) => planBranches(target, { ...request, merging: {}, ...more });
   return { first, plan, repository };

@@ -9,9 +9,9 @@ import type { Adjustment, Policy, Strategy } from '#siblings/quorum-manager/poli
 import {
   type MemberView,
   type Plan,
-  type PlanOptions,
   type PolicyChanges,
   planSchema,
+  type QuorumPlanOptions,
   type QuorumStatus,
 } from '#siblings/quorum-manager/requests.ts';
 import { readJsonText } from '#swarm/data-dir/checked-json.ts';
@@ -228,7 +228,7 @@ function worth({ commitMs, quorum, survives, survivesDomains, voters }: QuorumSt
 }
 
 /** `wish`: the options of `quorum plan`, which `quorum apply` needs as well. */
-function planLines(plan: Plan, wish: PlanOptions = {}): readonly string[] {
+function planLines(plan: Plan, wish: QuorumPlanOptions = {}): readonly string[] {
   const { confidence, expectedImpact, learners, reasoning, recommendedVoters, steps, strategy } = plan;
   const { commitMs, survives, survivesDomains } = expectedImpact;
   return [
