@@ -18,6 +18,8 @@ export interface SourceBranch {
 
 export interface PushedBranch extends SourceBranch {
   readonly tip: string;
+  /** The number of other targets for which the same commit was pushed. Their requests have the same head. */
+  readonly otherTargets: number;
 }
 
 const SOURCE_REF = /^refs\/heads\/raft\/([^/]+)\/to(?:-([1-9]\d{0,8}))?\/(.+)$/;
@@ -34,11 +36,15 @@ export function nextBranch({ place, plan }: PullRequestWork, last: SourceBranch 
 /** The latest source branch of the run, or else of a run whose unmerged work `commit` contains. */
 export async function findBranch(work: PullRequestWork, commit: string): Promise<PushedBranch | undefined> {
   const { baseTip, place, plan, signal } = work;
-  const latest = new Map<string, PushedBranch>();
-  for (const [ref, tip] of await listRemote(place, 'refs/heads/raft/*', { remote: plan.remote, signal })) {
+  const listed = await listRemote(place, 'refs/heads/raft/*', { remote: plan.remote, signal });
+  const all = [...listed].flatMap(([ref, tip]) => {
     const [, run = '', digits = '1', target] = SOURCE_REF.exec(ref) ?? [];
-    const number = Number(digits);
-    if (target === plan.base && number > (latest.get(run)?.number ?? 0)) latest.set(run, { run, number, target, tip });
+    return target === undefined ? [] : { run, number: Number(digits), target, tip };
+  });
+  const latest = new Map<string, PushedBranch>();
+  for (const branch of all.filter(({ target }) => target === plan.base).sort((a, b) => a.number - b.number)) {
+    const targets = new Set(all.filter(({ tip }) => tip === branch.tip).map(({ target }) => target));
+    latest.set(branch.run, { ...branch, otherTargets: targets.size - 1 });
   }
   const own = latest.get(refName(place.run));
   if (own !== undefined) return own;

@@ -80,7 +80,7 @@ async function updateExisting(
   const [name, { tip }, from] = [nameOf(branch), branch, { remote: plan.remote, signal }];
   if (!(await hasObjects(place, [tip], from))) await fetchObjects(place, [`refs/heads/${name}`], from);
   if (await isAncestor(place, commit, tip)) {
-    const url = await requestAt(work, tip);
+    const url = await requestAt(work, branch);
     return url === undefined ? undefined : { url, change: 'found' };
   }
   if (!(await isAncestor(place, tip, commit))) {
@@ -111,7 +111,7 @@ async function push(
  */
 async function requestAt(
   { place, plan, recordedUrl, signal }: PullRequestWork,
-  tip: string,
+  { otherTargets, tip }: PushedBranch,
 ): Promise<string | undefined> {
   const recorded = Number(recordedUrl?.split('/').at(-1));
   let isOutdated = false;
@@ -119,6 +119,7 @@ async function requestAt(
     const { stdout } = await gitAt(place, ['ls-remote', '--', remote, 'refs/merge-requests/*/head'], { signal });
     const heads = [...stdout.matchAll(/^(\w+)\trefs\/merge-requests\/(\d{1,15})\/head$/gm)];
     const numbers = heads.filter(([, commit]) => commit === tip).map(([, , number]) => Number(number));
+    if (numbers.length > 0 && numbers.length <= otherTargets) return undefined;
     if (numbers.includes(recorded)) return recordedUrl;
     const [address] = numbers.length === 0 ? [] : await addressesOf(place, remote);
     if (address !== undefined) return `${address.page}/-/merge_requests/${Math.max(...numbers)}`;

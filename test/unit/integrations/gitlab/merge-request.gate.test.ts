@@ -83,6 +83,16 @@ GitLab warned: User access was denied`,
   expect(tipOf('raft/r1/to-2/main')).toBe(tipOf(BRANCH));
 });
 
+test('the request for another target does not pass for one that was refused', async () => {
+  const { gitlab, open } = await withGitLab();
+  await open({ plan: { ...PLAN, base: 'release' } });
+  gitlab.set({ refusal: 'User access was denied' });
+  await expect(open()).rejects.toThrow('User access was denied');
+  gitlab.set({ refusal: undefined });
+  expect(await open()).toEqual(request(2, 'opened'));
+  expect(await open()).toEqual(request(2, 'found'));
+});
+
 test('a project that prints no links fails once, and gets no second request', async () => {
   const { gitlab, merge, open } = await withGitLab();
   gitlab.set({ hidesLinks: true });
