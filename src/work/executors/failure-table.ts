@@ -61,7 +61,8 @@ const RULES: readonly Rule[] = [
   {
     failure: FAILED.MAX_TOKENS,
     type: /^(max_tokens|max_output_tokens|length|MessageOutputLengthError)$/,
-    wording: /reason: max_output_tokens|truncated because it exceeded the token limit/i,
+    wording:
+      /reason: max_output_tokens|truncated because it exceeded the token limit|reached the maximum output token limit/i,
   },
   {
     failure: FAILED.REFUSED,

@@ -22,7 +22,7 @@ function request(method, params) {
 }
 
 async function call({ options = ['allow_always', 'allow_once', 'reject_always', 'reject_once'], ...fields }) {
-  const toolCall = { toolCallId: `${process.pid}-call-${waiting.size}` };
+  const toolCall = { toolCallId: fields.toolCallId ?? `${process.pid}-call-${waiting.size}` };
   update({ sessionUpdate: 'tool_call', title: 'a call', ...toolCall, ...fields });
   const offered = options.map((kind) => ({ optionId: kind, name: kind, kind }));
   const result = await request('session/request_permission', { toolCall, options: offered });

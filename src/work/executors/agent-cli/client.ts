@@ -25,6 +25,8 @@ export interface AgentClient {
   readonly configDirVariable?: string;
   /** Login instructions for the user. Absent if they are unknown: a rejected login then pauses no account. */
   readonly login?: string;
+  /** What to try if the client fails before its first turn under `sandbox: strict`, for an unknown reason. */
+  readonly strictRemedy?: string;
   /** The kind of usage that the client reports, which determines the budgets that can be enforced. */
   readonly reports: UsageReport;
   /** Where the client can continue a copy of a session. If absent, it can only resume the session itself, in its directory. */

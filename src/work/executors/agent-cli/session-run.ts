@@ -321,10 +321,23 @@ export class SessionRun {
     const used = this.#usage;
     const usage = used === undefined ? {} : { usage: used };
     return {
-      result: { ...verdict, ...answer, ...usage, ...transcript.denials?.report, durationMs: run.durationMs },
+      result: {
+        ...this.#withStrictRemedy(verdict),
+        ...answer,
+        ...usage,
+        ...transcript.denials?.report,
+        durationMs: run.durationMs,
+      },
       resetsAt,
       ...present({ sessionFault: this.#sessionFault(verdict, run.stderr) }),
     };
+  }
+
+  #withStrictRemedy(verdict: Verdict): Verdict {
+    const { call, client } = this.#options;
+    const isUnexplained = verdict.outcome === 'failed' && verdict.code === undefined && this.#transcript.turns === 0;
+    const remedy = isUnexplained && call.execution.sandbox?.mode === 'strict' ? client.strictRemedy : undefined;
+    return remedy === undefined ? verdict : { ...verdict, reason: `${verdict.reason}; ${remedy}` };
   }
 
   /**

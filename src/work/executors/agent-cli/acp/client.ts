@@ -12,6 +12,9 @@ import { AcpDialogue } from './dialogue.ts';
 /** How long an agent may take to answer `initialize` by default. `npx` may have to download it first. */
 const START_MS: Millis = 60_000;
 
+/** The user must choose this, because an agent with another home directory lacks the restrictions of its settings. */
+const STRICT_REMEDY = `under "sandbox: strict" the home directory is read-only; give the agent an empty one with "acp: sh -c 'HOME=$TMPDIR exec COMMAND'", and its key with envFrom`;
+
 /**
  * Creates a client for an agent that speaks the Agent Client Protocol, such as `acp: copilot --acp`.
  *
@@ -28,6 +31,7 @@ export function acpClient(name: ExecutorName, { startMs = START_MS } = {}): Agen
     program,
     variables: CUSTOM_VARIABLES,
     login: `log in, or pass a key with envFrom ${AND_RESTART}`,
+    strictRemedy: STRICT_REMEDY,
     reports: 'unknown',
     validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(ownRules(execution), program),
     command: async ({ execution }) => ({

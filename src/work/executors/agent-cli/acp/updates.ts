@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { SessionUpdate, ToolCallUpdate } from '@agentclientprotocol/sdk/unstable';
 import { OutputTail } from '#base/shell/output.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
@@ -33,6 +34,8 @@ export class Updates {
   #lastChunk = '';
   #messageId: string | null | undefined;
   #lastCall: Reply['lastCall'];
+  /** The latest call that was denied. */
+  #denied: ToolCallUpdate | undefined;
   /** Whether a tool has ended since the latest output of the model, whose next output therefore starts a turn. */
   #isBetweenTurns = false;
   /** The responses of the model that have started. */
@@ -64,7 +67,9 @@ export class Updates {
   add(update: SessionUpdate): void {
     if (update.sessionUpdate === 'agent_message_chunk') this.#addText(contentText([update.content]), update.messageId);
     if (update.sessionUpdate === 'agent_thought_chunk') this.#report(PROGRESS_LINE);
-    if (update.sessionUpdate === 'tool_call' || update.sessionUpdate === 'tool_call_update') this.addCall(update);
+    if (update.sessionUpdate === 'tool_call' || update.sessionUpdate === 'tool_call_update') {
+      if (!this.#repeatsDenied(update)) this.addCall(update);
+    }
     if (update.sessionUpdate === 'usage_update' && update.cost?.currency === 'USD' && update.cost.amount >= 0) {
       this.costMicros = microsOf(update.cost.amount);
       this.#report(IGNORED_LINE);
@@ -78,7 +83,7 @@ export class Updates {
     const changes = Object.entries(update).filter(([, value]) => value != null);
     const call: ToolCallUpdate = { ...known?.call, ...Object.fromEntries(changes), toolCallId: id };
     const hasEnded = call.status === 'completed' || call.status === 'failed';
-    const isRecorded = known?.isRecorded || hasEnded || Object.keys(Object(call.rawInput)).length > 0;
+    const isRecorded = known?.isRecorded || hasEnded || isDescribed(call);
     const isDenied = known?.isDenied ?? false;
     this.#flush();
     if (known === undefined) this.#startCall();
@@ -97,11 +102,19 @@ export class Updates {
   }
 
   /** Records that a call was denied. Its result is then an error, whatever the agent reports. */
-  deny({ toolCallId: id }: ToolCallUpdate): void {
+  deny(call: ToolCallUpdate): void {
+    const { toolCallId: id } = call;
+    this.#denied = call;
     const open = this.#calls.get(id);
     if (open !== undefined) this.#calls.set(id, { ...open, isDenied: true });
     this.#lastCall = 'denied';
     this.isBusy = false;
+  }
+
+  /** Whether an update is about a denied call that has ended. An agent may announce that call again, or reuse its id. */
+  #repeatsDenied({ rawInput, toolCallId: id }: ToolCallUpdate): boolean {
+    if (id !== this.#denied?.toolCallId || this.#calls.has(id)) return false;
+    return rawInput === undefined || isDeepStrictEqual(rawInput, this.#denied.rawInput);
   }
 
   #startCall(): void {
@@ -143,6 +156,11 @@ export class Updates {
     this.#unrecorded = new OutputTail();
     if (text !== '') this.#report({ text: `${text}\n`, isTurn: false, entries: textEntries('text', text) });
   }
+}
+
+/** Whether a call has the input for its entry. */
+function isDescribed(call: ToolCallUpdate): boolean {
+  return (toolOf(call) === 'Bash' ? commandsIn(call) : Object.keys(Object(call.rawInput))).length > 0;
 }
 
 /** The name of a call's tool. A title is put in quotes, so that no other tool passes for the shell. */

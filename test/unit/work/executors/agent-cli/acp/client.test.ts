@@ -85,6 +85,14 @@ describe('a session', () => {
     expect(second).toEqual({ session: first?.session, text: expect.stringContaining('the line `DONE`') });
   });
 
+  test('records a command once, when it is known, however the agent announces it', async () => {
+    const call = { toolCallId: 'c', title: 'bash', kind: 'execute', rawInput: { command: 'ls' } };
+    const announce = (fields: object) => ({ update: { sessionUpdate: 'tool_call', ...call, ...fields } });
+    const agent = setUp({ turns: [[announce({ rawInput: { cwd: '.' } }), { call }, announce({}), DONE]] });
+    await agent.call();
+    expect(agent.history.work).toMatchObject([{ input: { command: 'ls' } }, { isError: true }, { type: 'text' }]);
+  });
+
   test('that cannot be loaded is replaced', async () => {
     const answers = { 'session/load': { error: { code: -32002, message: 'Resource not found' } } };
     const agent = setUp({ answers, turns: [[DONE], [DONE]] });
