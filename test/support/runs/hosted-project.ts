@@ -87,7 +87,7 @@ export class HostedProject {
   private constructor() {}
 
   /** The swarm stays up between runs, because a change to a stopped run would otherwise start it as a process. */
-  static async open(repository?: TestRepository): Promise<HostedProject> {
+  static async open(repository?: Pick<TestRepository, 'top'>): Promise<HostedProject> {
     const project = new HostedProject();
     await project.#start(repository?.top ?? project.folder);
     return project;
