@@ -17,7 +17,7 @@ import type { RunSettings } from '../record/settings.ts';
 
 const TITLE = 'Check the goal';
 
-interface CheckedRun {
+export interface CheckedRun {
   readonly run: RunJson;
   readonly settings: RunSettings;
   /** The tasks of the run's plan. */

@@ -9,10 +9,10 @@ import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';
 import { PATIENT } from '../record/host-wait.ts';
-import { planCheck } from './check-task.ts';
+import type { Workplace } from './port.ts';
 
-/** Access to the log of one run. `client` is scoped to the run. */
-interface Log {
+/** The log of one run, and the clone in which its check is planned. `client` is scoped to the run. */
+export interface CheckAccess extends Pick<Workplace, 'planCheck'> {
   readonly client: TaskClient;
   readonly store: RunStore;
 }
@@ -33,7 +33,7 @@ async function planOf(store: RunStore, saved: readonly TaskSpec[]): Promise<read
 
 /** Adds or repeats the check, if the log would otherwise refuse to close the run. */
 export async function startDueCheck(
-  { client, store }: Log,
+  { client, planCheck, store }: CheckAccess,
   { goal, settings, tasks: planned }: PlannedRun,
 ): Promise<void> {
   if (goal?.tester === undefined) return;
@@ -62,7 +62,7 @@ export async function startDueCheck(
  * commits on the target.
  */
 export async function renewCheck(
-  { client, store }: Log,
+  { client, planCheck, store }: CheckAccess,
   { goal, settings, tasks: planned }: PlannedRun,
   updateResult: (others: readonly TaskJson[]) => Promise<unknown>,
 ): Promise<void> {

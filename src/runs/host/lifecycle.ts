@@ -1,8 +1,10 @@
-/** Hosts a planned run from its lock to its notification. `HostedRun` does everything that needs the swarm. */
+/** Hosts a planned run from its lock to its notification. `hostRun` does everything that needs the swarm. */
 
 import { basename } from 'node:path';
 import { messageOf } from '#base/errors/errors.ts';
+import { machineName } from '#base/shell/machine-name.ts';
 import { whenAborted } from '#base/time/abortable-wait.ts';
+import { systemClock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { spendingOf } from '#consensus/tasks/run/spending.ts';
@@ -13,10 +15,11 @@ import { type RunOrder, readRunOrder, runFolderOf } from '#swarm/data-dir/run-fo
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
+import { RealHostPort } from './adapter/host-port.ts';
 import { releaseRun } from './clean-up.ts';
 import { takeRunLock } from './lock.ts';
+import { hostRun } from './loop.ts';
 import { endOf, type RunReport } from './report.ts';
-import { hostUntilReport } from './return.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
 import { withForgeLogin } from './stand-in.ts';
 import { checkRunBudget } from './start.ts';
@@ -51,15 +54,20 @@ export async function executeRun(
       notify === undefined
         ? undefined
         : openNotifier(notify, { run: basename(run.file ?? run.name), warn: context.warn });
-    const report = await hostUntilReport(await withForgeLogin(run, context.warn), {
-      ...options,
-      ...host,
-      signal: stop.signal,
-      halted: whenAborted(host.haltSignal, returned.signal),
-      context,
-      keep,
+    const common = { ...options, onEvent: host.onEvent, signal: stop.signal };
+    const halted = whenAborted(host.haltSignal, returned.signal);
+    const port = new RealHostPort({ ...common, context, halted, keep, ...present({ notify }) });
+    const report = await hostRun(await withForgeLogin(run, context.warn), {
+      ...common,
+      clock: systemClock,
+      machine: machineName(),
       notifier,
-      ...present({ notify }),
+      port,
+      warn: context.warn,
+      onEvent(event) {
+        port.record(event);
+        host.onEvent(event);
+      },
     }).finally(() => host.onEvent({ type: 'stopped' }));
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });

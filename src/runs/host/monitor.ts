@@ -1,4 +1,5 @@
 import { hasCode } from '#base/errors/errors.ts';
+import { type Clock, pause, wallTimeOf } from '#base/time/clock.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
@@ -14,6 +15,7 @@ import { PATIENT } from '../record/host-wait.ts';
 interface MonitorOptions {
   /** The client, which must be scoped to the run before `begin` is called. */
   readonly client: Pick<ClusterClient, 'execute' | 'query'>;
+  readonly clock: Clock;
   /** The key of the run. */
   readonly key: string;
   readonly onEvent: RunListener;
@@ -46,15 +48,18 @@ export class RunMonitor {
   readonly #workers = new Set<string>();
   /** Task updates received while the latest query of the task list is pending. */
   #received: TaskJson[] | undefined;
-  /** The notices of the merge queue that were reported, or that precede this execution. */
+  /** The notices of the merge queue that were reported, or that precede this host. */
   readonly #queueNotices = new Set<string>();
   #hasReadQueue = false;
   readonly #settling = new AbortController();
+  /** Aborted by `close`, which cancels the timers. */
+  readonly #closed = new AbortController();
   #held: RunFence | undefined;
   #phase: 'queueing' | 'following' | 'closing' | 'settled' = 'queueing';
   #resolveSettled: () => void = () => undefined;
   #rejectSettled: (error: unknown) => void = () => undefined;
-  #onIdle: (() => void) | undefined;
+  /** Aborted to end the grace period of `drain` early. */
+  #grace: AbortController | undefined;
   /**
    * Whether the run's budget is exhausted. Undefined while the budget is being read, unless a notice arrives, which is
    * newer than that reading.
@@ -110,6 +115,12 @@ export class RunMonitor {
     if (this.#phase === 'following') this.#catchUp().catch((error: unknown) => this.fail(error));
   }
 
+  /** Cancels the timers of the monitor. */
+  close(): void {
+    this.#closed.abort();
+    this.#grace?.abort();
+  }
+
   /** Rejects `settled`. */
   fail(error: unknown): void {
     this.#settling.abort();
@@ -132,17 +143,12 @@ export class RunMonitor {
   /** Pauses the run, and waits a few seconds for running tasks to finish. */
   async drain(): Promise<void> {
     if (this.#phase === 'settled') return;
-    const { client, onEvent } = this.#options;
+    const { client, clock, onEvent } = this.#options;
     onEvent({ type: 'draining' });
     await client.execute({ kind: 'pause', reason: 'the run was interrupted' });
     if (this.#isIdle()) return;
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, DRAIN_TIMEOUT_MS);
-      this.#onIdle = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
+    this.#grace = new AbortController();
+    await pause(clock, DRAIN_TIMEOUT_MS, this.#grace.signal);
   }
 
   /**
@@ -166,15 +172,17 @@ export class RunMonitor {
     this.#options.notifier?.onAccount(event.account, event.hold);
     this.#limits.set(event.account, event.hold?.code === 'USAGE_LIMIT' ? event.hold.until : 0);
     if (event.hold?.code !== 'LOGIN' || this.#options.isAttended === true) return;
-    setTimeout(() => {
-      if (this.#needsLogin()) this.#settle();
-    }, LOGIN_TIMEOUT_MS).unref();
+    const { signal } = this.#closed;
+    void pause(this.#options.clock, LOGIN_TIMEOUT_MS, signal).then(() => {
+      if (!signal.aborted && this.#needsLogin()) this.#settle();
+    });
   }
 
   /** True if no other account has continued the task that met the expired login, and none will after its usage limit. */
   #needsLogin(): boolean {
     const isWaiting = [...this.#tasks.values()].some(({ code, state }) => state === 'queued' && code === 'LOGIN');
-    return isWaiting && this.#isIdle() && [...this.#limits.values()].every((until) => until <= Date.now());
+    const now = wallTimeOf(this.#options.clock);
+    return isWaiting && this.#isIdle() && [...this.#limits.values()].every((until) => until <= now);
   }
 
   #onRun(change: Extract<TaskEvent, { readonly type: 'run' }>['change']): void {
@@ -231,13 +239,14 @@ export class RunMonitor {
     for (const { code, dependsOn, id, reason, state } of tasks)
       this.#tasks.set(id, { code, dependsOn, id, reason, state });
     if (!this.#isIdle()) return;
-    this.#onIdle?.();
+    this.#grace?.abort();
     if (this.#phase !== 'following' || this.#received !== undefined) return;
-    if (this.#isExhausted || !canProgress([...this.#tasks.values()])) this.#close().catch((error) => this.fail(error));
+    if (this.#isExhausted || !canProgress([...this.#tasks.values()]))
+      this.#closeRun().catch((error) => this.fail(error));
   }
 
   /** Tries to close the run. The log decides, because a task may have been added or retried since the last notice. */
-  async #close(): Promise<void> {
+  async #closeRun(): Promise<void> {
     if (this.#held === undefined) return;
     this.#phase = 'closing';
     await this.#options.beforeClose?.(this.#settling.signal);

@@ -1,7 +1,10 @@
 /** What a caller passes to the host of a run. */
 
+import type { Clock } from '#base/time/clock.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { Notifier } from '#integrations/notifications/notify.ts';
 import type { RunListener } from '../record/events.ts';
+import type { HostPort } from './port.ts';
 import type { Review } from './start.ts';
 
 export interface RunOptions {
@@ -26,4 +29,16 @@ export interface RunHost {
   /** Kills the workers without a grace period. The run can still be resumed. */
   readonly haltSignal: AbortSignal;
   readonly onEvent: RunListener;
+}
+
+/** Everything that the loop of a host uses. The simulator passes its own port and clock. */
+export interface HostOptions extends Pick<RunOptions, 'budget' | 'isAttended' | 'review'>, Omit<RunHost, 'haltSignal'> {
+  readonly port: HostPort;
+  readonly clock: Clock;
+  /** Returns a random number in [0, 1). Default: `Math.random`. */
+  readonly random?: (() => number) | undefined;
+  /** The name of this machine in the log. */
+  readonly machine: string;
+  readonly notifier?: Pick<Notifier, 'onAccount' | 'onBaseFailure' | 'onTasks'> | undefined;
+  warn(text: string): void;
 }

@@ -4,29 +4,17 @@ import { ifSwarmError, invariant, messageOf, SwarmError } from '#base/errors/err
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { goalAt, namesAcpAgent } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
-import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
-import type { ClusterClient } from '#swarm/client/client.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import { claimPlanningFiles } from '#swarm/data-dir/planning-costs.ts';
-import { readReleasedRun, runFolderOf, upgradeReleasedRun } from '#swarm/data-dir/run-folder.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
-import { runsWithBranches } from '#work/git/branches.ts';
-import { pushBase } from '#work/worktree/result/later-base.ts';
-import { pushResult } from '#work/worktree/result/remote.ts';
-import { readResultTip } from '#work/worktree/result/result-branch.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
-import { Catalog } from '../read/catalog.ts';
-import type { RunContext } from '../record/context.ts';
 import { PATIENT } from '../record/host-wait.ts';
-import { encodeSettings } from '../record/settings.ts';
-import { checkUnattendedKeys, requiredLevel, supportedGoal } from '../record/unattended-keys.ts';
+import { supportedGoal } from '../record/unattended-keys.ts';
+import type { Admission, HostClient, Workplace } from './port.ts';
 
 /** Review decisions by bare task id, and the name of the user who made them. */
 export interface Review {
@@ -34,7 +22,8 @@ export interface Review {
   readonly decisions: Decisions;
 }
 
-function limitsAtStart({ hardBudget, resumedIn, settings }: PlannedRun, budget: UsageLimits): UsageLimits {
+/** The limits that the start of a run records. Only a new run takes those of its roster. */
+export function limitsAtStart({ hardBudget, resumedIn, settings }: PlannedRun, budget: UsageLimits): UsageLimits {
   return { ...(resumedIn === undefined && limitsOf(settings.roster)), ...present({ hardBudget }), ...limitsOf(budget) };
 }
 
@@ -44,62 +33,28 @@ export function checkRunBudget(run: PlannedRun, budget: UsageLimits): void {
   if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
 }
 
-interface StartOptions {
+export interface StartOptions {
+  readonly admission: Admission;
   readonly budget: UsageLimits;
-  readonly context: RunContext;
-  readonly taken: readonly string[];
-  readonly sharing?: Sharing | undefined;
+  warn(text: string): void;
 }
 
-/**
- * Waits for the log level that the keys of the run require; only briefly unless the swarm starts with the run.
- *
- * @throws SwarmError LEVEL_TOO_LOW
- */
-export async function checkRunLevel(
-  client: ClusterClient,
-  run: PlannedRun,
-  options: StartOptions & { readonly startsSwarm: boolean },
-): Promise<void> {
-  const given = [
-    { ...limitsAtStart(run, options.budget), ...run.goal, ...present({ attachments: run.attachments }) },
-    present({ follow: run.settings.follow }),
-    ...run.tasks.flatMap((task) => [task, task.worktree]),
-  ];
-  if (!options.startsSwarm) return checkUnattendedKeys(client, given);
-  const required = requiredLevel(given);
-  if (run.staleFence !== undefined && required !== undefined) {
-    // Leases from before a crash keep the log at its level until the workers register, which needs a new fence.
-    const { level } = await client.query({ kind: 'overview' }, PATIENT);
-    const { goal, ...withoutGoal } = run;
-    if (level >= RUN_LEVEL && level < required.level) {
-      const start = startCommand(
-        level === RUN_LEVEL || goal === undefined || namesAcpAgent(goal)
-          ? withoutGoal
-          : { ...run, goal: goalAt(level, goal) },
-        options,
-      );
-      await client.execute({ ...start, paused: 'upgrading the log' }, PATIENT);
-    }
-  }
-  return checkUnattendedKeys(client, given, PATIENT.timeoutMs);
-}
-
-function startCommand(run: PlannedRun, { context, sharing, taken }: StartOptions): CommandOf<'start-run'> {
+/** The command with which a user starts or resumes a run. */
+export function startCommand(run: PlannedRun, admission: Admission): CommandOf<'start-run'> {
   const { attachments, base, file, goal, into, key, name, settings } = run;
+  const { adopt, sharing, taken } = admission;
   const plan = {
-    settings: encodeSettings(context.project, key, settings),
+    settings: admission.settings,
     leaseMs: settings.roster.leaseMs,
     ...present({ attachments, base, file, goal, into, sharesBudget: settings.sharesBudget, sharing }),
   };
-  const adopt = readReleasedRun(runFolderOf(context.project, key)) !== undefined;
   return { kind: 'start-run', key, name, taken, plan, adopt };
 }
 
 /** The command with which a host takes over a shared run. Undefined for a run that a user starts or resumes. */
 function takeCommand(
   { duty, name, staleFence }: PlannedRun,
-  { sharing }: StartOptions,
+  { sharing }: Admission,
 ): CommandOf<'take-run'> | undefined {
   if (duty === undefined) return undefined;
   invariant(sharing !== undefined && staleFence !== undefined, 'only a shared run that has a host is taken over');
@@ -123,25 +78,19 @@ export function whyStartsPaused({ changed, duty, goal, resumedIn }: PlannedRun):
 }
 
 /** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
-export async function recordStart(client: ClusterClient, run: PlannedRun, options: StartOptions): Promise<RunFence> {
-  const limits = limitsAtStart(run, options.budget);
+export async function recordStart(client: HostClient, run: PlannedRun, options: StartOptions): Promise<RunFence> {
+  const { admission, budget, warn } = options;
+  const limits = limitsAtStart(run, budget);
   const paused = present({ paused: whyStartsPaused(run) });
-  const goal = present({ goal: run.goal && (await supportedGoal(client, run.goal, options.context)) });
-  const command = takeCommand(run, options) ?? { ...startCommand({ ...run, ...goal }, options), ...limits, ...paused };
+  const goal = present({ goal: run.goal && (await supportedGoal(client, run.goal, { warn })) });
+  const command = takeCommand(run, admission) ?? {
+    ...startCommand({ ...run, ...goal }, admission),
+    ...limits,
+    ...paused,
+  };
   const held = await client.execute(command, PATIENT);
-  claimPlanningFiles(options.context.project, run.planningFiles ?? []);
-  upgradeReleasedRun(runFolderOf(options.context.project, run.key));
   client.scopeTo(held.runId);
   return held;
-}
-
-/** Names that a new run must not get, although its own log may not know them: those of branches and of other logs. */
-export async function takenNames(run: PlannedRun, swarmRoot: string, context: RunContext): Promise<readonly string[]> {
-  if (run.resumedIn !== undefined) return [];
-  const { worktrees } = run.settings;
-  const inOtherLogs = await new Catalog(context).namesOutside(swarmRoot);
-  const inGit = worktrees === undefined ? [] : await runsWithBranches(worktrees);
-  return [...inOtherLogs, ...inGit].filter((name) => name.startsWith(run.name));
 }
 
 /** The tasks with the branches of the run, whose id is known only once it has started. */
@@ -151,22 +100,15 @@ export function tasksInRun({ tasks }: PlannedRun, runId: string): readonly TaskS
   );
 }
 
-/**
- * Creates the result branch at the run's base if a task has another base. Otherwise the first task would start the
- * result at its own base.
- */
-export async function startResult({ base, settings, tasks }: PlannedRun, run: string): Promise<void> {
-  if (base === undefined || settings.worktrees === undefined) return;
-  if (tasks.every(({ worktree }) => worktree === undefined || worktree.base === base)) return;
-  await readResultTip({ ...settings.worktrees, run }, { base });
-}
-
-interface QueueOptions {
-  readonly review: Review | undefined;
-  readonly runId: string;
+export interface PushOptions extends Pick<Workplace, 'push'> {
   /** How to wait for a remote that does not answer. */
   readonly wait: OutageWaitOptions;
   warn(text: string): void;
+}
+
+interface QueueOptions extends PushOptions {
+  readonly review: Review | undefined;
+  readonly runId: string;
 }
 
 /**
@@ -205,13 +147,10 @@ export async function sendDecisions(
 }
 
 async function submit(client: TaskClient, run: PlannedRun, options: QueueOptions): Promise<void> {
-  const { runId, wait } = options;
-  const { worktrees } = run.settings;
-  if (worktrees?.remote !== undefined && run.base !== undefined) {
-    const { remote } = worktrees;
-    const push = { commit: run.base, signal: wait.signal };
-    await waitOutOutage(() => pushResult({ ...worktrees, run: runId }, remote, push), wait);
-  }
+  const { push, runId, wait } = options;
+  const { base, settings } = run;
+  if (settings.worktrees?.remote !== undefined && base !== undefined)
+    await waitOutOutage(() => push(base, 'result'), wait);
   await shareBases(run, run.tasks, options);
   await client.execute({ kind: 'submit', key: run.key, tasks: tasksInRun(run, runId) }, PATIENT);
 }
@@ -223,13 +162,12 @@ async function submit(client: TaskClient, run: PlannedRun, options: QueueOptions
 export async function shareBases(
   { base, settings: { worktrees } }: Pick<PlannedRun, 'base' | 'settings'>,
   tasks: readonly TaskSpec[],
-  { runId, wait, warn }: Omit<QueueOptions, 'review'>,
+  { push, wait, warn }: PushOptions,
 ): Promise<void> {
   if (worktrees?.remote === undefined) return;
-  const { remote } = worktrees;
   for (const commit of new Set(tasks.flatMap(({ worktree }) => worktree?.base ?? []))) {
     if (commit === base) continue;
-    await waitOutOutage(() => pushBase({ ...worktrees, run: runId }, commit, remote), wait).catch((error: unknown) => {
+    await waitOutOutage(() => push(commit, 'base'), wait).catch((error: unknown) => {
       ifSwarmError(error);
       warn(`other machines cannot work on commit ${commit.slice(0, 12)}: ${messageOf(error)}`);
     });

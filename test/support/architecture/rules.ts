@@ -138,6 +138,7 @@ const PURE_FOLDERS = [
   'consensus/raft',
   'consensus/tasks',
   'work/attempt/machine',
+  'runs/host/machine',
 ];
 
 /** Packages without input, output or a clock. */

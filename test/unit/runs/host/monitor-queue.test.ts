@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { systemClock } from '#base/time/clock.ts';
 import type { Message } from '#integrations/notifications/message.ts';
 import { Notifier } from '#integrations/notifications/notify.ts';
 import { RunMonitor } from '#runs/host/monitor.ts';
@@ -15,6 +16,7 @@ async function follow(log: ShownQueue) {
     return kind === 'runs' ? [log.run('plan')] : [log.json('a')];
   };
   const monitor = new RunMonitor({
+    clock: systemClock,
     client: { query: query as never, execute: expect.unreachable as never },
     key: 'key-plan',
     notifier,

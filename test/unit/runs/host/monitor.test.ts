@@ -1,6 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
+import { systemClock } from '#base/time/clock.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import { gateOfSubmission } from '#consensus/tasks/task/submission-gate.ts';
 import { bareId, renameTask } from '#consensus/tasks/task/task-id.ts';
@@ -42,6 +43,7 @@ async function followed(tasks: readonly Record<string, unknown>[], options: { re
   };
   const events: RunEvent[] = [];
   const monitor = new RunMonitor({
+    clock: systemClock,
     client: client as never,
     key: 'k',
     onEvent: (event) => events.push(event),

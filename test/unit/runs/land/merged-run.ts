@@ -15,10 +15,10 @@ import { loadAgentFile } from '#definitions/agents/load.ts';
 import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
 import { type LandOptions, landEndedRun } from '#runs/act/land-ended.ts';
 import { writeArchive } from '#runs/host/clean-up.ts';
-import { closeOrStop, endingOf, landAndEnd } from '#runs/host/conclusion.ts';
+import { closeOrStop, endingOf } from '#runs/host/conclusion.ts';
 import { whyOtherLogin } from '#runs/host/stand-in.ts';
 import { Lander } from '#runs/land/landing.ts';
-import type { Landing } from '#runs/land/landing-outcome.ts';
+import { isInterrupted, type Landing, landingOf } from '#runs/land/landing-outcome.ts';
 import { Run } from '#runs/project/run.ts';
 import { SwarmLog } from '#runs/read/log-reader.ts';
 import { liveLog } from '#runs/read/run-log.ts';
@@ -208,10 +208,11 @@ export class MergedRun {
       await this.work(task, agent);
     }
     const [client, held] = [this.#connect(), this.#held];
-    const ending = endingOf(await closeOrStop(client, held), { isHalted: false });
-    const { landing } = await landAndEnd(client, { ending, held, lander, stopped: [] });
-    if (landing === undefined) throw new Error('the run has no worktrees');
-    return landing;
+    const ending = endingOf({ isComplete: await closeOrStop(client, held), isHalted: false });
+    const outcome = await lander.cleanUp(await lander.land(ending), ending);
+    if (ending === 'complete')
+      await client.execute({ kind: isInterrupted(outcome) ? 'stop-run' : 'finish-run', ...held });
+    return landingOf(outcome);
   }
 
   /** Ends the run without landing. */

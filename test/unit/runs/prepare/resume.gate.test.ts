@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { cancelRun } from '#runs/act/cancel.ts';
 import { stopRun } from '#runs/act/stop.ts';
+import { admissionOf } from '#runs/host/adapter/admission.ts';
 import { recordStart } from '#runs/host/start.ts';
 import { planResume } from '#runs/prepare/resume.ts';
 import { withClient } from '#swarm/client/client.ts';
@@ -134,7 +135,9 @@ test('after the death of its host a run is interrupted; its next workers wait fo
 
   await withClient({ ...context.identity, folder: standingSwarm(context.project) }, async (client) => {
     // All that a host has done when it dies just after its start. It holds no lock.
-    const stale = await recordStart(client, await planResume({}, {}, context), { budget: {}, context, taken: [] });
+    const run = await planResume({}, {}, context);
+    const admission = admissionOf(run, context.project, { folder: standingSwarm(context.project), taken: [] });
+    const stale = await recordStart(client, run, { admission, budget: {}, warn: context.warn });
     await client.execute({ kind: 'retry', taskId: 'a' });
     expect(statesOf(await (await project.services.run(stale.runId)).read())).toEqual({
       run: 'interrupted',

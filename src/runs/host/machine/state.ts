@@ -1,0 +1,207 @@
+/** The state of a run's host, the steps that it asks for, and the events that advance it. */
+
+import type { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { RunFence } from '#consensus/tasks/commands/command.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Delivery, Landed } from '../port.ts';
+import type { RunReport } from '../report.ts';
+
+/**
+ * - `local`: the run stays on this machine, and stops with its host.
+ * - `shared`: other machines work for the run. The host renews a lease, may lose the run, and then tries to get it back.
+ * - `stand-in`: the host replaces a lost one on another machine. No user has asked for it, so it never insists.
+ */
+export type Role = 'local' | 'shared' | 'stand-in';
+
+/** How a host comes to its run: a user starts it, a user resumes it, or the host replaces the one that has `fence`. */
+export type Origin = { readonly kind: 'new' | 'resumed' } | { readonly kind: 'takeover'; readonly fence: number };
+
+export interface HostState {
+  /** The name of this machine in the log. */
+  readonly machine: string;
+  /** The id of the run, or the id that is proposed for a new one. */
+  readonly runName: string;
+  readonly role: Role;
+  readonly origin: Origin;
+  readonly phase: Phase;
+  /** Present once the host has been told to stop. */
+  readonly stop?: Stop | undefined;
+  /** Whether the host will try to get its run back if it loses it. */
+  readonly mayReturn: boolean;
+}
+
+/** An order to stop. It has neither field after an interrupt. */
+export interface Stop {
+  /** The obstacle for which the host stops the run by itself. The report and the log show it. */
+  readonly reason?: string;
+  /** The error with which the host ends because the run is no longer its own. Such a host changes nothing more. */
+  readonly dismissal?: SwarmError;
+}
+
+/** What the host is doing. Each phase has one step in progress. */
+export type Phase = Starting | Holding | Stopping | Lost | Returning;
+
+/** The workers start, and the log is asked for the run. */
+export interface Starting {
+  readonly kind: 'starting';
+}
+
+/** The phases in which the host has the run under the fence `held`, unless it has been replaced without knowing. */
+export type Holding = { readonly held: RunFence } & Activity;
+
+type Activity =
+  /** The tasks are being submitted or retried. */
+  | { readonly kind: 'queueing' }
+  /** The workers do the tasks. */
+  | { readonly kind: 'working' }
+  /** The run is paused, and running tasks have their grace period. */
+  | { readonly kind: 'draining' }
+  /** The log decides whether the run is complete. */
+  | { readonly kind: 'closing' }
+  /** The result goes to its target. */
+  | { readonly kind: 'landing'; readonly isComplete: boolean }
+  /** The end of the run is being recorded. */
+  | { readonly kind: 'finishing' }
+  /** A step has failed, and the log is told why the run stops. */
+  | { readonly kind: 'failing'; readonly error: unknown }
+  /** The run is being stopped after a failure. */
+  | { readonly kind: 'abandoning'; readonly error: unknown; readonly isCheckoutGone: boolean };
+
+/** The workers stop. `held` is absent if the log has not given the run to this host. */
+export interface Stopping {
+  readonly kind: 'stopping';
+  readonly held?: RunFence | undefined;
+  readonly outcome: Outcome;
+}
+
+/** The host has lost its run, and waits for the log to say what has become of it. */
+export interface Lost {
+  readonly kind: 'lost';
+  /** The error with which the host ends unless it gets the run back. */
+  readonly error: unknown;
+  /** The fence that the host had, or was to replace. Undefined if the log has refused a user's resume. */
+  readonly fence: number | undefined;
+}
+
+/** The machine of the user reads a run that a stand-in has had (`returning`), and lands one that has ended (`delivering`). */
+export interface Returning {
+  readonly kind: 'returning' | 'delivering';
+}
+
+/** The report of a host, without the duration, which the loop measures. */
+export type HostReport = Omit<RunReport, 'durationMs'>;
+
+export type Outcome =
+  | { readonly kind: 'report'; readonly report: HostReport }
+  | { readonly kind: 'error'; readonly error: unknown };
+
+/** The run as the log has it just after its host has closed or stopped it. */
+export interface ClosedRun {
+  /** Whether no task is left, so that the run is in its landing phase. */
+  readonly isComplete: boolean;
+  readonly run: Pick<RunJson, 'fence' | 'sharing' | 'state'>;
+  readonly tasks: readonly TaskJson[];
+  /** Whether the run had stopped before this host closed it. */
+  readonly isStoppedByOther: boolean;
+}
+
+/** The run as a host finds it on its return. */
+export interface FoundRun {
+  readonly run: Pick<RunJson, 'endedAt' | 'fence' | 'id' | 'sharing'>;
+  /** The level of the log. */
+  readonly level: number;
+  /** The directory of the swarm. */
+  readonly folder: SwarmFolder;
+}
+
+/** The coordinator when the run closed, and how often it had changed. */
+type Leadership = Pick<RunReport, 'coordinator' | 'elections' | 'term'>;
+
+/** What the host does in one tenure: the time from its start in the log to the stop of its workers. */
+export interface TenureSteps {
+  /**
+   * Starts the workers, and starts, resumes or takes over the run. The log may be too old to share it. `takesBack` is the
+   * run that this host has found on its return.
+   */
+  start(step: {
+    readonly usesMembers: boolean;
+    readonly takesBack?: FoundRun | undefined;
+  }): Promise<{ readonly held: RunFence; readonly isShared: boolean }>;
+  /** Starts to renew the lease of a shared run, and submits or retries the tasks. */
+  queue(step: { readonly isShared: boolean }): Promise<void>;
+  /** Waits until no task can progress, or the host is told to stop. Meanwhile it adds the tasks that landing needs. */
+  watch(): Promise<void>;
+  /** Pauses the run, and gives running tasks their grace period. */
+  drain(): Promise<void>;
+  /** Closes the run, or stops it if a task can still progress. */
+  close(): Promise<ClosedRun>;
+  /** Lands the result. `isHalted`: a user has stopped or cancelled the run through the log. */
+  land(step: Pick<ClosedRun, 'isComplete' | 'tasks'> & { readonly isHalted: boolean }): Promise<Landed & Leadership>;
+  /** Ends the landing phase with `command`, if there is one, and builds the report. */
+  finish(step: {
+    readonly command: 'finish-run' | 'stop-run' | undefined;
+    readonly delivery: Delivery & Leadership;
+  }): Promise<HostReport>;
+  /** Looks for the checkout, and records the reason for the stop. */
+  explain(): Promise<{ readonly isCheckoutGone: boolean }>;
+  /** Stops the run, if its swarm still responds. */
+  abandon(): Promise<void>;
+  /** Stops the lease, the client and the workers. */
+  shutDown(): Promise<void>;
+}
+
+/** What the machine of the user does about a run that another host has had. */
+export interface ReturnSteps {
+  /** Reads the run. */
+  find(): Promise<FoundRun>;
+  /** Reads the run once the log responds, or fails at the outage limit. */
+  awaitLog(): Promise<FoundRun>;
+  /** Lands the result of a run that has ended, if that is due, and builds the report. */
+  deliver(): Promise<HostReport>;
+}
+
+export type Steps = TenureSteps & ReturnSteps;
+
+type Arguments<Kind extends keyof Steps> = Parameters<Steps[Kind]> extends [infer Given] ? Given : unknown;
+
+/** A call of one of the `Steps`, as data. */
+export type Action = { [Kind in keyof Steps]: { readonly kind: Kind } & Arguments<Kind> }[keyof Steps];
+
+export type Step = Action | { readonly kind: 'end'; readonly outcome: Outcome };
+
+/** The end of the step in progress: its value, or its error. */
+export type StepResult = Done | { readonly kind: 'failed'; readonly error: unknown };
+
+export type Done = {
+  [Kind in keyof Steps]: { readonly kind: Kind; readonly value: Awaited<ReturnType<Steps[Kind]>> };
+}[keyof Steps];
+
+/** An event that may come at any time in a tenure, while a step is in progress. */
+export type Alarm =
+  /** The process has received a signal. */
+  | { readonly kind: 'interrupted' }
+  /** The run cannot continue, because an outage has reached its limit or the checkout is gone. */
+  | { readonly kind: 'obstructed'; readonly reason: string }
+  /** The log has given the run to another host. */
+  | { readonly kind: 'replaced' }
+  /** The renewals of two leases have failed. */
+  | { readonly kind: 'cut-off' }
+  /** The instances of this machine are down for good, so that waiting for the network would not help. */
+  | { readonly kind: 'swarm-failed'; readonly error: SwarmError };
+
+export type HostEvent = Alarm | StepResult;
+
+/** What an alarm does to the step in progress, which still ends with a `StepResult`. */
+export type Interruption =
+  | { readonly kind: 'none' }
+  /** Aborts its waits. The user is warned of a `reason`. */
+  | { readonly kind: 'abort'; readonly reason?: string }
+  /** Makes it fail with `error` if it waits for the log. `dismiss` also aborts its other waits. */
+  | { readonly kind: 'fail' | 'dismiss'; readonly error: SwarmError };
+
+export interface Transition<Next = Step> {
+  readonly state: HostState;
+  readonly step: Next;
+}

@@ -1,0 +1,272 @@
+/** The steps of a host from its start in the log to the stop of its workers. They use only the log and the port. */
+
+import { ifCode, ifSwarmError, invariant } from '#base/errors/errors.ts';
+import { whenAborted } from '#base/time/abortable-wait.ts';
+import type { OutageWaitOptions } from '#base/time/outage-wait.ts';
+import { present } from '#base/values/present.ts';
+import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
+import { logStore, type RunStore } from '../read/run-store.ts';
+import type { RunEvent } from '../record/events.ts';
+import { hostWaitOptions, PATIENT } from '../record/host-wait.ts';
+import { outageLimitOf } from '../record/settings.ts';
+import { closeOrStop, endingOf } from './conclusion.ts';
+import { type CheckAccess, renewCheck, startDueCheck } from './goal-checker.ts';
+import type { Alarm, Interruption, TenureSteps } from './machine/state.ts';
+import { RunMonitor } from './monitor.ts';
+import { OutageWatch } from './outage-watch.ts';
+import type { RunConnection, Workplace } from './port.ts';
+import type { HostOptions } from './run-options.ts';
+import { fencedStore, renewHostLease } from './shared-host.ts';
+import { type PushOptions, queueTasks, recordStart, shareBases, whyStartsPaused } from './start.ts';
+
+type Given<Kind extends keyof TenureSteps> = Parameters<TenureSteps[Kind]>[0];
+type Result<Kind extends keyof TenureSteps> = ReturnType<TenureSteps[Kind]>;
+
+/** The run as this host has it in the log. */
+interface Hold extends RunConnection {
+  readonly held: RunFence;
+  readonly store: RunStore;
+}
+
+/** The short timeout for the last command of a run that has failed, possibly because its swarm is gone. */
+const LAST_COMMAND = { timeoutMs: 2_000 } as const;
+
+/** Executes the `TenureSteps`, and reports each `Alarm` to the state machine. */
+export class Tenure implements TenureSteps {
+  readonly #run: PlannedRun;
+  readonly #options: HostOptions;
+  readonly #raise: (alarm: Alarm) => Interruption;
+  readonly #workplace: Workplace;
+  readonly #monitor: RunMonitor;
+  readonly #outages: OutageWatch;
+  /** Aborted when the host is told to stop. */
+  readonly #stopping = new AbortController();
+  /** Aborted once the workers have stopped. */
+  readonly #over = new AbortController();
+  /** Present once the log has given the run to this host. */
+  #hold: Hold | undefined;
+  #endLease: (() => void) | undefined;
+  /** The latest update of the result before the run closes. */
+  #preparing: Promise<void> | undefined;
+  #stopReason: string | undefined;
+
+  constructor(run: PlannedRun, options: HostOptions & Given<'start'>, raise: (alarm: Alarm) => Interruption) {
+    this.#run = run;
+    this.#options = options;
+    this.#raise = raise;
+    this.#outages = new OutageWatch({
+      clock: options.clock,
+      limitMs: outageLimitOf(run.settings),
+      readQueued: async () => {
+        const { returned = [], waiting = [] } = (await this.#hold?.store.run().catch(ifSwarmError))?.queue ?? {};
+        return [...returned, ...waiting];
+      },
+      onLimit: (reason) => this.#alarm({ kind: 'obstructed', reason }),
+    });
+    // The monitor receives notices before the host has the run, but sends no request until then.
+    const client: TaskClient = {
+      execute: (command, how) => this.#log.client.execute(command, how),
+      query: (query, how) => this.#log.client.query(query, how),
+    };
+    this.#monitor = new RunMonitor({
+      ...options,
+      client,
+      key: run.key,
+      onEvent: this.#onEvent,
+      beforeClose: (settled) => {
+        this.#preparing = this.#prepareLanding(settled);
+        return this.#preparing;
+      },
+      onReplaced: () => this.#alarm({ kind: 'replaced' }),
+    });
+    this.#workplace = options.port.workplace(run, {
+      usesMembers: options.usesMembers,
+      signal: this.#stopping.signal,
+      failure: this.#monitor.settled,
+      onEvent: this.#onEvent,
+      onChange: (change) => (change.type === 'resync' ? this.#monitor.onReconnected() : this.#monitor.onNotice(change)),
+      onFailed: (error) => this.#alarm({ kind: 'swarm-failed', error }),
+    });
+  }
+
+  async start(): Result<'start'> {
+    const { budget, signal, warn } = this.#options;
+    const interrupt = (): void => this.#alarm({ kind: 'interrupted' });
+    if (signal.aborted) interrupt();
+    else signal.addEventListener('abort', interrupt, { signal: this.#over.signal });
+    const { client, folder, held, sharing } = await this.#workplace.start(async (log, admission) => ({
+      ...admission,
+      client: log,
+      held: await recordStart(log, this.#run, { admission, budget, warn }),
+    }));
+    this.#hold = { client, folder, held, runId: held.runId, store: logStore(client, held.runId) };
+    return { held, isShared: sharing !== undefined };
+  }
+
+  async queue({ isShared }: Given<'queue'>): Promise<void> {
+    const { client, held, store } = this.#log;
+    const { clock } = this.#options;
+    const { leaseMs } = this.#run.settings.roster;
+    const onSilence = (): void => this.#alarm({ kind: 'cut-off' });
+    if (isShared) this.#endLease = renewHostLease(client, held, { clock, leaseMs, onSilence });
+    const queueing = this.#queue(isShared ? fencedStore(store, held) : store);
+    await Promise.race([queueing, this.#monitor.settled.then(() => queueing)]);
+  }
+
+  async watch(): Promise<void> {
+    const settled = this.#monitor.settled.then(() => 'settled');
+    if ((await Promise.race([settled, whenAborted(this.#stopping.signal)])) === 'settled') await this.#preparing;
+  }
+
+  async drain(): Promise<void> {
+    await Promise.race([this.#monitor.settled, this.#monitor.drain()]);
+    await this.#preparing;
+  }
+
+  async close(): Result<'close'> {
+    const { client, held, store } = this.#log;
+    await this.#recordReason(this.#stopReason);
+    const isComplete = await closeOrStop(client, held);
+    // Landing releases the tasks that are still running, so their states are read before that.
+    const tasks = await store.tasks();
+    this.#onEvent({ type: 'stopping' });
+    const run = await store.run();
+    return { isComplete, isStoppedByOther: this.#monitor.isStoppedByOther, run, tasks };
+  }
+
+  async land({ isComplete, isHalted, tasks }: Given<'land'>): Result<'land'> {
+    const { coordinator = null, elections, term } = this.#monitor.leadership;
+    this.#checkCheckout();
+    const ending = () => endingOf({ isComplete, isHalted: isHalted || this.#stopping.signal.aborted });
+    return { ...(await this.#workplace.land(ending, tasks)), coordinator, elections, term };
+  }
+
+  async finish({ command, delivery }: Given<'finish'>): Result<'finish'> {
+    const { client, held, store } = this.#log;
+    if (command !== undefined) {
+      await this.#recordReason(this.#stopReason);
+      await client.execute({ kind: command, ...held }, PATIENT);
+    }
+    const stored = await store.run();
+    // Below level 7 the log has no reasons.
+    const run = hasEnded(stored.state) ? stored : { ...stored, ...present({ reason: this.#stopReason }) };
+    await this.#workplace.archive(run);
+    return { run, swarm: run.key, exhausted: run.budget.exhausted, ...delivery };
+  }
+
+  async explain(): Result<'explain'> {
+    const isCheckoutGone = this.#checkCheckout();
+    await this.#recordReason(this.#stopReason);
+    return { isCheckoutGone };
+  }
+
+  async abandon(): Promise<void> {
+    const { client, held } = this.#log;
+    await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
+  }
+
+  async shutDown(): Promise<void> {
+    this.#outages.close();
+    this.#monitor.close();
+    this.#onEvent({ type: 'stopping' });
+    this.#endLease?.();
+    await this.#workplace.stop().finally(() => this.#over.abort());
+  }
+
+  /** Reports an alarm, and interrupts the step in progress as the state machine says. */
+  #alarm(alarm: Alarm): void {
+    if (this.#over.signal.aborted) return;
+    const interruption = this.#raise(alarm);
+    if (interruption.kind === 'abort' && interruption.reason !== undefined) {
+      this.#stopReason = interruption.reason;
+      // The warning comes now, because there is no report if the log cannot be written.
+      this.#options.warn(`stopping the run: ${interruption.reason}`);
+    }
+    if (interruption.kind === 'fail' || interruption.kind === 'dismiss') this.#monitor.fail(interruption.error);
+    if (interruption.kind === 'abort' || interruption.kind === 'dismiss') this.#stopping.abort();
+  }
+
+  readonly #onEvent = (event: RunEvent): void => {
+    this.#outages.onEvent(event);
+    this.#checkCheckout();
+    if (event.type === 'outage' && this.#stopReason === undefined) void this.#recordReason(event.reason ?? '');
+    this.#options.onEvent(event);
+  };
+
+  /**
+   * Raises an alarm if the checkout of the run no longer exists, and returns whether it is gone. Without the checkout the
+   * workers would fail every attempt, whereas a resumed run finds another checkout of the repository.
+   */
+  #checkCheckout(): boolean {
+    const checkout = this.#workplace.missingCheckout();
+    if (checkout === undefined) return false;
+    this.#alarm({
+      kind: 'obstructed',
+      reason: `${checkout} no longer exists; resume in any checkout of the repository`,
+    });
+    return true;
+  }
+
+  /** Records in the log why the run waits or stops. The reason is only for display, so a failure to record it is ignored. */
+  async #recordReason(reason: string | undefined): Promise<void> {
+    if (this.#hold === undefined || reason === undefined) return;
+    const { client, held } = this.#hold;
+    const overview = await client.query({ kind: 'overview' }).catch(ifSwarmError);
+    if (overview === undefined || overview.level < UNATTENDED_LEVEL) return;
+    await client.execute({ kind: 'report-run', ...held, reason }).catch(ifSwarmError);
+  }
+
+  async #queue(landingStore: RunStore): Promise<void> {
+    const { client, folder, held, runId } = this.#log;
+    const run = this.#run;
+    await this.#monitor.begin(held);
+    await this.#workplace.openResult(landingStore);
+    await queueTasks(client, run, { ...this.#pushOptions, review: this.#options.review, runId });
+    if (run.duty === undefined)
+      await renewCheck(this.#checkAccess, run, async (tasks) =>
+        this.#addLandingTask(await this.#workplace.updateResult(this.#stopping.signal, tasks)),
+      );
+    if (whyStartsPaused(run) !== undefined) await client.execute({ kind: 'resume' }, PATIENT);
+    await this.#workplace.announce();
+    this.#onEvent({ type: 'started', runId, folder });
+    await this.#monitor.follow();
+  }
+
+  /**
+   * Adds the task that the run needs before it closes, if any. A conflict with the target and the check of the goal
+   * need an agent, so they are handled while the run still takes tasks.
+   */
+  async #prepareLanding(settled: AbortSignal): Promise<void> {
+    const task = await this.#workplace.updateResult(AbortSignal.any([this.#stopping.signal, settled]));
+    return task === undefined ? startDueCheck(this.#checkAccess, this.#run) : this.#addLandingTask(task);
+  }
+
+  async #addLandingTask(task: TaskSpec | undefined): Promise<void> {
+    if (task === undefined) return;
+    await shareBases(this.#run, [task], this.#pushOptions);
+    // The run may have been cancelled.
+    await this.#log.client
+      .execute({ kind: 'submit', key: `landing/${task.id}`, tasks: [task] }, PATIENT)
+      .catch(ifCode('WRONG_STATE'));
+  }
+
+  get #log(): Hold {
+    invariant(this.#hold !== undefined, 'only a host that has the run sends requests about it');
+    return this.#hold;
+  }
+
+  get #checkAccess(): CheckAccess {
+    return { ...this.#log, planCheck: (id, run) => this.#workplace.planCheck(id, run) };
+  }
+
+  get #pushOptions(): PushOptions {
+    const { clock, random, warn } = this.#options;
+    const waiter = { onEvent: this.#onEvent, signal: this.#stopping.signal };
+    const wait: OutageWaitOptions = { ...hostWaitOptions(waiter), clock, random };
+    return { push: (commit, as) => this.#workplace.push(commit, as), wait, warn };
+  }
+}
