@@ -4,7 +4,7 @@ import { hasCode, ifCode } from '#base/errors/errors.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { Ending } from '../land/landing-outcome.ts';
-import { PATIENT } from '../record/host-wait.ts';
+import { LONG_TIMEOUT } from '../record/host-wait.ts';
 
 /**
  * Closes the run, or stops it if the log refuses that. Returns whether it is complete, and so in its landing phase. Closing
@@ -12,11 +12,11 @@ import { PATIENT } from '../record/host-wait.ts';
  */
 export async function closeOrStop(client: TaskClient, held: RunFence): Promise<boolean> {
   try {
-    return (await client.execute({ kind: 'close-run', ...held }, PATIENT)).phase === 'landing';
+    return (await client.execute({ kind: 'close-run', ...held }, LONG_TIMEOUT)).phase === 'landing';
   } catch (error) {
     // A stale fence means that the run has already stopped, or was cancelled.
     if (!hasCode(error, 'WRONG_STATE', 'STALE_FENCE')) throw error;
-    await client.execute({ kind: 'stop-run', ...held }, PATIENT).catch(ifCode('STALE_FENCE'));
+    await client.execute({ kind: 'stop-run', ...held }, LONG_TIMEOUT).catch(ifCode('STALE_FENCE'));
     return false;
   }
 }

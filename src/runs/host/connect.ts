@@ -10,7 +10,7 @@ import { withStartLock } from '#swarm/hosting/start-lock.ts';
 import type { CatalogEntry } from '../read/catalog.ts';
 import { adoptionOf } from '../read/released-run.ts';
 import type { RunContext } from '../record/context.ts';
-import { PATIENT } from '../record/host-wait.ts';
+import { LONG_TIMEOUT } from '../record/host-wait.ts';
 
 /**
  * Calls `use` with a client that is scoped to the run. A swarm that is down, or goes down, is started for the duration of
@@ -35,7 +35,7 @@ export async function withRunClient<T>(
     return await withClient({ ...identity, folder }, async (client) => {
       const adoption = kind === 'private' ? adoptionOf(project, folder) : undefined;
       if (adoption !== undefined) {
-        await client.execute({ kind: 'stop-run', ...(await client.execute(adoption, PATIENT)) }, PATIENT);
+        await client.execute({ kind: 'stop-run', ...(await client.execute(adoption, LONG_TIMEOUT)) }, LONG_TIMEOUT);
         upgradeReleasedRun(folder);
       }
       client.scopeTo(run.id);

@@ -8,7 +8,7 @@ import { unusedId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';
-import { PATIENT } from '../record/host-wait.ts';
+import { LONG_TIMEOUT } from '../record/host-wait.ts';
 import type { Workplace } from './port.ts';
 
 /** The log of one run, and the clone in which its check is planned. `client` is scoped to the run. */
@@ -44,14 +44,14 @@ export async function startDueCheck(
   const id = unusedId('check', tasks);
   const sent =
     due.kind === 'repeat'
-      ? client.execute({ kind: 'retry', taskId: due.taskId }, PATIENT)
+      ? client.execute({ kind: 'retry', taskId: due.taskId }, LONG_TIMEOUT)
       : client.execute(
           {
             kind: 'submit',
             key: `goal/${id}`,
             tasks: [await planCheck(id, { planned: await planOf(store, planned), run, settings })],
           },
-          PATIENT,
+          LONG_TIMEOUT,
         );
   // A user may have been faster, or have cancelled the run.
   await sent.catch(ifCode('WRONG_STATE', 'DUPLICATE_TASK'));
@@ -76,5 +76,5 @@ export async function renewCheck(
   };
   if (isDeepStrictEqual(task, await store.spec(check.id))) return;
   // The check may just have been completed.
-  await client.execute({ kind: 'revise', task }, PATIENT).catch(ifCode('WRONG_STATE'));
+  await client.execute({ kind: 'revise', task }, LONG_TIMEOUT).catch(ifCode('WRONG_STATE'));
 }

@@ -10,7 +10,7 @@ import type { ClusterClient } from '#swarm/client/client.ts';
 import type { Notice } from '#swarm/port.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from '../read/leadership.ts';
 import type { RunListener } from '../record/events.ts';
-import { PATIENT } from '../record/host-wait.ts';
+import { LONG_TIMEOUT } from '../record/host-wait.ts';
 
 interface MonitorOptions {
   /** The client, which must be scoped to the run before `begin` is called. */
@@ -82,7 +82,7 @@ export class RunMonitor {
   async begin(held: RunFence): Promise<void> {
     this.#held = held;
     const { client, key: runKey } = this.#options;
-    const { appliedIndex: index, instances } = await client.query({ kind: 'overview' }, PATIENT);
+    const { appliedIndex: index, instances } = await client.query({ kind: 'overview' }, LONG_TIMEOUT);
     const events = instances.map(
       ({ id }) => ({ type: 'instance', instanceId: id, change: 'registered', runKey }) as const,
     );
@@ -206,9 +206,9 @@ export class RunMonitor {
     const received: TaskJson[] = [];
     this.#received = received;
     this.#isExhausted = undefined;
-    const { holds } = await client.query({ kind: 'overview' }, PATIENT);
-    const [run] = await client.query({ kind: 'runs', runId: this.#held?.runId ?? '' }, PATIENT);
-    const listed = await client.query({ kind: 'tasks' }, PATIENT);
+    const { holds } = await client.query({ kind: 'overview' }, LONG_TIMEOUT);
+    const [run] = await client.query({ kind: 'runs', runId: this.#held?.runId ?? '' }, LONG_TIMEOUT);
+    const listed = await client.query({ kind: 'tasks' }, LONG_TIMEOUT);
     // A later query supersedes this one: after a reconnection, `received` has a gap and may be older than the list.
     if (this.#received !== received) return;
     this.#received = undefined;
@@ -252,7 +252,7 @@ export class RunMonitor {
     await this.#options.beforeClose?.(this.#settling.signal);
     if (this.#settling.signal.aborted) return;
     try {
-      await this.#options.client.execute({ kind: 'close-run', ...this.#held }, PATIENT);
+      await this.#options.client.execute({ kind: 'close-run', ...this.#held }, LONG_TIMEOUT);
     } catch (error) {
       if (hasCode(error, 'WRONG_STATE')) {
         if (this.#settling.signal.aborted) return;

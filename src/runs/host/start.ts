@@ -12,7 +12,7 @@ import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/ta
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
-import { PATIENT } from '../record/host-wait.ts';
+import { LONG_TIMEOUT } from '../record/host-wait.ts';
 import { supportedGoal } from '../record/unattended-keys.ts';
 import type { Admission, HostClient, Workplace } from './port.ts';
 
@@ -88,7 +88,7 @@ export async function recordStart(client: HostClient, run: PlannedRun, options: 
     ...limits,
     ...paused,
   };
-  const held = await client.execute(command, PATIENT);
+  const held = await client.execute(command, LONG_TIMEOUT);
   client.scopeTo(held.runId);
   return held;
 }
@@ -118,7 +118,7 @@ interface QueueOptions extends PushOptions {
  */
 export async function queueTasks(client: TaskClient, run: PlannedRun, options: QueueOptions): Promise<void> {
   const { review, warn } = options;
-  const known = run.resumedIn === undefined ? [] : await client.query({ kind: 'tasks' }, PATIENT);
+  const known = run.resumedIn === undefined ? [] : await client.query({ kind: 'tasks' }, LONG_TIMEOUT);
   const ids = new Set(known.map(({ id }) => id));
   const isIncomplete = known.some((task) => submissionStatus(task) !== undefined);
   if (run.tasks.length > 0 && (isIncomplete || !run.tasks.some(({ id }) => ids.has(id))))
@@ -129,12 +129,12 @@ export async function queueTasks(client: TaskClient, run: PlannedRun, options: Q
       warn(`${task.id} changed in the task file but is already completed`);
       continue;
     }
-    await client.execute({ kind: 'revise', task }, PATIENT);
+    await client.execute({ kind: 'revise', task }, LONG_TIMEOUT);
     warn(`${task.id} was updated from the task file`);
   }
   if (run.duty !== undefined) return;
   if (review === undefined) return retryFailed(client, options);
-  await sendDecisions(client, review, PATIENT);
+  await sendDecisions(client, review, LONG_TIMEOUT);
 }
 
 /** Executes the command for each decision of a review. `client` is scoped to the run. */
@@ -152,7 +152,7 @@ async function submit(client: TaskClient, run: PlannedRun, options: QueueOptions
   if (settings.worktrees?.remote !== undefined && base !== undefined)
     await waitOutOutage(() => push(base, 'result'), wait);
   await shareBases(run, run.tasks, options);
-  await client.execute({ kind: 'submit', key: run.key, tasks: tasksInRun(run, runId) }, PATIENT);
+  await client.execute({ kind: 'submit', key: run.key, tasks: tasksInRun(run, runId) }, LONG_TIMEOUT);
 }
 
 /**
@@ -176,13 +176,13 @@ export async function shareBases(
 
 /** Retries the tasks that wait for a person and can be retried. Retrying a task also unblocks its dependents. */
 async function retryFailed(client: TaskClient, { runId, warn }: QueueOptions): Promise<void> {
-  const tasks = await client.query({ kind: 'tasks' }, PATIENT);
+  const tasks = await client.query({ kind: 'tasks' }, LONG_TIMEOUT);
   for (const task of tasks) {
     // The goal check is not retried while other tasks are unfinished, because it is repeated after those tasks anyway.
     if (task.role === 'tester' && !isFinal(tasks.filter((other) => other !== task))) continue;
     const mayRetry = waitsForPerson(task, 'run') && choicesOf(task).includes('retry');
     if (!mayRetry) continue;
-    await client.execute({ kind: 'retry', taskId: task.id }, PATIENT);
+    await client.execute({ kind: 'retry', taskId: task.id }, LONG_TIMEOUT);
     if (task.code === 'QUESTION') {
       warn(
         `${task.id} continues without an answer to its question; send one with "raft-manager task tell ${runId}/${task.id} TEXT"`,

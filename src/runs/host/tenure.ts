@@ -11,7 +11,7 @@ import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { logStore, type RunStore } from '../read/run-store.ts';
 import type { RunEvent } from '../record/events.ts';
-import { hostWaitOptions, PATIENT } from '../record/host-wait.ts';
+import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { type CheckAccess, renewCheck, startDueCheck } from './goal-checker.ts';
@@ -33,7 +33,7 @@ interface Hold extends RunConnection {
 }
 
 /** The short timeout for the last command of a run that has failed, possibly because its swarm is gone. */
-const LAST_COMMAND = { timeoutMs: 2_000 } as const;
+const SHORT_TIMEOUT = { timeoutMs: 2_000 } as const;
 
 /** Executes the `TenureSteps`, and reports each `Alarm` to the state machine. */
 export class Tenure implements TenureSteps {
@@ -149,7 +149,7 @@ export class Tenure implements TenureSteps {
     const { client, held, store } = this.#log;
     if (command !== undefined) {
       await this.#recordReason(this.#stopReason);
-      await client.execute({ kind: command, ...held }, PATIENT);
+      await client.execute({ kind: command, ...held }, LONG_TIMEOUT);
     }
     const stored = await store.run();
     // Below level 7 the log has no reasons.
@@ -166,7 +166,7 @@ export class Tenure implements TenureSteps {
 
   async abandon(): Promise<void> {
     const { client, held } = this.#log;
-    await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
+    await client.execute({ kind: 'stop-run', ...held }, SHORT_TIMEOUT).catch(ifSwarmError);
   }
 
   async shutDown(): Promise<void> {
@@ -230,7 +230,7 @@ export class Tenure implements TenureSteps {
       await renewCheck(this.#checkAccess, run, async (tasks) =>
         this.#addLandingTask(await this.#workplace.updateResult(this.#stopping.signal, tasks)),
       );
-    if (whyStartsPaused(run) !== undefined) await client.execute({ kind: 'resume' }, PATIENT);
+    if (whyStartsPaused(run) !== undefined) await client.execute({ kind: 'resume' }, LONG_TIMEOUT);
     await this.#workplace.announce();
     this.#onEvent({ type: 'started', runId, folder });
     await this.#monitor.follow();
@@ -250,7 +250,7 @@ export class Tenure implements TenureSteps {
     await shareBases(this.#run, [task], this.#pushOptions);
     // The run may have been cancelled.
     await this.#log.client
-      .execute({ kind: 'submit', key: `landing/${task.id}`, tasks: [task] }, PATIENT)
+      .execute({ kind: 'submit', key: `landing/${task.id}`, tasks: [task] }, LONG_TIMEOUT)
       .catch(ifCode('WRONG_STATE'));
   }
 

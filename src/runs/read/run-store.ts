@@ -10,7 +10,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
 import { findRun } from '#swarm/client/run-scope.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import { PATIENT } from '../record/host-wait.ts';
+import { LONG_TIMEOUT } from '../record/host-wait.ts';
 import { type HeldQueue, type LogReader, liveLog, type RunLog } from './run-log.ts';
 
 /** A `RunLog` that is bound to one run. Task ids are bare, except in `QueueRecord`. */
@@ -44,7 +44,7 @@ export function readerOf(log: LogReader, runId: string) {
 
 /** The store of a run in a running swarm. Its requests have a long timeout, because the swarm may just have started. */
 export function logStore(client: TaskClient, runId: string, clock?: Clock): RunStore {
-  return storeOf(liveLog(client, PATIENT, clock), runId);
+  return storeOf(liveLog(client, LONG_TIMEOUT, clock), runId);
 }
 
 /** The specs of the merged tasks, in the order in which they finished. */

@@ -18,4 +18,4 @@ export function hostWaitOptions({ hasEnded, onEvent, signal }: Waiter): OutageWa
 }
 
 /** The long timeout for requests to a swarm that may just have started. The first election can be slow on a busy machine. */
-export const PATIENT = { timeoutMs: 60_000 } as const;
+export const LONG_TIMEOUT = { timeoutMs: 60_000 } as const;

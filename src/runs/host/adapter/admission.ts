@@ -10,7 +10,7 @@ import { runsWithBranches } from '#work/git/branches.ts';
 import type { PlannedRun } from '../../prepare/plan.ts';
 import { Catalog } from '../../read/catalog.ts';
 import type { RunContext } from '../../record/context.ts';
-import { PATIENT } from '../../record/host-wait.ts';
+import { LONG_TIMEOUT } from '../../record/host-wait.ts';
 import { encodeSettings } from '../../record/settings.ts';
 import { checkUnattendedKeys, requiredLevel } from '../../record/unattended-keys.ts';
 import type { Admission } from '../port.ts';
@@ -54,7 +54,7 @@ export async function checkRunLevel(
   const required = requiredLevel(given);
   if (run.staleFence !== undefined && required !== undefined) {
     // Leases from before a crash keep the log at its level until the workers register, which needs a new fence.
-    const { level } = await client.query({ kind: 'overview' }, PATIENT);
+    const { level } = await client.query({ kind: 'overview' }, LONG_TIMEOUT);
     const { goal, ...withoutGoal } = run;
     if (level >= RUN_LEVEL && level < required.level) {
       const start = startCommand(
@@ -63,8 +63,8 @@ export async function checkRunLevel(
           : { ...run, goal: goalAt(level, goal) },
         options.admission,
       );
-      await client.execute({ ...start, paused: 'upgrading the log' }, PATIENT);
+      await client.execute({ ...start, paused: 'upgrading the log' }, LONG_TIMEOUT);
     }
   }
-  return checkUnattendedKeys(client, given, PATIENT.timeoutMs);
+  return checkUnattendedKeys(client, given, LONG_TIMEOUT.timeoutMs);
 }

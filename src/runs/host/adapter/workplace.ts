@@ -32,7 +32,7 @@ import { logStore, type RunStore } from '../../read/run-store.ts';
 import { subscribe } from '../../read/watch.ts';
 import type { RunContext } from '../../record/context.ts';
 import type { RunEvent, RunListener } from '../../record/events.ts';
-import { hostWaitOptions, PATIENT } from '../../record/host-wait.ts';
+import { hostWaitOptions, LONG_TIMEOUT } from '../../record/host-wait.ts';
 import { worktreesOf } from '../../record/settings.ts';
 import { fetchRunResult } from '../../result/shared-result.ts';
 import { chooseSharing, isShared, memberSwarmFor } from '../../submit/sharing.ts';
@@ -102,7 +102,7 @@ export class RealWorkplace implements Workplace {
       const taken = await takenNames(run, swarm.root, context);
       const { client } = await this.#startWorkers(placement, { isMember });
       const admit = async (): Promise<T> => {
-        await client.watch(PATIENT.timeoutMs);
+        await client.watch(LONG_TIMEOUT.timeoutMs);
         const admission = admissionOf(run, project, { folder: swarm, taken });
         await checkRunLevel(client, run, { admission, budget, startsSwarm });
         const sharing = await chooseSharing(client, { isMember, settings: run.settings, swarm, warn });
