@@ -1,4 +1,5 @@
 import { reworded, SwarmError } from '#base/errors/errors.ts';
+import { landCommand } from '#views/landing-text.ts';
 import { commitOf, gitAt, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { findRepository, type Repository } from '../import/github.ts';
@@ -104,7 +105,7 @@ async function addToPullRequest(gh: Tool, { branch, place, tip, work, ...push }:
     if (open === undefined) {
       throw new SwarmError(
         'WRONG_STATE',
-        `it is no longer open; open another with "raft-manager land ${place.run} --pr"`,
+        `it is no longer open; open another with "${landCommand(place.run, { pr: true })}"`,
       );
     }
     if (tip !== push.commit && (await isMergedInto(place, tip, push.commit))) {
