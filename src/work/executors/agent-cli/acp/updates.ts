@@ -109,6 +109,7 @@ export class Updates {
     if (open !== undefined) this.#calls.set(id, { ...open, isDenied: true });
     this.#lastCall = 'denied';
     this.isBusy = false;
+    this.#report(PROGRESS_LINE);
   }
 
   /** Whether an update is about a denied call that has ended. An agent may announce that call again, or reuse its id. */
@@ -173,7 +174,8 @@ export function entryOf(call: ToolCallUpdate): Extract<WorkEntry, { type: 'tool-
   const name = nameOf(call);
   const [path] = pathsIn(call);
   const subject = name === 'Bash' ? { command: commandsIn(call).join('\n') || call.title } : path && { path };
-  return { type: 'tool-call', id: call.toolCallId, name, input: { ...Object(call.rawInput), ...subject } };
+  const fields = typeof call.rawInput === 'string' ? { text: call.rawInput } : Object(call.rawInput);
+  return { type: 'tool-call', id: call.toolCallId, name, input: { ...fields, ...subject } };
 }
 
 function resultOf(
