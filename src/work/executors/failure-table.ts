@@ -163,7 +163,7 @@ const QUOTED_STATUS = /\b(?:API Error: |Error code: |unexpected status |last sta
 const QUOTED_TYPE = /"(?:type|code|error_code|status|reason|__type)": ?"(?:[\w.]+#)?(\w+)"/g;
 
 /** The status and the types of an API error that `text` quotes. */
-export function quotedIn(text: string): { readonly status: number | undefined; readonly types: readonly string[] } {
+function quotedIn(text: string): { readonly status: number | undefined; readonly types: readonly string[] } {
   const status = QUOTED_STATUS.exec(text)?.[1];
   return {
     status: status === undefined ? undefined : Number(status),
