@@ -60,6 +60,7 @@ async function asAgent(work: Work): Promise<Executor> {
   assert(executor);
   return {
     ...executor,
+    account: 'agent',
     async execute(execution) {
       const result = await executor.execute(execution);
       return result.outcome === 'completed' ? { ...result, ...endingOf({ text: result.output }, execution) } : result;

@@ -201,6 +201,22 @@ const ROWS: readonly Row[] = [
     ],
   },
   {
+    why: 'a login has expired',
+    script: (story) =>
+      story.whileWorking(async () => {
+        const hold = { code: 'LOGIN', until: Date.now() + 3_600_000, reason: 'log in with "claude login"' } as const;
+        await story.log.execute({ kind: 'release', ...(await story.attempt()), hold, reason: hold.reason });
+      }),
+    endings: [
+      {
+        roles: ['local'],
+        steps: `${START} close-run stop-run <stopping> [drain] ${SHUT_DOWN} <stopped>`,
+        outcome: 'interrupted; a open, b open; into null',
+        left: 'interrupted',
+      },
+    ],
+  },
+  {
     why: 'the workers cannot be restarted',
     script: (story) => story.whileWorking(() => story.loseWorkers()),
     endings: [

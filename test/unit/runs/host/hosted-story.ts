@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { assert, onTestFinished, vi } from 'vitest';
 import type { SwarmError } from '#base/errors/errors.ts';
 import { whenAborted } from '#base/time/abortable-wait.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import type { RunFence, TaskCommand } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { isActive } from '#consensus/tasks/run/completion.ts';
@@ -106,7 +107,7 @@ export class HostedStory {
   /** The lease of the attempt at `a`. */
   async attempt(): Promise<{ readonly taskId: string; readonly fence: number }> {
     const found = await this.log.query({ kind: 'task', id: 'a' });
-    assert(found);
+    assert(found?.fence != null);
     return { taskId: 'a', fence: found.fence };
   }
 
@@ -140,7 +141,7 @@ export class HostedStory {
   loseWorkers(): void {
     assert(this.#workers);
     for (const { id } of loadRoster(this.#workers.folder).nodes)
-      this.#workers.onEvent({ type: 'gave-up', id, reason: 'it crashes' });
+      this.#workers.onEvent({ type: 'gave-up', id: id as NodeId, reason: 'it crashes' });
   }
 
   /** Hosts the run. Returns the steps of the host, its report or error, and what it has left behind. */
