@@ -4,10 +4,11 @@ import { wallTimeOf } from '#base/time/clock.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { isShared } from '../submit/sharing.ts';
 import { begin, next } from './machine/next.ts';
-import type { Action, Alarm, Interruption, Origin, ReturnSteps, Role, StepResult, Steps } from './machine/state.ts';
+import type { Alarm, Interruption, Origin, Role, StepResult } from './machine/state.ts';
 import type { RunReport } from './report.ts';
 import { returnSteps, takeBack } from './return.ts';
 import type { HostOptions } from './run-options.ts';
+import type { Action, ReturnSteps, Steps } from './steps.ts';
 import { Tenure } from './tenure.ts';
 
 /**

@@ -7,8 +7,8 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { logStore } from '../read/run-store.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
-import type { FoundRun, ReturnSteps } from './machine/state.ts';
 import type { HostOptions } from './run-options.ts';
+import type { FoundRun, ReturnSteps } from './steps.ts';
 
 export function returnSteps(planned: PlannedRun, options: HostOptions): ReturnSteps {
   const { clock, onEvent, port, random } = options;

@@ -15,13 +15,14 @@ import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { type CheckAccess, renewCheck, startDueCheck } from './goal-checker.ts';
-import type { Alarm, Interruption, TenureSteps } from './machine/state.ts';
+import type { Alarm, Interruption } from './machine/state.ts';
 import { RunMonitor } from './monitor.ts';
 import { OutageWatch } from './outage-watch.ts';
 import type { RunConnection, Workplace } from './port.ts';
 import type { HostOptions } from './run-options.ts';
 import { fencedStore, renewHostLease } from './shared-host.ts';
 import { type PushOptions, queueTasks, recordStart, shareBases, whyStartsPaused } from './start.ts';
+import type { TenureSteps } from './steps.ts';
 
 type Given<Kind extends keyof TenureSteps> = Parameters<TenureSteps[Kind]>[0];
 type Result<Kind extends keyof TenureSteps> = ReturnType<TenureSteps[Kind]>;

@@ -14,10 +14,9 @@ import { isRetriable } from '#base/time/request-retry.ts';
 import { clip } from '#base/values/text.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
+import type { Done, FoundRun } from '../steps.ts';
 import type {
   Alarm,
-  Done,
-  FoundRun,
   Holding,
   HostEvent,
   HostState,

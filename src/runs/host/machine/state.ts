@@ -1,12 +1,8 @@
 /** The state of a run's host, the steps that it asks for, and the events that advance it. */
 
 import type { SwarmError } from '#base/errors/errors.ts';
-import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import type { Delivery, Landed } from '../port.ts';
-import type { RunReport } from '../report.ts';
+import type { Action, Done, HostReport } from '../steps.ts';
 
 /**
  * - `local`: the run stays on this machine, and stops with its host.
@@ -33,7 +29,7 @@ export interface HostState {
 }
 
 /** An order to stop. It has neither field after an interrupt. */
-export interface Stop {
+interface Stop {
   /** The obstacle for which the host stops the run by itself. The report and the log show it. */
   readonly reason?: string;
   /** The error with which the host ends because the run is no longer its own. Such a host changes nothing more. */
@@ -44,7 +40,7 @@ export interface Stop {
 export type Phase = Starting | Holding | Stopping | Lost | Returning;
 
 /** The workers start, and the log is asked for the run. */
-export interface Starting {
+interface Starting {
   readonly kind: 'starting';
 }
 
@@ -86,97 +82,18 @@ export interface Lost {
 }
 
 /** The machine of the user reads a run that a stand-in has had (`returning`), and lands one that has ended (`delivering`). */
-export interface Returning {
+interface Returning {
   readonly kind: 'returning' | 'delivering';
 }
-
-/** The report of a host, without the duration, which the loop measures. */
-export type HostReport = Omit<RunReport, 'durationMs'>;
 
 export type Outcome =
   | { readonly kind: 'report'; readonly report: HostReport }
   | { readonly kind: 'error'; readonly error: unknown };
 
-/** The run as the log has it just after its host has closed or stopped it. */
-export interface ClosedRun {
-  /** Whether no task is left, so that the run is in its landing phase. */
-  readonly isComplete: boolean;
-  readonly run: Pick<RunJson, 'fence' | 'sharing' | 'state'>;
-  readonly tasks: readonly TaskJson[];
-  /** Whether the run had stopped before this host closed it. */
-  readonly isStoppedByOther: boolean;
-}
-
-/** The run as a host finds it on its return. */
-export interface FoundRun {
-  readonly run: Pick<RunJson, 'endedAt' | 'fence' | 'id' | 'sharing'>;
-  /** The level of the log. */
-  readonly level: number;
-  /** The directory of the swarm. */
-  readonly folder: SwarmFolder;
-}
-
-/** The coordinator when the run closed, and how often it had changed. */
-type Leadership = Pick<RunReport, 'coordinator' | 'elections' | 'term'>;
-
-/** What the host does in one tenure: the time from its start in the log to the stop of its workers. */
-export interface TenureSteps {
-  /**
-   * Starts the workers, and starts, resumes or takes over the run. The log may be too old to share it. `takesBack` is the
-   * run that this host has found on its return.
-   */
-  start(step: {
-    readonly usesMembers: boolean;
-    readonly takesBack?: FoundRun | undefined;
-  }): Promise<{ readonly held: RunFence; readonly isShared: boolean }>;
-  /** Starts to renew the lease of a shared run, and submits or retries the tasks. */
-  queue(step: { readonly isShared: boolean }): Promise<void>;
-  /** Waits until no task can progress, or the host is told to stop. Meanwhile it adds the tasks that landing needs. */
-  watch(): Promise<void>;
-  /** Pauses the run, and gives running tasks their grace period. */
-  drain(): Promise<void>;
-  /** Closes the run, or stops it if a task can still progress. */
-  close(): Promise<ClosedRun>;
-  /** Lands the result. `isHalted`: a user has stopped or cancelled the run through the log. */
-  land(step: Pick<ClosedRun, 'isComplete' | 'tasks'> & { readonly isHalted: boolean }): Promise<Landed & Leadership>;
-  /** Ends the landing phase with `command`, if there is one, and builds the report. */
-  finish(step: {
-    readonly command: 'finish-run' | 'stop-run' | undefined;
-    readonly delivery: Delivery & Leadership;
-  }): Promise<HostReport>;
-  /** Looks for the checkout, and records the reason for the stop. */
-  explain(): Promise<{ readonly isCheckoutGone: boolean }>;
-  /** Stops the run, if its swarm still responds. */
-  abandon(): Promise<void>;
-  /** Stops the lease, the client and the workers. */
-  shutDown(): Promise<void>;
-}
-
-/** What the machine of the user does about a run that another host has had. */
-export interface ReturnSteps {
-  /** Reads the run. */
-  find(): Promise<FoundRun>;
-  /** Reads the run once the log responds, or fails at the outage limit. */
-  awaitLog(): Promise<FoundRun>;
-  /** Lands the result of a run that has ended, if that is due, and builds the report. */
-  deliver(): Promise<HostReport>;
-}
-
-export type Steps = TenureSteps & ReturnSteps;
-
-type Arguments<Kind extends keyof Steps> = Parameters<Steps[Kind]> extends [infer Given] ? Given : unknown;
-
-/** A call of one of the `Steps`, as data. */
-export type Action = { [Kind in keyof Steps]: { readonly kind: Kind } & Arguments<Kind> }[keyof Steps];
-
 export type Step = Action | { readonly kind: 'end'; readonly outcome: Outcome };
 
 /** The end of the step in progress: its value, or its error. */
 export type StepResult = Done | { readonly kind: 'failed'; readonly error: unknown };
-
-export type Done = {
-  [Kind in keyof Steps]: { readonly kind: Kind; readonly value: Awaited<ReturnType<Steps[Kind]>> };
-}[keyof Steps];
 
 /** An event that may come at any time in a tenure, while a step is in progress. */
 export type Alarm =
