@@ -83,6 +83,7 @@ export type Mismatch = Readonly<
 export type Refusal = Readonly<
   | { kind: 'interrupted'; reason?: string }
   | { kind: 'error' | 'files-in-the-way' | 'target-busy' | 'other-login' | 'result-fails'; reason: string }
+  | { kind: 'cancelled' }
   | { kind: 'goal-open'; goal: RunJson['goal'] }
   | { kind: 'goal-outdated'; checked: string }
   | { kind: 'left-to-starter'; starter: string | undefined }

@@ -165,6 +165,8 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
       return [refusal.reason, `to do it from any clone: ${storedCommand(facts)}`];
     case 'result-fails':
       return [refusal.reason, `fix the failure on ${result}, then run: ${retry}`];
+    case 'cancelled':
+      return ['the run was cancelled', `to land the merged work: ${retry}`];
     case 'goal-open':
       return [goalDoubt(refusal.goal), `to land it as it is: ${retry}`];
     case 'goal-outdated':

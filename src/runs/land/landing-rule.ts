@@ -5,7 +5,7 @@ import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { Blocker, LandingActor, Refusal } from '#views/landing-outcome.ts';
 import type { Ending } from './landing-outcome.ts';
 
-/** The checks with which the goal of a run can refuse its landing. */
+/** The checks with which the state and the goal of a run can refuse its landing. */
 export interface LandingVeto {
   /** Asked before `commit` is verified and replaces the head, so a refusal leaves the result as it is. */
   beforeUpdate(commit: string): Refusal | undefined;
@@ -49,23 +49,29 @@ export function destinationOf(situation: Situation): 'branch' | 'pull-request' |
 export async function landOnBranch(by: LandingActor, run: RunJson, port: BranchPort): Promise<Blocker | undefined> {
   const veto: LandingVeto = {
     beforeUpdate: (commit) => (by === 'returned' ? uncheckedRefusal(run, commit) : undefined),
-    beforeLanding: async () => goalRefusal(await port.readRun()),
+    beforeLanding: async () => (by === 'user' ? undefined : automaticRefusal(await port.readRun())),
   };
   if (by !== 'stand-in') return port.moveBranch(veto);
   // No user has asked for the run in the clone of a stand-in, so none of its branches moves.
   return (await veto.beforeLanding()) ?? { kind: 'left-to-starter', starter: run.sharing?.standsInFor };
 }
 
-/** Why a host must not land the result. A user can, once the run has ended. */
-function goalRefusal({ goal, state }: RunJson): Refusal | undefined {
-  return hasEnded(state) || !isGoalOpen(goal) ? undefined : { kind: 'goal-open', goal };
+/**
+ * Why only a user may land the head of `run`. The log accepts any landing of an ended run, and a host that was replaced during
+ * its landing may not know yet that the run has ended under its successor.
+ */
+function automaticRefusal(run: RunJson): Refusal | undefined {
+  const { goal, queue, state } = run;
+  if (state === 'cancelled') return { kind: 'cancelled' };
+  if (isGoalOpen(goal)) return { kind: 'goal-open', goal };
+  return hasEnded(state) ? uncheckedRefusal(run, queue?.head) : undefined;
 }
 
 /**
  * Why a run that has ended must not land `commit` unasked. No tester is left, so a goal that was met counts only for the
  * commit that was checked, and for one that a user has already landed in another clone.
  */
-function uncheckedRefusal({ goal, queue, result }: RunJson, commit: string): Refusal | undefined {
+function uncheckedRefusal({ goal, queue, result }: RunJson, commit: string | undefined): Refusal | undefined {
   const checked = goal?.status === 'met' ? goal.check?.commit : undefined;
   if (checked === undefined || commit === checked || (result?.into != null && commit === queue?.head)) return undefined;
   return { kind: 'goal-outdated', checked };

@@ -32,6 +32,15 @@ async function checkedRun(plan: Plan = {}): Promise<MergedRun> {
   return run;
 }
 
+/** A run that has finished after its check was dropped. */
+async function uncheckedRun(): Promise<MergedRun> {
+  const run = await mergedRun({ goal: { criteria: [CRITERION], assumptions: [], tester: {} } });
+  run.swarm.log.submit({ id: 'r1/check', prompt: 'Check', role: { name: 'tester' }, worktree: run.worktree() });
+  run.swarm.log.ok({ kind: 'cancel', taskId: 'r1/check' });
+  run.finish();
+  return run;
+}
+
 const landUnasked = async (run: MergedRun) => landingOf(await landOnce(run.context, run.store, { by: 'returned' }));
 
 function commitOnResult(run: MergedRun): void {
@@ -59,6 +68,30 @@ test.each<{ why: string; plan?: Plan; change(run: MergedRun): unknown }>([
   expect(run.git('rev-parse', 'main', RESULT)).toBe(before);
   expect((await run.land()).lines).toContainEqual(expect.stringMatching(/^warning: the goal was met in/));
   expect(run.files()).toContain('b.txt');
+});
+
+test('a host that was replaced during its landing does not land a run that was cancelled since', async () => {
+  const run = await mergedRun();
+  const lander = await run.lander();
+  run.swarm.log.ok({ kind: 'close-run', ...run.resume() });
+  run.resume();
+  run.swarm.log.ok({ kind: 'cancel-run', runId: 'r1' });
+  expect(landingOf(await lander.cleanUp(await lander.land('complete'), 'complete')).lines.slice(-2)).toEqual([
+    `merged 2 of 2 tasks into ${RESULT}, but main was not updated: the run was cancelled`,
+    'to land the merged work: raft-manager land r1',
+  ]);
+  expect(run.history()).toEqual([]);
+  expect(await run.land()).toMatchObject({ into: 'main' });
+});
+
+test.each<{ why: string; ended(): Promise<MergedRun>; kind: string }>([
+  { why: 'an open goal', ended: uncheckedRun, kind: 'goal-open' },
+  { why: 'a goal that was met before the target moved', ended: checkedRun, kind: 'goal-outdated' },
+])('a replaced host does not land a run that has ended with $why', async ({ ended, kind }) => {
+  const run = await ended();
+  run.commit({ 'user.txt': '' });
+  expect(await (await run.lander()).land('complete')).toMatchObject({ refusal: { kind } });
+  expect(run.history()).toEqual(['user']);
 });
 
 test('the commit that was checked lands', async () => {
