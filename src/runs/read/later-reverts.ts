@@ -33,13 +33,30 @@ export function laterRevertsAmong(all: readonly LoggedRun[]): (logged: LoggedRun
     const tasks: TaskJson[] = [];
     // A run may be deleted meanwhile.
     for (const one of [logged, ...later]) tasks.push(...((await one.log.tasks(one.run.id).catch(ifSwarmError)) ?? []));
-    const revertedTasks = revertedAmong(markReverted(tasks).filter(({ runId }) => runId === run.id)) ?? [];
+    const revertedAfter = (runs: readonly LoggedRun[]) => {
+      const known = tasks.filter(({ runId }) => [logged, ...runs].some((one) => one.run.id === runId));
+      return revertedAmong(markReverted(known).filter(({ runId }) => runId === run.id)) ?? [];
+    };
+    // A revert counts once it is merged, but a task is restored only once that is delivered, with the runs before it.
+    const delivered = later.filter((_, at) => later.slice(0, at + 1).some(isDelivered));
+    const stillReverted = revertedAfter(delivered).filter(({ by }) => splitTaskId(by).run !== run.id);
+    const revertedTasks = [
+      ...new Map([...stillReverted, ...revertedAfter(later)].map((one) => [one.id, one])).values(),
+    ];
     const reverted = revertedTasks.filter(({ by }) => splitTaskId(by).run !== run.id);
-    const latest = later.find((one) => tasks.some(({ merged, runId }) => merged && runId === one.run.id))?.run;
+    const latest = later.find(
+      (one) => isDelivered(one) || reverted.some(({ by }) => splitTaskId(by).run === one.run.id),
+    );
     if (reverted.length === 0 || latest === undefined) return run;
-    const isDelivered = (latest.result?.into ?? latest.result?.pullRequest) != null;
-    return withReverts(run, { revertedTasks, reverted: { tasks: reverted, run: latest.id, isDelivered } });
+    return withReverts(run, {
+      revertedTasks,
+      reverted: { tasks: reverted, run: latest.run.id, isDelivered: isDelivered(latest) },
+    });
   };
+}
+
+function isDelivered({ run: { result } }: LoggedRun): boolean {
+  return (result?.into ?? result?.pullRequest) != null;
 }
 
 /**

@@ -29,11 +29,12 @@ const revertOf = (task: TaskJson, runId: string, merged = true): TaskJson =>
 const REVERT = revertOf(PACK, 'r1');
 
 /** The first run as readers get it, after one later run for each of `reverts`. */
-async function readAfter(reverts: readonly TaskJson[], result: RunJson['result'] = LANDED) {
+async function readAfter(reverts: readonly TaskJson[], result: RunJson['result'] = LANDED, lastResult = result) {
   const log = { tasks: async (id?: string) => [PACK, ...reverts].filter(({ runId }) => runId === id) };
   const settings = JSON.stringify({ revertsIn: FIRST.key });
   const later = reverts.map((_, at) => {
-    return { ...RUN, id: `r${at + 1}`, key: `k${at}`, createdAt: RUN.createdAt + at + 1, settings, result };
+    const own = at === reverts.length - 1 ? lastResult : result;
+    return { ...RUN, id: `r${at + 1}`, key: `k${at}`, createdAt: RUN.createdAt + at + 1, settings, result: own };
   });
   const first = { log, run: { ...FIRST, result } };
   const run = await laterRevertsAmong([...later.toReversed().map((one) => ({ log, run: one })), first])(first);
@@ -47,6 +48,13 @@ test.each([
 ])('$why', async ({ by, reverts }) => {
   const { run, tasks } = await readAfter(reverts);
   expect([tasks[0]?.revertedBy, run.reverted?.tasks[0]?.by]).toEqual([by, by]);
+});
+
+test('a task stays reverted until the run that restores it has landed', async () => {
+  const reverts = [REVERT, revertOf(REVERT, 'r2')];
+  const { run } = await readAfter(reverts, LANDED, null);
+  expect(run.reverted).toEqual({ tasks: [{ id: 'pack', by: 'r1/revert-pack' }], run: 'r1', isDelivered: true });
+  expect((await readAfter(reverts, null)).run.reverted).toBeUndefined();
 });
 
 test('a later run restores a task that was reverted in its own run', () => {
