@@ -49,7 +49,7 @@ export function landingError(outcome: Failed): string {
   }[outcome.step];
 }
 
-/** Why the goal of a run does not vouch for its result. */
+/** Says why the result was not shown to meet the goal of its run. */
 export function goalDoubt(goal: RunJson['goal']): string {
   if (goal?.check == null) return 'the goal was not checked';
   if (goal.criteria.some(({ status }) => status !== 'met')) return 'the goal was not met in its latest check';
@@ -62,7 +62,7 @@ function reconciledLines({ reconciled }: LandingFacts): readonly string[] {
   return [...warning, `run ${reconciled.run} reconciled the result with ${reconciled.into}`];
 }
 
-/** The request for the setup that a reconciling run has made necessary, unless the outcome has its own. */
+/** The advice to run `setup` because the reconciling run has changed dependency files. Empty if the outcome already gives it. */
 function lateSetupLines(outcome: LandingOutcome): readonly string[] {
   return outcome.kind === 'landed' && outcome.setup !== undefined ? [] : setupLines(outcome.reconciled ?? null);
 }
@@ -87,7 +87,7 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
       return [
         mergedText(outcome.tally, result),
         ...(outcome.isComplete
-          ? [`to land it on the current branch and clean up: ${withFollowing(outcome, landCommand(outcome.run.id))}`]
+          ? [`to land it on the current branch and clean up: ${landCommand(outcome.run.id)}`]
           : []),
         ...(outcome.lacked === undefined ? [] : [`warning: git merge would also bring ${outcome.lacked}`]),
         `to merge the result: ${outcome.merge}`,
@@ -115,10 +115,8 @@ function mergedText({ merged, reverted, total }: Tally, branch: string): string 
 function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
   const { isCancelled, result, run, tally, target } = outcome;
   const missed = target.pullRequest ? 'no pull request was opened or updated' : `${target.into} was not updated`;
-  const [fact, land] = [
-    `${mergedText(tally, result)}, but ${missed}`,
-    withFollowing(outcome, landCommand(outcome.run.id)),
-  ];
+  const fact = `${mergedText(tally, result)}, but ${missed}`;
+  const land = withFollowing(outcome, landCommand(run.id));
   if (isCancelled) return [`${fact}: the run was cancelled`, `to land the merged work: ${land}`];
   const advice = `to land only the merged work: raft-manager runs cancel ${run.id} && ${land}`;
   return [`${fact}: the run lands when it finishes`, advice];
@@ -143,7 +141,7 @@ function explain(outcome: Failed): Explanation {
   const land = by === 'returned' ? storedCommand(outcome) : retryCommand(outcome);
   const fix = agent === undefined ? `to let an agent fix this: ${land}` : `no agent can fix this: ${agent.reason}`;
   if (by === 'host' || by === 'stand-in') return [reason, fix, merge];
-  // `land` starts the agent itself.
+  // The command `land` starts the agent itself, so its user needs no advice on that.
   return by === 'user' && agent === undefined ? [reason, merge] : [reason, merge, fix];
 }
 

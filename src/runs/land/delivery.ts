@@ -24,13 +24,13 @@ export interface Preparation {
   readonly notices: readonly string[];
   /** The latest update with the target branch, so that the landing does not verify commits that have already failed. */
   readonly tried?: { readonly commits: string; readonly blocker: Blocker | undefined };
-  /** Why no task was added to fix the latest mismatch. */
+  /** Why no task was added to reconcile the result with new commits on the target. */
   readonly agent?: AgentFailure | undefined;
 }
 
 /**
- * Lets the branches follow the log, delivers the result, and records the outcome. What lands is the head in the log, and
- * the log records each step, so a successor can continue.
+ * Delivers the result of a closed run to its branch or pull request, and records the outcome. The commit that lands is the
+ * head of the merge queue in the log. The log records each step, so another host can continue after a crash.
  */
 export async function landResult(
   options: StepOptions,
@@ -56,7 +56,7 @@ export async function landResult(
   return { ...outcome, notices: [...new Set([...logged, ...preparation.notices, ...notices, ...warnings])] };
 }
 
-/** A key for the current head and the current tip of the branch `into`. */
+/** The head of the result and the tip of the branch `into`, as one text. It changes when either of them moves. */
 export async function commitsOf({ port, store, worktrees }: StepOptions, into: string): Promise<string> {
   return `${(await store.queue())?.head} ${await port.tipOf(worktrees, into)}`;
 }
@@ -96,6 +96,7 @@ async function deliverToBranch(options: StepOptions, into: string, { tried }: Pr
   return { notices, value: { kind: 'landed', into, ...present({ setup }) } };
 }
 
+/** The `setup` script that the user should run, if the landing has changed dependency files. */
 async function setupAfter(
   { port, run, store, worktrees }: StepOptions,
   { into, previousTip }: { readonly into: string; readonly previousTip: string | undefined },

@@ -41,7 +41,7 @@ export interface Landing {
  */
 export type Ending = 'complete' | 'incomplete' | 'halted';
 
-/** The facts of a landing that has no notices yet. */
+/** The fields that every outcome of a landing has, with no notices yet. */
 export function factsOf(by: LandingActor, run: RunJson, target: LandingFacts['target'] = {}): LandingFacts {
   const { id, into } = run;
   return { by, run: { id, into }, result: resultBranch(id), target, follow: followCommandOf(run), notices: [] };
@@ -57,7 +57,7 @@ export function hasLanded(outcome: LandingOutcome): outcome is Extract<LandingOu
   return outcome.kind === 'landed' || outcome.kind === 'already-landed';
 }
 
-/** The record of an outcome. Undefined if no delivery was attempted, and nothing new was found. */
+/** The `result` that the run stores for an outcome. Undefined if no delivery was attempted, and nothing new was found. */
 export function recordOf(outcome: LandingOutcome): RunResult | undefined {
   switch (outcome.kind) {
     case 'landed':
@@ -71,7 +71,7 @@ export function recordOf(outcome: LandingOutcome): RunResult | undefined {
       return { error: landingError(outcome) };
     case 'recorded': {
       const { error, into, pullRequest } = outcome.record ?? {};
-      // With a record, the caller follows the pull request, which must not displace the follower of a stand-in.
+      // A record makes the caller follow the pull request, and so displace a stand-in that already follows it.
       if (pullRequest != null) return outcome.isFollowed ? undefined : { pullRequest };
       return into == null && error != null ? { error } : undefined;
     }

@@ -1,4 +1,4 @@
-/** What all ways of landing share: their options, and work on the held result. */
+/** The options of a landing, and the helpers that run one of its steps while this process holds the merge queue. */
 
 import { hasCode, isTransient, messageOf } from '#base/errors/errors.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -54,7 +54,7 @@ export function stepOptionsOf(options: LanderOptions): StepOptions {
   return { port: SYSTEM_PORT, ...options, checkedCommits: new Set(), hasEnded: kind === 'returned' || kind === 'user' };
 }
 
-/** Calls `use` while holding the result. An error of git is returned as a refusal; an error of the log is thrown. */
+/** Calls `use` while holding the merge queue. An error of git is returned as a refusal; an error of the log is thrown. */
 export function attempt<T>(options: StepOptions, use: (result: HeldResult) => Promise<T>): Promise<Noted<T | Refusal>> {
   return holding(options, use, (error): Refusal => {
     if (options.signal.aborted && hasCode(error, 'STOPPED')) return { kind: 'interrupted' };
@@ -63,7 +63,7 @@ export function attempt<T>(options: StepOptions, use: (result: HeldResult) => Pr
   });
 }
 
-/** Lets the branches follow the log, without waiting for a lock or a remote. Returns notices for the user. */
+/** Moves the result branch to the head that the log records, without waiting for a lock or a remote. Returns notices for the user. */
 export async function syncBranches(options: StepOptions): Promise<readonly string[]> {
   if ((await options.store.queue()) === undefined) return [];
   const lagging = (error: unknown): string[] => {
@@ -86,7 +86,7 @@ export async function failedAt(
   return { kind: 'mismatched', step, mismatch: blocker, merge };
 }
 
-/** The commits that the head builds on and `branch` lacks. */
+/** The user's commits that the result builds on and `branch` lacks. */
 export async function baseLackedBy(
   { context, store, worktrees }: LanderOptions,
   branch: NamedCommit | undefined,

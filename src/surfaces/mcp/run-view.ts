@@ -15,6 +15,7 @@ import { evidenceLines } from '#views/evidence-text.ts';
 import { followSummary } from '#views/follow.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { interruptionLines, runCountsText, shownQueue } from '#views/interruption.ts';
+import { landCommand } from '#views/landing-text.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import { currentGoalStatus, remainingBranch, revertedText, setupLines } from '#views/run-result.ts';
 import { type RunTiming, timingLines } from '#views/timing.ts';
@@ -217,7 +218,7 @@ function afterFinish(run: RunJson): string {
   const isDelivered = branch === null || result?.pullRequest != null;
   if (run.reverted !== undefined) return `Report the results, and this: ${revertedText(run)}.`;
   if (isGoalOpen(run.goal)) {
-    const land = thenFollow(`raft-manager land ${id}`, run);
+    const land = thenFollow(landCommand(id), run);
     return `${OPEN_GOAL}.${isDelivered ? '' : ` Only the user may land ${branch}, with "${land}".`}`;
   }
   if (run.follow?.state === 'following')
