@@ -86,9 +86,13 @@ export function overrulingApproval(task: DecidedTask): Approval | undefined {
   return judgeApprovals(task).findLast((approval) => mayApply(approval) && hasKind(approval, 'review'));
 }
 
-/** The review of the latest work. Undefined if there is none, or a user has approved work that the reviewer has not seen. */
+/**
+ * The review of the latest work. Undefined if there is none, if a user has approved work that the reviewer has not seen, or if
+ * the reviewer was removed and the task has another commit since.
+ */
 export function currentReview(task: DecidedTask): Review | undefined {
   const latest = task.evidence?.reviews.at(-1);
+  if (task.evidence?.reviewDropped && task.commit !== latest?.commit) return undefined;
   const overruling = overrulingApproval(task);
   return overruling === undefined || overruling.commit === latest?.commit ? latest : undefined;
 }

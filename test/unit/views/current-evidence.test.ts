@@ -40,6 +40,18 @@ test.each<{ why: string; evidence: Partial<Evidence>; task?: Partial<TaskJson>; 
     labels: 'earlier approval, approved!',
   },
   {
+    why: 'work that has changed since its reviewer was removed',
+    evidence: { reviews: [REQUEST], reviewDropped: true },
+    task: { commit: 'revised' },
+    labels: 'earlier review, earlier comment, review dropped!',
+  },
+  {
+    why: 'the reviewed commit, after its reviewer was removed',
+    evidence: { reviews: [REQUEST], reviewDropped: true },
+    task: { commit: REQUEST.commit },
+    labels: 'reviewer!, comment!, review dropped!',
+  },
+  {
     why: 'a withdrawn approval',
     evidence: { approvals: [approval(WEAKENED)], approvalWithdrawn: true },
     labels: 'withdrawn approval',
@@ -148,12 +160,13 @@ test('a current approval names the content that remains, not all that was approv
 
 test.each([
   { why: 'a review of revised work closes what it does not repeat', diff: 'revised', open: ['a#2'] },
+  { why: 'a reviewer who was not given them closes nothing', diff: 'revised', isBlind: true, open: ['a#1', 'a#2'] },
   { why: 'a second review of the same work closes nothing', diff: REVIEW.diff, open: ['a#1', 'a#2'] },
   { why: 'what the tester has reproduced stays open', diff: 'revised', confirmed: [['a#1']], open: ['a#1', 'a#2'] },
-])('concerns: $why', ({ confirmed = [], diff, open }) => {
+])('concerns: $why', ({ confirmed = [], diff, isBlind, open }) => {
   const reviews = [
     { ...REQUEST, concerns: ['Slow.', 'Racy.'] },
-    { ...REVIEW, diff, concerns: ['Racy.'] },
+    { ...REVIEW, diff, concerns: ['Racy.'], ...(!isBlind && { restatesConcerns: true as const }) },
   ];
   const check = { commit: 'c', tree: 't', uncovered: [], resolvedConcerns: [], confirmedConcerns: confirmed };
   expect(openConcerns([mergedTask('a', { reviews })], { check }).map(({ id }) => id)).toEqual(open);

@@ -84,5 +84,5 @@ export const review = record<Omit<evidence.Review, 'index'>>(
     executor: text,
     holds,
   },
-  { model: text, concerns: texts },
+  { model: text, concerns: texts, restatesConcerns: (value) => value === true },
 );

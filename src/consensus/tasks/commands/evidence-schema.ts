@@ -150,6 +150,7 @@ export const review = z.strictObject({
   summary: paragraph,
   comments: firstOf(comment),
   concerns: firstOf(statement).exactOptional(),
+  restatesConcerns: z.literal(true).exactOptional(),
   agent: line,
   executor: line,
   model: line.exactOptional(),

@@ -117,6 +117,7 @@ export function levelOf(command: TaskCommand): number {
 function usesLevel9Fields(command: TaskCommand): boolean {
   if ('work' in command && command.work?.checks?.approved !== undefined) return true;
   if (command.kind === 'enqueue') return 'hasPostHook' in command || 'isPlainRevert' in command.requested;
+  if (command.kind === 'record-review') return command.review?.restatesConcerns !== undefined;
   if (command.kind === 'report-queue') return 'splitReason' in command || 'advice' in command;
   if (command.kind === 'submit') return command.tasks.some(consultsAcpAgent);
   if (command.kind === 'revise') return consultsAcpAgent(command.task);

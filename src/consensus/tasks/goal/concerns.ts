@@ -10,7 +10,7 @@ export interface Concern {
   readonly task: string;
   readonly by: 'coder' | 'reviewer';
   readonly text: string;
-  /** Present if only reviews of earlier work have it. */
+  /** Present if the reviewer of revised work was given it, and has not repeated it. */
   readonly isSuperseded?: true;
 }
 
@@ -27,7 +27,9 @@ export function concernsOf({ evidence, id, result }: ReportingTask): readonly Co
   const own = result?.concerns ?? [];
   const reviews = evidence?.reviews ?? [];
   const textsOf = (some: typeof reviews) => new Set([...own, ...some.flatMap(({ concerns = [] }) => concerns)]);
-  const current = textsOf(reviews.filter(({ diff }) => diff === reviews.at(-1)?.diff));
+  // A reviewer who has not seen a concern, such as one of an earlier release, says nothing about it by leaving it out.
+  const isReplaced = (at: number) => reviews[at + 1]?.restatesConcerns && reviews[at + 1]?.diff !== reviews[at]?.diff;
+  const current = textsOf(reviews.filter((_, at) => !isReplaced(at)));
   const task = bareId(id);
   return [...textsOf(reviews)].map((text, at) => ({
     id: `${task}#${at + 1}`,

@@ -124,6 +124,9 @@ export interface ReviewComment {
   readonly text: string;
 }
 
+/** First level at which a review has `restatesConcerns`. */
+export const RESTATED_CONCERNS_LEVEL = 9;
+
 /** The verdict of a reviewer agent. */
 export interface Review {
   /** Identifies the change that was reviewed, independently of the commit on which it is stacked. */
@@ -138,6 +141,8 @@ export interface Review {
   readonly comments: readonly ReviewComment[];
   /** Problems that the reviewer has noticed, and that do not block the task. From log level 7. */
   readonly concerns?: readonly string[];
+  /** The reviewer was given the concerns of the previous review, and was asked to repeat those that still apply. */
+  readonly restatesConcerns?: true;
   readonly agent: string;
   readonly executor: string;
   readonly model?: string;

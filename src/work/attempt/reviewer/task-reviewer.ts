@@ -8,7 +8,7 @@ import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { review as reviewSchema } from '#consensus/tasks/commands/evidence-schema.ts';
-import type { Review } from '#consensus/tasks/task/evidence.ts';
+import { RESTATED_CONCERNS_LEVEL, type Review } from '#consensus/tasks/task/evidence.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { exhaustion, type Usage } from '#consensus/tasks/task/usage.ts';
@@ -190,8 +190,14 @@ export class TaskReviewer implements Reviewer {
     }
     const model = present({ model: usage?.model ?? agent.model });
     const { concerns, ...review } = reviewSchema.parse({ diff, start, commit, ...verdict, ...by, ...model, holds });
+    const hasEarlier = request.task.evidence?.reviews.at(-1)?.concerns !== undefined;
     const kept = concerns && (await this.#options.level()) >= UNATTENDED_LEVEL && { concerns };
-    await this.#record({ call: id, review: { ...review, ...kept }, ...present({ usage }) });
+    const restates = hasEarlier && (await this.#options.level()) >= RESTATED_CONCERNS_LEVEL;
+    await this.#record({
+      call: id,
+      review: { ...review, ...kept, ...(restates && { restatesConcerns: true }) },
+      ...present({ usage }),
+    });
     return undefined;
   }
 

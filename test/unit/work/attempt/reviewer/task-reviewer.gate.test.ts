@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { write } from '../../../../support/worktree/repository.ts';
@@ -119,4 +120,22 @@ test.each([
   };
   const { t } = await new WorktreeSwarm({ level, review: {} }).work({ t: script });
   expect([t?.state, t?.evidence?.reviews[0]?.concerns]).toEqual(['completed', concerns]);
+});
+
+test.each([
+  { why: 'closes it', level: 9, open: [] },
+  { why: 'leaves it open in a log that cannot record that it was asked', level: 8, open: ['b ignores a'] },
+])('a review of revised work that does not repeat a concern $why', async ({ level, open }) => {
+  let round = 0;
+  const script: Script = (execution) => {
+    if (execution.consultation === undefined) {
+      write(execution.cwd, { 'a.txt': `round ${++round}\n` });
+      return 'DONE';
+    }
+    if (round > 1) return APPROVE(execution);
+    const comments = [{ file: 'a.txt', text: 'fix it' }];
+    return { structured: { verdict: 'request-changes', summary: 'wrong', comments, concerns: ['b ignores a'] } };
+  };
+  const { t } = await new WorktreeSwarm({ level, review: {} }).work({ t: script });
+  expect([t?.merged, openConcerns(t ? [t] : [], undefined).map(({ text }) => text)]).toEqual([true, open]);
 });
