@@ -27,7 +27,7 @@ export function returnSteps(planned: PlannedRun, options: HostOptions): ReturnSt
       ),
     deliver: () =>
       port.visit(planned.key, async ({ client, folder, runId }) => {
-        const store = logStore(client, runId);
+        const store = logStore(client, runId, clock);
         onEvent({ type: 'started', runId, folder });
         const delivery = await port.deliver(planned, store);
         const run = await store.run();

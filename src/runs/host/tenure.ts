@@ -104,7 +104,8 @@ export class Tenure implements TenureSteps {
       client: log,
       held: await recordStart(log, this.#run, { admission, budget, warn }),
     }));
-    this.#hold = { client, folder, held, runId: held.runId, store: logStore(client, held.runId) };
+    const { runId } = held;
+    this.#hold = { client, folder, held, runId, store: logStore(client, runId, this.#options.clock) };
     return { held, isShared: sharing !== undefined };
   }
 

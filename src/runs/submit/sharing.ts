@@ -32,16 +32,35 @@ export function isShared({ isEmbedded, worktrees }: Staffing): boolean {
   return worktrees?.remote !== undefined && !isEmbedded;
 }
 
+/** What decides whether a host on this machine starts workers. */
+interface HostPlace {
+  readonly isStandIn: boolean;
+  /** Whether this clone has joined the swarm of another machine. */
+  readonly isJoined: boolean;
+  /** Whether members of this clone are running. */
+  readonly hasMembers: boolean;
+}
+
 /**
- * The swarm whose members do all the work of a shared run, while its host starts no workers. In a clone that has joined,
- * workers would need certificates from the inviting machine, which may be lost. The inviting machine may lack the client and
- * the agent files of the machine that has started the run.
+ * Whether members do all the work of a run, while its host starts no workers. In a clone that has joined, workers would need
+ * certificates from the inviting machine, which may be lost. The inviting machine may lack the client and the agent files of
+ * the machine that has started the run.
  */
-export function memberSwarmFor(project: ProjectFolder, settings: Staffing): SwarmFolder | undefined {
+export function leavesWorkToMembers(settings: Staffing, { hasMembers, isJoined, isStandIn }: HostPlace): boolean {
+  return isShared(settings) && (isJoined || isStandIn || (settings.usesMembers === true && hasMembers));
+}
+
+/** The swarm of the members, if a host in this clone `leavesWorkToMembers`. */
+export function memberSwarmFor(
+  project: ProjectFolder,
+  settings: Staffing,
+  { isStandIn = false } = {},
+): SwarmFolder | undefined {
   if (!isShared(settings)) return undefined;
-  const standing = standingSwarm(project);
-  const hasMembers = settings.usesMembers === true && hasLiveNode(standing) && loneRunOf(standing) === undefined;
-  return joinedSwarmOf(project) ?? (hasMembers ? standing : undefined);
+  const [joined, standing] = [joinedSwarmOf(project), standingSwarm(project)];
+  const hasMembers = hasLiveNode(standing) && loneRunOf(standing) === undefined;
+  const place = { hasMembers, isJoined: joined !== undefined, isStandIn };
+  return leavesWorkToMembers(settings, place) ? (joined ?? standing) : undefined;
 }
 
 /** The workers that a run has on this machine. */

@@ -97,7 +97,7 @@ export class RealWorkplace implements Workplace {
     return withStartLock(project, async () => {
       const placement = await placeRun(run, context);
       const swarm = placement.folder;
-      const isMember = usesMembers || memberSwarmFor(project, run.settings)?.root === swarm.root;
+      const isMember = memberSwarmFor(project, run.settings, { isStandIn: usesMembers })?.root === swarm.root;
       const startsSwarm = !isMember && supervisorOf(swarm) === undefined;
       const taken = await takenNames(run, swarm.root, context);
       const { client } = await this.#startWorkers(placement, { isMember });
