@@ -8,6 +8,7 @@ import { logStore } from '../read/run-store.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import type { HostOptions } from './run-options.ts';
+import { whyStartsPaused } from './start.ts';
 import type { FoundRun, ReturnSteps } from './steps.ts';
 
 export function returnSteps(planned: PlannedRun, options: HostOptions): ReturnSteps {
@@ -40,5 +41,7 @@ export function returnSteps(planned: PlannedRun, options: HostOptions): ReturnSt
 /** Tells the user that this process takes its run back, and returns the plan for that. */
 export function takeBack(planned: PlannedRun, { folder, run }: FoundRun, { warn }: HostOptions): PlannedRun {
   warn(`connected to the swarm again; this process continues run ${run.id}`);
-  return { ...planned, changed: [], duty: 'host', name: run.id, resumedIn: folder.root, staleFence: run.fence };
+  const again = { ...planned, name: run.id, resumedIn: folder.root, staleFence: run.fence };
+  // A resume that was cut off during its own pause is repeated. A takeover would neither apply its edits nor end the pause.
+  return run.paused === whyStartsPaused(planned) ? again : { ...again, changed: [], duty: 'host' };
 }
