@@ -1,6 +1,6 @@
 /** Records a run and its tasks in the log. */
 
-import { ifSwarmError, invariant, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, invariant, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
@@ -158,6 +158,8 @@ async function submit(client: TaskClient, run: PlannedRun, options: QueueOptions
 /**
  * Pushes the bases of `tasks` that differ from that of the run, such as the new commits of a target. Other machines fetch only
  * the branches of the run. If the remote refuses, this machine can still do the tasks, so that is only a warning.
+ *
+ * @throws SwarmError the error of an outage if the wait for its end is aborted.
  */
 export async function shareBases(
   { base, settings: { worktrees } }: Pick<PlannedRun, 'base' | 'settings'>,
@@ -168,6 +170,7 @@ export async function shareBases(
   for (const commit of new Set(tasks.flatMap(({ worktree }) => worktree?.base ?? []))) {
     if (commit === base) continue;
     await waitOutOutage(() => push(commit, 'base'), wait).catch((error: unknown) => {
+      if (isTransient(error)) throw error;
       ifSwarmError(error);
       warn(`other machines cannot work on commit ${commit.slice(0, 12)}: ${messageOf(error)}`);
     });
