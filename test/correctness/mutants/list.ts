@@ -1,6 +1,7 @@
 import { DELIVERY_MUTANTS } from './delivery.ts';
 import { FOLLOWING_MUTANTS } from './following.ts';
 import { GOAL_MUTANTS } from './goal.ts';
+import { HOST_MUTANTS } from './host.ts';
 import { LANDING_MUTANTS } from './landing.ts';
 import { MERGE_QUEUE_MUTANTS } from './merge-queue.ts';
 import type { Mutant } from './mutant.ts';
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DELIVERY_MUTANTS,
   ...SETUP_REUSE_MUTANTS,
   ...LANDING_MUTANTS,
+  ...HOST_MUTANTS,
   ...GOAL_MUTANTS,
   ...FOLLOWING_MUTANTS,
   ...SIBLING_MUTANTS,

@@ -8,7 +8,7 @@ import { simulateQueue } from './merge-queue/simulation.ts';
 import { type SimulationReport, simulate } from './simulation.ts';
 import { SteeringStats } from './steering-stats.ts';
 
-const USAGE = `usage: npm run suite sim -- [--instances | --quorum | --queue | --outages | --machines] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
+const USAGE = `usage: npm run suite sim -- [--instances | --quorum | --queue | --outages | --machines | --hosts] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
 
   --seeds N     how many seeds to live through (default 1000)
   --start S     the first of them (default: TEST_SEED, or 1)
@@ -19,9 +19,10 @@ const USAGE = `usage: npm run suite sim -- [--instances | --quorum | --queue | -
   --quorum      bare nodes whose voters the quorum manager chooses, and machines that fail for good
   --queue       the merge queue on a model of git
   --outages     the same, with outages of the model API, registries, remotes and disks
-  --machines    a shared run whose members get broken agents, a broken verify, holds, or a dead host`;
+  --machines    a shared run whose members get broken agents, a broken verify, holds, or a dead host
+  --hosts       a shared run whose machines die, return and are cut off, while the target moves and the user intervenes`;
 
-const MODES = ['instances', 'quorum', 'queue', 'outages', 'machines'] as const;
+const MODES = ['instances', 'quorum', 'queue', 'outages', 'machines', 'hosts'] as const;
 
 type Options = NonNullable<ReturnType<typeof parse>>;
 
@@ -52,13 +53,13 @@ async function main(args: readonly string[]): Promise<number> {
 
 /** Lives through every `workers`-th seed, up to the first failure. */
 async function live(options: Options, onLived: (lived: Lived) => void): Promise<void> {
-  const { instances, machines, minutes, outages, queue, quorum, seeds, start, trace, worker, workers } = options;
+  const { hosts, instances, machines, minutes, outages, queue, quorum, seeds, start, trace, worker, workers } = options;
   const deadline = performance.now() + 60_000 * minutes;
   const before = process.cpuUsage();
   for (let seed = start + worker; seed < start + seeds && performance.now() < deadline; seed += workers) {
     const print = trace ? { print: (line: string) => console.log(line) } : {};
-    const report = await (machines
-      ? simulateMachines({ seed, ...print })
+    const report = await (machines || hosts
+      ? simulateMachines({ seed, isNight: hosts, ...print })
       : queue || outages
         ? simulateQueue({ seed, hasOutages: outages, ...print })
         : simulate({ seed, instances, steered: quorum, ...print }));
@@ -148,13 +149,14 @@ function parse(args: readonly string[]) {
         queue: { type: 'boolean', default: false },
         outages: { type: 'boolean', default: false },
         machines: { type: 'boolean', default: false },
+        hosts: { type: 'boolean', default: false },
         instances: { type: 'boolean', default: false },
         // Set for the processes that this one starts.
         worker: { type: 'string', default: '0' },
         workers: { type: 'string' },
       },
     });
-    const { instances, machines, outages, queue, quorum, trace } = values;
+    const { hosts, instances, machines, outages, queue, quorum, trace } = values;
     const start = Number(values.seed ?? values.start);
     const minutes = Number(values.minutes ?? Number.POSITIVE_INFINITY);
     const usual = values.minutes === undefined ? 1_000 : Number.MAX_SAFE_INTEGER - start;
@@ -172,6 +174,7 @@ function parse(args: readonly string[]) {
       quorum,
       instances,
       machines,
+      hosts,
       worker: Number(values.worker),
       workers,
     };

@@ -19,9 +19,9 @@ import type { Workload } from '../workload.ts';
 import { Attempts } from './attempts.ts';
 import type { End } from './client-network.ts';
 import { Crews } from './crews.ts';
-import { Host } from './hosts.ts';
 import { Ledger } from './ledger.ts';
 import { Merges } from './merges.ts';
+import { RunUser } from './run-users.ts';
 import { Book, User } from './users.ts';
 
 import { type InstanceProgram, WholeInstances } from './whole-instances.ts';
@@ -41,7 +41,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   readonly #book: Book;
   readonly #users: readonly User[];
   readonly #crews: Crews;
-  readonly #hosts: readonly Host[];
+  readonly #hosts: readonly RunUser[];
   readonly #operator: Clock;
   #isOpen = true;
 
@@ -59,7 +59,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
     const parts = { attempts: this.#attempts, crews: this.#crews, ledger: this.#ledger, merges: this.#merges };
     this.#machines = new WholeInstances({ ...options, ...parts });
     const deleted: string[] = [];
-    this.#hosts = Array.from({ length: instances.hosts }, (_, at) => this.#createHost(`host${at + 1}`, deleted));
+    this.#hosts = Array.from({ length: instances.hosts }, (_, at) => this.#createRunUser(`host${at + 1}`, deleted));
     this.#users = Array.from({ length: instances.users }, (_, at) => this.#createUser(`user${at + 1}`));
     this.#operator = createNodeClock(time, nodeId('operator'), { offsetMs: 0, rate: 1 });
   }
@@ -85,12 +85,11 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
     });
   }
 
-  #createHost(name: string, deleted: string[]): Host {
+  #createRunUser(name: string, deleted: string[]): RunUser {
     const { chance, count, instances, note, onAlarm, time } = this.#options;
     const clock = createNodeClock(time, nodeId(name), { offsetMs: 0, rate: 1 });
     const own = chance.stream(name);
-    const end: End = { id: nodeId(name), isAlive: () => true };
-    return new Host({
+    return new RunUser({
       attempts: this.#attempts,
       chance: own,
       clock,
@@ -100,7 +99,8 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
       name,
       note,
       onAlarm,
-      openClient: () => new ClusterClient(this.#machines.clientOf(end, clock, own)),
+      time,
+      clientOptions: (end, itsClock) => this.#machines.clientOf(end, itsClock, own),
       pauseMs: instances.userPauseMs,
     });
   }

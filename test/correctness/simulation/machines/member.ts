@@ -7,7 +7,7 @@ import { Effort } from '#work/attempt/worker/effort.ts';
 import type { AttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
 import { AccountPauses } from '#work/executors/account-pauses.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
-import { GOAL } from '../merge-queue/goal.ts';
+import { checkGoal, countUnmet, FIX } from '../merge-queue/goal.ts';
 import { QUEUE } from '../merge-queue/plan.ts';
 import type { Host, MachineFaults, World } from '../merge-queue/world.ts';
 import type { Fault, MachinesPlan, PlannedWorker } from './plan.ts';
@@ -52,18 +52,20 @@ export class MemberFaults implements MachineFaults {
     return this.#pauses.apply({ ...FAILED, reason: fault.kind, ...AGENT_FAULTS[fault.kind] });
   }
 
-  /** A tester that finds the goal met, if its agent works. */
-  tester(host: Host): AttemptRunner {
-    return async ({ queues, signal }): Promise<AttemptOutcome> => {
-      const commit = (await queues.logOf(QUEUE).read()).view?.head ?? this.#world.repository.base;
+  /** A tester that finds the truth and a planner that proposes a fix for each unmet criterion, if their agent works. */
+  role(host: Host): AttemptRunner {
+    return async ({ fence, queues, record, signal }): Promise<AttemptOutcome> => {
+      const world = this.#world;
+      const commit = (await queues.logOf(QUEUE).read()).view?.head ?? world.repository.base;
       await host.step(3_000, signal);
-      if (signal.aborted) return { kind: 'lost' };
+      if (signal.aborted) return signal.reason === 'stopping' ? { kind: 'handed-back', reason: '' } : { kind: 'lost' };
       const [effort, failure] = [new Effort(), this.agentFailure()];
       if (failure !== undefined)
         return effort.judge(outcomeOfRound(await effort.observe('agent', async () => failure)));
-      const criteria = GOAL.criteria.map((one) => ({ ...one, status: 'met', evidence: '' }) as const);
-      const check = { commit, tree: commit, criteria, uncovered: [], resolvedConcerns: [] };
-      return { kind: 'completed', result: { status: 'done', summary: '', check } };
+      if (record.spec.role?.name === 'tester') return checkGoal(world, commit);
+      const ids = Array.from({ length: countUnmet(world, commit) }, (_, at) => `${FIX}-${fence}-${at}`);
+      const proposed = ids.map((id) => ({ id, title: id, prompt: 'work', dependsOn: [] }));
+      return { kind: 'completed', result: { status: 'done', summary: '', proposed } };
     };
   }
 }

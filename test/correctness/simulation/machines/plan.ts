@@ -2,10 +2,11 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
-import { MAIN_VERIFY, type PlannedTask, type QueuePlan } from '../merge-queue/plan.ts';
+import { HOST_STEPS, type HostStep } from '../hosts/host-process.ts';
+import { MAIN_VERIFY, type PlannedTask, type QueuePlan, TARGET_TEST } from '../merge-queue/plan.ts';
 
-/** The machine on which the user starts the run. */
-export const STARTER = 'alpha';
+/** The machine that has invited the others. */
+export const INVITER = 'alpha';
 
 export interface PlannedWorker {
   readonly id: string;
@@ -35,18 +36,54 @@ export interface Fault {
 export interface MachinesPlan extends QueuePlan {
   readonly workers: readonly PlannedWorker[];
   readonly faults: readonly Fault[];
-  /** The machine of the worker that no fault touches. */
+  /** The machine on which the user starts the run. */
+  readonly starter: string;
+  /** The machine of the worker that no fault touches. In a night, it is only never lost for long. */
   readonly healthy: string;
   /** How long the first stand-in for the host lives, unless it is on that machine. Undefined: to the end. */
   readonly standInLifeMs: Millis | undefined;
+  /** Present if the steps of hosts meet incidents, the user intervenes, and all machines return in the morning. */
+  readonly night?: Night;
 }
+
+const FAULTS = ['death', 'death until morning', 'crash', 'partition', 'no network', 'no remote', 'sleep'] as const;
+const COMMITS = [
+  'harmless commit',
+  'commit that breaks a criterion',
+  'commit that conflicts',
+  'commit that fails verify with the work',
+] as const;
+export const INCIDENTS = [...FAULTS, ...COMMITS, 'interrupt', 'stop', 'resume'] as const;
+
+export interface Incident {
+  readonly kind: (typeof INCIDENTS)[number];
+  /** How long a fault lasts. */
+  readonly durationMs: Millis;
+  /** The step of a host just before which it strikes that host's machine. If absent, chance decides. */
+  readonly at?: HostStep;
+}
+
+export interface Night {
+  /** What happens, in this order. */
+  readonly incidents: readonly Incident[];
+  /** The probability that the next incident comes at a step of a host. */
+  readonly rate: number;
+  /** The steps at which it is much higher. Most steps are rare among the requests of a host. */
+  readonly focus: readonly HostStep[];
+}
+
+/** The file in which changes conflict. */
+export const SHARED_FILE = 'a.ts';
+
+/** Longer than a host waits for a response of the log. */
+export const LONG_MS: Millis = 70_000;
 
 /** Longer than any simulation. */
 const FOR_EVER: Millis = 24 * 3_600_000;
 
 /** No fault touches one of the workers. The log outlives the machines, as it does in etcd or with enough voters. */
 export function planOf(chance: Chance): MachinesPlan {
-  const machines = [STARTER, 'beta', 'gamma', 'delta'].slice(0, chance.integer(3, 4));
+  const machines = [INVITER, 'beta', 'gamma', 'delta'].slice(0, chance.integer(3, 4));
   const workers = machines.flatMap((machine) =>
     Array.from({ length: chance.integer(1, 2) }, (_, at) => {
       return { id: `${machine}-${at + 1}`, machine, executor: chance.pick(['claude-code', 'codex']) };
@@ -58,6 +95,7 @@ export function planOf(chance: Chance): MachinesPlan {
   return {
     workers,
     faults,
+    starter: INVITER,
     healthy: healthy.machine,
     standInLifeMs: standIn.happens(0.5) ? standIn.integer(0, 10_000) : undefined,
     tasks: tasksOf(chance),
@@ -73,6 +111,41 @@ export function planOf(chance: Chance): MachinesPlan {
     faultRate: 0,
     faultsUntil: 0,
     outages: [],
+  };
+}
+
+/**
+ * A night on three machines with different clients, whose agents all work. It has few tasks, because its subject is the host.
+ * Each seed draws from only some kinds of incidents, so that rare combinations of those become likely.
+ */
+export function nightOf(chance: Chance): MachinesPlan {
+  const clients = { [INVITER]: 'claude-code', beta: 'codex', gamma: chance.pick(['claude-code', 'gemini']) };
+  const workers = Object.entries(clients).map(([machine, executor]) => ({ id: `${machine}-1`, machine, executor }));
+  const kinds = [chance.pick(FAULTS), ...chance.some(INCIDENTS, 0.3)];
+  const drawn = Array.from({ length: chance.integer(2, 7) }, () => chance.pick(kinds));
+  const duration = (): Millis => (chance.happens(0.1) ? LONG_MS : chance.integer(500, 25_000));
+  const tasks = tasksOf(chance).slice(0, chance.integer(1, 2));
+  return {
+    ...planOf(chance),
+    workers,
+    faults: [],
+    starter: chance.pick([INVITER, 'beta']),
+    healthy: chance.pick(workers).machine,
+    standInLifeMs: undefined,
+    tasks: tasks.map((task, at) =>
+      at === 0 ? { ...task, effect: { file: SHARED_FILE, clashes: TARGET_TEST } } : task,
+    ),
+    // The inviting machine may have a crew besides its member.
+    capacities: [...workers.map(() => 1), 1],
+    unmetCriteria: chance.pick([0, 0, 0, 1]),
+    night: {
+      incidents: [...chance.some([chance.pick(COMMITS)], 0.5), ...drawn].map((kind) => ({
+        kind,
+        durationMs: duration(),
+      })),
+      rate: chance.pick([0.02, 0.04, 0.1]),
+      focus: chance.some(HOST_STEPS, 0.2),
+    },
   };
 }
 
@@ -101,7 +174,7 @@ function tasksOf(chance: Chance): readonly PlannedTask[] {
     id: `t${at}`,
     verify: MAIN_VERIFY,
     dependsOn: at > 0 && chance.happens(0.2) ? [`t${chance.integer(0, at - 1)}`] : [],
-    effect: { ...(chance.happens(0.2) && { file: 'a.ts' }), ...(chance.happens(0.2) && { breaks: `test-${at}` }) },
+    effect: { ...(chance.happens(0.2) && { file: SHARED_FILE }), ...(chance.happens(0.2) && { breaks: `test-${at}` }) },
     isStubborn: false,
     isLate: false,
   }));

@@ -1,4 +1,4 @@
-/** A seeded simulation of a shared run: while one worker is healthy, it finishes, and nobody has to decide anything. */
+/** A seeded simulation of a shared run with its real hosts: once the faults stop, it finishes or waits for its user. */
 
 import type { Millis } from '#base/values/ids.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
@@ -10,11 +10,15 @@ import { Outages } from '../outages.ts';
 import type { SimulationReport } from '../simulation.ts';
 import { EventHash, Trace } from '../trace.ts';
 import { Violation } from '../violation.ts';
-import { planOf } from './plan.ts';
+import { type MachinesPlan, nightOf, planOf } from './plan.ts';
 import { SharedRun } from './swarm.ts';
 
 interface Options {
   readonly seed: number;
+  /** Draws a night, in which the hosts meet faults, instead of a plan whose members break. */
+  readonly isNight?: boolean;
+  /** Replaces parts of the seed's plan. */
+  readonly plan?: Partial<MachinesPlan>;
   /** Receives the trace. */
   readonly print?: (line: string) => void;
 }
@@ -30,9 +34,10 @@ export async function simulateMachines(options: Options): Promise<SimulationRepo
   return needsTrace ? simulateMachines({ ...options, print: () => undefined }) : report;
 }
 
-function runOnce({ print, seed }: Options): SimulationReport {
+function runOnce({ isNight, plan: replaced, print, seed }: Options): SimulationReport {
   const chance = new Chance(seed);
-  const [plan, time, hash] = [planOf(chance.stream('plan')), new VirtualTime(), new EventHash()];
+  const plan = { ...(isNight ? nightOf : planOf)(chance.stream('plan')), ...replaced };
+  const [time, hash] = [new VirtualTime(), new EventHash()];
   const trace = print && new Trace(print);
   const counts = new Map<string, number>();
   const errors: unknown[] = [];
@@ -48,7 +53,7 @@ function runOnce({ print, seed }: Options): SimulationReport {
   let events = 0;
   let failure: SimulationReport['failure'];
   try {
-    for (shared.start(); shared.run?.phase !== 'finished'; events++) {
+    for (shared.start(); !shared.isOver; events++) {
       const event = time.step();
       if (event === undefined || time.now > DEADLINE_MS) throw new Violation('Liveness', shared.describe());
       hash.add(event.at, event.owner);
@@ -56,7 +61,7 @@ function runOnce({ print, seed }: Options): SimulationReport {
       if (errors.length > 0) throw errors[0];
       shared.log.ledger.checkRefs();
     }
-    shared.log.checkReplay();
+    shared.checkEnd();
   } catch (error) {
     failure = { ...failureOf(error), tail: trace?.tail ?? [] };
   }

@@ -18,7 +18,7 @@ export function modelAttempts(setting: Setting): AttemptRunner {
   const { host, world } = setting;
   const run: AttemptRunner = (attempt) => {
     if (attempt.record.spec.role === undefined) return runInWorktree(setting, attempt);
-    if (host.faults !== undefined) return host.faults.tester(host)(attempt);
+    if (host.faults !== undefined) return host.faults.role(host)(attempt);
     const readHead = async () => (await attempt.queues.logOf(QUEUE).read()).view?.head ?? world.repository.base;
     return roleAttempt(world, host, { ...attempt, readHead });
   };

@@ -1,13 +1,16 @@
 /** A run with a goal: which results meet it, and the attempts of its tester and planner. */
 
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { LANDING_SOURCE, type RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import { MAX_AGENT_MS } from './outage-steps.ts';
-import type { PlannedTask } from './plan.ts';
+import { type PlannedTask, TARGET_TEST } from './plan.ts';
 import type { Host, World } from './world.ts';
 
-const FIX = 'goal-fix';
+export const FIX = 'goal-fix';
+/** The name under which the repository records the commits in which a tester has found the goal met. */
+export const GOAL_CHECK = 'goal';
 
 export const GOAL: RunGoal = {
   criteria: Array.from({ length: 6 }, (_, at) => ({ id: `c${at}`, text: 'holds' })),
@@ -22,10 +25,11 @@ export function countUnmet({ plan, repository }: World, commit: string): number 
   return Math.max(0, (plan.unmetCriteria ?? 0) + count('user-') - count(FIX));
 }
 
-/** Undefined unless the planner has added the task. */
+/** Undefined unless the planner or a host has added the task. */
 export function addedTask({ id, spec }: TaskRecord): PlannedTask | undefined {
-  if (!id.includes(FIX)) return undefined;
-  return { id, verify: spec.worktree?.verify, dependsOn: [], effect: {}, isStubborn: false, isLate: false };
+  if (!id.includes(FIX) && spec.source !== LANDING_SOURCE) return undefined;
+  const effect = spec.source === LANDING_SOURCE ? { fixes: TARGET_TEST } : {};
+  return { id: bareId(id), verify: spec.worktree?.verify, dependsOn: [], effect, isStubborn: false, isLate: false };
 }
 
 interface RoleAttempt {
@@ -52,11 +56,19 @@ export async function roleAttempt(world: World, host: Host, attempt: RoleAttempt
     const proposed = ids.map((id) => ({ id, title: id, prompt: 'work', dependsOn: id === fix ? [] : [fix] }));
     return { kind: 'completed', result: { ...done, proposed } };
   }
+  const { result, ...outcome } = checkGoal(world, commit);
+  return outcome.kind === 'failed' && chance.happens(0.1) ? { kind: 'completed', result } : { ...outcome, result };
+}
+
+/** The outcome of a tester that has tried every criterion on `commit`. */
+export function checkGoal(world: World, commit: string) {
   const unmet = countUnmet(world, commit);
   const criteria = GOAL.criteria.map(
     (one, at) => ({ ...one, status: at < unmet ? 'unmet' : 'met', evidence: '' }) as const,
   );
-  const result = { ...done, check: { commit, tree: commit, criteria, uncovered: [], resolvedConcerns: [] } };
-  if (unmet === 0 || chance.happens(0.1)) return { kind: 'completed', result };
-  return { kind: 'failed', next: 'park', code: 'GOAL_UNMET', reason: `${unmet} unmet`, result };
+  const check = { commit, tree: commit, criteria, uncovered: [], resolvedConcerns: [] };
+  const result = { status: 'done', summary: '', check } as const;
+  if (unmet > 0) return { kind: 'failed', next: 'park', code: 'GOAL_UNMET', reason: `${unmet} unmet`, result } as const;
+  world.repository.markPassed(GOAL_CHECK, commit);
+  return { kind: 'completed', result } as const;
 }

@@ -35,7 +35,7 @@ describe('an outage beyond the limit stops the run', () => {
     {
       why: 'responses are lost, and the coordinator and the holder change',
       seeds: 10,
-      plan: { faultRate: 0.03, tasks: tasksWith({}, 2), outages: [{ kind: 'registry', from: 400, until }] },
+      plan: { faultRate: 0.03, tasks: tasksWith({}, 2), outages: [{ kind: 'registry', from: 700, until }] },
       events: ['limit after a new coordinator', 'limit after a new holder'],
     },
   ] as const)('although $why', async ({ events, plan, seeds }) => {

@@ -13,7 +13,7 @@ export interface Effect {
   readonly breaks?: string;
   /** A test that fails if two changes name it. */
   readonly clashes?: string;
-  /** A failing test of the base that passes with it. */
+  /** A test that passes with it, although the base or a clash makes it fail. */
   readonly fixes?: string;
   /** How many tests it adds. */
   readonly adds?: number;
@@ -85,6 +85,8 @@ export const QUEUE = 'plan';
 export const LEASE_MS: Millis = 4_000;
 /** Longer than a holder waits before it leaves the queue to another. */
 export const OUTAGE_LIMIT_MS: Millis = 150_000;
+/** The test in which work can clash with new commits of the target. A task that reconciles the two fixes it. */
+export const TARGET_TEST = 'target';
 export const LOST_RESPONSE = 'the response was lost';
 export const MAIN_VERIFY = 'npm test';
 /** Needs a variable that only the first worker has. */

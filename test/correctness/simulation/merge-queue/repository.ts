@@ -58,6 +58,8 @@ export class Repository {
   pinnedHead: string;
   /** Candidates by fence. */
   readonly staging = new Map<number, string>();
+  /** The commits that a host has pushed, as bases of tasks. */
+  readonly pushed = new Set<string>();
   /** By task id. */
   readonly worktrees = new Map<string, ModelWorktree>();
   readonly #failing: readonly string[];
@@ -99,6 +101,19 @@ export class Repository {
     return [this.branch, this.pinnedHead, ...this.staging.values()].some((tip) => this.contains(tip, commit));
   }
 
+  /** Whether one of the run's branches in the remote contains `commit`. */
+  isInRemote(commit: string): boolean {
+    const ofTasks = [...this.worktrees.values()].flatMap(({ tip }) => tip ?? []);
+    return this.isReachable(commit) || [...this.pushed, ...ofTasks].some((tip) => this.contains(tip, commit));
+  }
+
+  /** The files that both commits have changed since they diverged. */
+  conflictsBetween(one: string, other: string): readonly string[] {
+    const filesOf = (commit: string, without: string) =>
+      this.changesOf(commit).flatMap((change) => (this.changesOf(without).includes(change) ? [] : (change.file ?? [])));
+    return filesOf(one, other).filter((file) => filesOf(other, one).includes(file));
+  }
+
   /** The file in which the change of `commit` conflicts with `tip`. */
   conflictOf(tip: string, commit: string): string | undefined {
     const { file } = this.changeOf(commit);
@@ -110,6 +125,34 @@ export class Repository {
     if (this.contains(tip, other)) return tip;
     const changes = new Set([...this.changesOf(tip), ...this.changesOf(other)]);
     return this.#write({ parents: [tip, other], changes: [...changes] });
+  }
+
+  /** Brings `tip` up to date with `onto`. A result that other machines fetch is never rewritten, so it is not linear. */
+  moveOnto(tip: string, onto: string, { isLinear }: { readonly isLinear: boolean }): Applied {
+    return isLinear ? this.restack(tip, onto) : { commit: this.merge(tip, onto), rewritten: [] };
+  }
+
+  /**
+   * Points the result branch at `head`, and returns its previous tip. As in `followHead`, a fast-forward needs no fence,
+   * and any other move is confirmed between the read and the swap.
+   */
+  async follow(head: string, { confirm, step }: Record<'confirm' | 'step', () => Promise<void>>): Promise<string> {
+    for (;;) {
+      await step();
+      const { branch, pinnedHead } = this;
+      if (!this.contains(head, branch) || !this.contains(head, pinnedHead)) await confirm();
+      await step();
+      if (this.branch !== branch || this.pinnedHead !== pinnedHead) continue;
+      this.branch = head;
+      this.pinnedHead = head;
+      await step();
+      return branch;
+    }
+  }
+
+  /** Deletes the candidates of the holder `fence` and of earlier ones. */
+  unpin(fence: number): void {
+    for (const pinned of [...this.staging.keys()]) if (pinned <= fence) this.staging.delete(pinned);
   }
 
   /** Replays the commits of a linear `tip` on `onto`. */
@@ -126,10 +169,11 @@ export class Repository {
     const changes = all.filter((change) => change.verify === verify);
     const inherited = verify === MAIN_VERIFY ? this.#failing : [];
     const clashes = changes.flatMap((change) => change.clashes ?? []);
+    const isUnfixed = (test: string): boolean => !changes.some(({ fixes }) => fixes === test);
     return [
-      ...inherited.filter((test) => !changes.some(({ fixes }) => fixes === test)),
+      ...inherited.filter(isUnfixed),
       ...changes.flatMap(({ breaks }) => breaks ?? []),
-      ...clashes.filter((test, at) => clashes.indexOf(test) !== at),
+      ...clashes.filter((test, at) => clashes.indexOf(test) !== at && isUnfixed(test)),
     ];
   }
 

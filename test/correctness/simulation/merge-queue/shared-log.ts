@@ -10,6 +10,7 @@ import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { Coordinator } from '#swarm/server/coordinator.ts';
+import { Service, type ServiceOptions, Watchers } from '#swarm/server/service.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { bytesOf, iterated, type Log, replay } from '../../../support/tasks/log.ts';
 import { checkNotBlamed } from '../outages.ts';
@@ -29,6 +30,9 @@ export class SharedLog {
   readonly entries: Entry[] = [];
   readonly ledger: QueueLedger;
   readonly delays: DelayChecks;
+  /** Serves the clients of hosts. */
+  readonly service: Service;
+  readonly #watchers = new Watchers(this.machine);
   readonly #world: World;
   readonly #followers: Followers;
   readonly #coordinator: Coordinator;
@@ -41,6 +45,20 @@ export class SharedLog {
     this.#followers = followers;
     this.ledger = new QueueLedger(world, () => this.machine);
     this.delays = new DelayChecks(world, this.machine);
+    const clock = createNodeClock(time, nodeId('leader'), { offsetMs: 0, rate: 1 });
+    const node = {
+      status: () => ({ leaderId: 'leader', term: 1 }),
+      readBarrier: (done: (outcome: object) => void) => done({ ok: true }),
+      propose: (data: Uint8Array, done: (outcome: object) => void) =>
+        done({ ok: true, value: { result: { result: this.append(data) } } }),
+    };
+    // Hosts only propose, query and watch.
+    this.service = new Service({
+      clock,
+      machine: this.machine,
+      node,
+      watchers: this.#watchers,
+    } as never as ServiceOptions);
     this.#coordinator = new Coordinator({
       machine: this.machine,
       leaseMs: LEASE_MS,
@@ -54,7 +72,7 @@ export class SharedLog {
       isMember: () => true,
       catchUp: async () => true,
       commonLevel: () => LATEST_LEVEL,
-      clock: createNodeClock(time, nodeId('leader'), { offsetMs: 0, rate: 1 }),
+      clock,
     });
   }
 
@@ -85,6 +103,7 @@ export class SharedLog {
       else this.ledger.onRefused(body, result.message);
     }
     this.#coordinator.onApplied(events);
+    this.#watchers.onApplied(entry.index, events);
     this.#followers.onAppended(events);
     return result;
   }
@@ -109,6 +128,17 @@ export class SharedLog {
     const restoration = machine.restore();
     for (const piece of pieces) restoration.add(piece);
     restoration.finish();
+  }
+
+  /** Applies commands to a copy of the state, and returns the result of the last one. */
+  tryOnCopy(commands: readonly TaskCommand[]): TaskResult {
+    const copy = new TaskMachine();
+    this.install(copy);
+    const results = commands.map((body) => {
+      const data = encodeEnvelope({ at: this.#world.time.now, body });
+      return copy.apply({ index: logIndex(copy.appliedIndex + 1), term: term(1), kind: 'command', data }).result;
+    });
+    return results.at(-1) as TaskResult;
   }
 
   /** A new leader starts from a snapshot, and gives every lease its full time again. */

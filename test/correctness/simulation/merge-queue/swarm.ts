@@ -2,12 +2,17 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import { canProgress } from '#consensus/tasks/run/completion.ts';
 import { isFinished, type TaskRecord } from '#consensus/tasks/task/task.ts';
-import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
-import { GoalHost } from './goal-host.ts';
+import { qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { Clone } from '../hosts/clone.ts';
+import { PLAIN_TASK } from '../hosts/planned-run.ts';
+import { GoalChecks } from './goal-checks.ts';
 import { LEASE_MS, type PlannedTask, QUEUE, SECRET_VERIFY } from './plan.ts';
-import { RunHost } from './run-host.ts';
+import { RunUser } from './run-user.ts';
 import { SharedLog } from './shared-log.ts';
 import { type Surroundings, WorkerProcess } from './worker-process.ts';
 import type { World } from './world.ts';
@@ -19,11 +24,15 @@ const MAX_DECISION_MS: Millis = 2_000;
 export class QueueSwarm {
   readonly log: SharedLog;
   readonly #world: World;
-  readonly #host: RunHost;
+  /** Present if the run has outages or a goal. Otherwise a host would have nothing to do until the last task has ended. */
+  readonly #user: RunUser | undefined;
+  readonly #goal: GoalChecks | undefined;
+  readonly #clone: Clone;
+  /** The tasks that the user is yet to add. */
+  readonly #late: Set<PlannedTask>;
   readonly #surroundings: Surroundings;
   readonly #processes = new Map<string, WorkerProcess>();
   #gitDownUntil: Millis = 0;
-  #userCommit: string;
   #edits = 0;
   #openDecisions = 0;
 
@@ -35,18 +44,19 @@ export class QueueSwarm {
       return isDue;
     };
     this.#world = world;
-    this.#userCommit = world.repository.base;
+    this.#clone = new Clone(world.repository);
+    this.#late = new Set(plan.tasks.filter(({ isLate }) => isLate));
     this.log = new SharedLog(world, {
       onAppended: (events) => {
-        this.#host.onApplied(events);
-        for (const event of events) if (event.type === 'task' && event.to === 'parked') this.#decideLater(event.taskId);
+        for (const event of events) this.#observe(event);
         for (const process of this.processes) process.onAppended();
       },
       silences: () => this.processes.map((process) => ({ id: process.id, silentMs: process.silentMs() })),
     });
-    this.#host = new RunHost(world, this.log, () => {
-      for (const process of this.processes) this.#stop(process);
-    });
+    this.#goal = plan.unmetCriteria === undefined ? undefined : new GoalChecks(world, this.log);
+    const isHosted = plan.hasRun && (plan.outages.length > 0 || this.#goal !== undefined);
+    const run = { clone: this.#clone, goal: this.#goal, log: this.log, stopWorkers: () => this.#stopAll(), world };
+    this.#user = isHosted ? new RunUser(run) : undefined;
     this.#surroundings = {
       world,
       log: this.log,
@@ -64,31 +74,50 @@ export class QueueSwarm {
   }
 
   start(): void {
-    const { chance, plan, repository } = this.#world;
+    const { chance, plan } = this.#world;
     this.log.start();
-    if (plan.hasRun) this.#host.start();
-    const early = plan.tasks.filter(({ isLate }) => !isLate);
-    if (early.length > 0) this.#submit(early, repository.base);
-    for (const task of plan.tasks.filter(({ isLate }) => isLate)) {
-      this.#after(chance.integer(0, plan.faultsUntil), () => {
-        this.#userCommit = repository.commit(this.#userCommit, { name: `user-${task.id}` });
-        this.#submit([task], this.#userCommit);
-      });
+    // A run without tasks would finish at once.
+    if (this.#user !== undefined && this.#late.size === plan.tasks.length) this.#late.clear();
+    const early = plan.tasks.filter((task) => !this.#late.has(task));
+    if (this.#user !== undefined) this.#user.start(early.map((task) => this.#specOf(task)));
+    else {
+      if (plan.hasRun) this.log.execute({ kind: 'start-run', key: QUEUE, name: QUEUE, plan: { settings: '{}' } });
+      if (early.length > 0) this.#submit(early);
     }
+    for (const task of this.#late) this.#after(chance.integer(0, plan.faultsUntil), () => this.#addLate(task));
     for (const at of plan.capacities.keys()) this.#launch(`w${at + 1}`);
-    if (plan.unmetCriteria !== undefined) new GoalHost(this.#world, this.log, () => this.#host.start()).step();
   }
 
-  #submit(tasks: readonly PlannedTask[], base: string): void {
-    const { batch, hasRun, remote } = this.#world.plan;
-    const idOf = (id: string): string => (hasRun ? qualifiedId(QUEUE, id) : id);
-    const specs = tasks.map(({ dependsOn, hasReviewer, id, verify }) => ({
-      id: idOf(id),
-      prompt: 'work',
-      dependsOn: dependsOn.map(idOf),
-      worktree: { run: QUEUE, base, ...present({ batch, remote, verify }), ...(hasReviewer && { review: {} }) },
-      ...(verify === SECRET_VERIFY ? { envFrom: ['TOKEN'] } : {}),
-    }));
+  #observe(event: TaskEvent): void {
+    if (event.type === 'run' && event.change === 'landing') this.#goal?.onClosed();
+    if (event.type !== 'task') return;
+    if (event.to === 'parked') this.#decideLater(event.taskId);
+    // Without a goal, the host would end the run before the late tasks are due.
+    const [late] = this.#user === undefined || this.#goal !== undefined ? [] : this.#late;
+    if (late !== undefined && !canProgress([...this.log.machine.tasks.values()].map(toJson)))
+      this.#after(0, () => this.#addLate(late));
+  }
+
+  /** The user commits, and adds a task that starts from that commit. */
+  #addLate(task: PlannedTask): void {
+    const { hasRun, faultsUntil } = this.#world.plan;
+    if (hasRun && !this.log.machine.runs.has(QUEUE)) return this.#after(faultsUntil / 10, () => this.#addLate(task));
+    if (!this.#late.delete(task)) return;
+    this.#clone.commit({ name: `user-${task.id}` });
+    this.#submit([task]);
+  }
+
+  #specOf({ dependsOn, hasReviewer, id, verify }: PlannedTask): TaskSpec {
+    const { batch, remote } = this.#world.plan;
+    const place = { run: QUEUE, base: this.#clone.target, ...present({ batch, remote, verify }) };
+    const worktree = { ...place, ...(hasReviewer && { review: {} }) };
+    const variables = verify === SECRET_VERIFY && { envFrom: ['TOKEN'] };
+    return { ...PLAIN_TASK, id, title: id, prompt: 'work', dependsOn, worktree, ...variables };
+  }
+
+  #submit(tasks: readonly PlannedTask[]): void {
+    const idOf = (id: string): string => (this.#world.plan.hasRun ? qualifiedId(QUEUE, id) : id);
+    const specs = tasks.map((task) => renameTask(this.#specOf(task), idOf));
     this.log.execute({ kind: 'submit', key: `key-${tasks[0]?.id}`, tasks: specs });
   }
 
@@ -104,8 +133,14 @@ export class QueueSwarm {
     this.#after(this.#world.chance.integer(1, MAX_FAULT_MS), () => this.#launch(process.id));
   }
 
-  #stop(process: WorkerProcess): void {
-    process.leave().then(() => this.#kill(process), this.#world.fail);
+  #stop(process: WorkerProcess): Promise<void> {
+    return process.leave().then(() => this.#kill(process), this.#world.fail);
+  }
+
+  /** Resolves when all workers have stopped, or after the time within which a fault may have killed one meanwhile. */
+  async #stopAll(): Promise<void> {
+    const stopped = this.processes.filter(({ isAlive }) => isAlive).map((process) => this.#stop(process));
+    await Promise.race([Promise.all(stopped), new Promise<void>((resolve) => this.#after(MAX_FAULT_MS, resolve))]);
   }
 
   #disturb(process: WorkerProcess): void {
@@ -113,7 +148,7 @@ export class QueueSwarm {
     const durationMs = chance.integer(100, MAX_FAULT_MS);
     const faults: Readonly<Record<string, () => void>> = {
       kill: () => this.#kill(process),
-      stop: () => this.#stop(process),
+      stop: () => void this.#stop(process),
       pause: () => {
         time.pause(process.id);
         this.#after(durationMs, () => time.resume(process.id));
@@ -200,10 +235,9 @@ export class QueueSwarm {
 
   /** A stopped run is resumed, and the decision of a cancelled one may still wait for git. */
   get isBusy(): boolean {
-    const { hasWork, instances, queues, runs } = this.log.machine;
-    const run = runs.get(QUEUE);
-    if (this.#openDecisions > 0 || (run?.plan.goal !== undefined && !hasEnded(run.phase))) return true;
-    const isRestarting = run?.phase === 'stopped' || this.processes.some(({ isAlive }) => !isAlive);
+    const { hasWork, instances, queues } = this.log.machine;
+    if (this.#openDecisions > 0 || this.#user?.isBusy) return true;
+    const isRestarting = this.processes.some(({ isAlive }) => !isAlive);
     return hasWork || isRestarting || instances.size < this.processes.length || queues.get(QUEUE)?.lease !== undefined;
   }
 

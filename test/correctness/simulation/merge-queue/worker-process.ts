@@ -1,6 +1,7 @@
 /** One process of a worker: the real `Worker` and `CommandSession`, on a replica that lags behind the shared log. */
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import type { Entry } from '#base/protocol/state.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { pause } from '#base/time/clock.ts';
 import { type Millis, type NodeId, nodeId } from '#base/values/ids.ts';
@@ -9,6 +10,7 @@ import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { CommandSession } from '#swarm/client/session.ts';
+import type { InstancePlugin } from '#swarm/server/instance-plugin.ts';
 import { Worker, type WorkerOptions } from '#work/attempt/worker/worker.ts';
 import { QueueKeeper } from '#work/merge-queue/keeper.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
@@ -36,7 +38,12 @@ interface ProcessOptions {
   /** For a worker of a shared run. */
   readonly member?: {
     readonly faults: MachineFaults;
-    readonly registration: Pick<WorkerOptions, 'account' | 'executorName' | 'isJoined' | 'machineName' | 'runKey'>;
+    readonly registration: Pick<
+      WorkerOptions,
+      'account' | 'executorName' | 'isJoined' | 'machineName' | 'runKey' | 'staleFence'
+    >;
+    /** Creates a plugin that runs beside the worker. */
+    readonly plugin?: ((process: WorkerProcess) => InstancePlugin) | undefined;
   };
 }
 
@@ -47,8 +54,10 @@ export class WorkerProcess implements Host {
   readonly clock: Clock;
   readonly workspace: ModelWorkspace;
   readonly faults: MachineFaults | undefined;
+  /** Its replica. */
+  readonly machine = new TaskMachine();
   readonly #surroundings: Surroundings;
-  readonly #machine = new TaskMachine();
+  readonly #plugin: InstancePlugin | undefined;
   readonly #session: CommandSession;
   readonly #worker: Worker;
   #isAlive = true;
@@ -68,7 +77,7 @@ export class WorkerProcess implements Host {
     this.#surroundings = surroundings;
     this.#contactAt = world.time.now;
     this.#session = new CommandSession((data) => this.#send(data), { clock: this.clock, random });
-    log.install(this.#machine);
+    log.install(this.machine);
     const options = {
       instanceId: id,
       agent: 'worker',
@@ -77,9 +86,9 @@ export class WorkerProcess implements Host {
       life: `life-${world.time.now}`,
       runKey: world.plan.hasRun ? QUEUE : undefined,
       ...member?.registration,
-      machine: this.#machine,
+      machine: this.machine,
       session: this,
-      runAttempt: modelAttempts({ world, host: this, delays: log.delays, ledger: log.ledger, machine: this.#machine }),
+      runAttempt: modelAttempts({ world, host: this, delays: log.delays, ledger: log.ledger, machine: this.machine }),
       onTrouble: (error: unknown) => {
         if (!(error instanceof SwarmError) || error.code === 'BAD_INPUT') world.fail(error);
       },
@@ -92,6 +101,8 @@ export class WorkerProcess implements Host {
       createKeeper: (worker) => new QueueKeeper({ ...options, ...merging, ...worker }),
     });
     this.#worker.join().catch(world.fail);
+    this.#plugin = member?.plugin?.(this);
+    this.#plugin?.start?.();
   }
 
   get isAlive(): boolean {
@@ -154,13 +165,28 @@ export class WorkerProcess implements Host {
 
   #catchUp(): void {
     const { log, world } = this.#surroundings;
-    const missing = log.entries.slice(this.#machine.appliedIndex);
+    const missing = log.entries.slice(this.machine.appliedIndex);
     if (missing.length > 20 && world.chance.happens(0.5)) {
       world.note(this.id, 'snapshot installed');
-      log.install(this.#machine);
+      log.install(this.machine);
       this.#worker.onRestored();
-    } else for (const entry of missing) this.#worker.onApplied(this.#machine.apply(entry).events);
-    if (this.#machine.stateHash !== log.machine.stateHash) world.fail(new Error(`the state of ${this.id} diverges`));
+      this.#plugin?.onRestored?.();
+    } else for (const entry of missing) this.#apply(entry);
+    if (this.machine.stateHash !== log.machine.stateHash) world.fail(new Error(`the state of ${this.id} diverges`));
+  }
+
+  #apply(entry: Entry): void {
+    const { events } = this.machine.apply(entry);
+    this.#worker.onApplied(events);
+    this.#plugin?.onApplied?.(entry.index, events);
+  }
+
+  /** Resolves when the replica is current. @throws SwarmError NO_QUORUM */
+  async readBarrier(): Promise<void> {
+    await this.step(MAX_LATENCY_MS);
+    if (this.#surroundings.world.time.now < this.#cutUntil)
+      throw new SwarmError('NO_QUORUM', 'no connection to the leader');
+    this.#catchUp();
   }
 
   /** It loses the connection to the log, but can still use git. */

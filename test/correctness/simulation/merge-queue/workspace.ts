@@ -8,7 +8,6 @@ import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.t
 import type { Candidate, CheckOutcome, MergeWorkspace } from '#work/merge-queue/port.ts';
 import type { DeclaredTests } from '#work/merge-queue/test-suites.ts';
 import type { Waiter } from '../outages.ts';
-import type { Applied } from './repository.ts';
 import { ModelTests } from './tests.ts';
 import type { Host, World } from './world.ts';
 
@@ -50,7 +49,9 @@ export class ModelWorkspace implements MergeWorkspace {
   async stack({ batch, parent, signal }: Parameters<MergeWorkspace['stack']>[0]): Promise<Candidate> {
     const { repository } = this.#world;
     await this.#git(signal);
-    const moved = this.#moveOnto(parent, batch);
+    const moved = repository.moveOnto(parent, batch.onto ?? parent, {
+      isLinear: batch.task.worktree.remote === undefined,
+    });
     let { commit } = moved;
     const stacked: Candidate['stacked'][number][] = [];
     const conflicts: Candidate['conflicts'][number][] = [];
@@ -72,12 +73,6 @@ export class ModelWorkspace implements MergeWorkspace {
     };
     this.open.add(candidate);
     return candidate;
-  }
-
-  #moveOnto(parent: string, { onto = parent, task }: Batch): Applied {
-    const { repository } = this.#world;
-    if (task.worktree.remote === undefined) return repository.restack(parent, onto);
-    return { commit: repository.merge(parent, onto), rewritten: [] };
   }
 
   /** A test that a change breaks is taken to be a new one if the change adds tests, and otherwise an earlier one. */
@@ -157,26 +152,15 @@ export class ModelWorkspace implements MergeWorkspace {
     await this.#git(signal);
   }
 
-  /** As `followHead`: a fast-forward needs no fence, and any other move is confirmed between the read and the swap. */
   async follow({ head, replaced }: QueueView, { confirm, signal }: Options<'follow'>): Promise<string | undefined> {
     const { repository } = this.#world;
-    for (;;) {
-      await this.#git(signal);
-      const { branch, pinnedHead } = repository;
-      const isForward = repository.contains(head, branch);
-      if (!isForward || !repository.contains(head, pinnedHead)) await confirm();
-      await this.#git(signal);
-      if (repository.branch !== branch || repository.pinnedHead !== pinnedHead) continue;
-      repository.branch = head;
-      repository.pinnedHead = head;
-      await this.#git(signal);
-      return isForward || repository.contains(replaced ?? head, branch) ? undefined : 'foreign commits were moved';
-    }
+    const previous = await repository.follow(head, { confirm, step: () => this.#git(signal) });
+    const isOwn = repository.contains(head, previous) || repository.contains(replaced ?? head, previous);
+    return isOwn ? undefined : 'foreign commits were moved';
   }
 
   async unpin(fence: number): Promise<void> {
-    const { staging } = this.#world.repository;
     await this.#host.step(50);
-    for (const pinned of [...staging.keys()]) if (pinned <= fence) staging.delete(pinned);
+    this.#world.repository.unpin(fence);
   }
 }

@@ -27,8 +27,8 @@ export interface MachineFaults {
   isVerifyBroken(): boolean;
   /** How a call of the agent ends now; undefined if it works. */
   agentFailure(): ExecutionResult | undefined;
-  /** Replaces the model of the tester, which sometimes fails for no reason. */
-  tester(host: Host): AttemptRunner;
+  /** Replaces the models of the tester and the planner, which sometimes fail for no reason. */
+  role(host: Host): AttemptRunner;
 }
 
 /** One process of a worker, as its attempts and its workspaces see it. */

@@ -1,26 +1,35 @@
+/** The users of runs in a swarm of whole instances. Each run has the real host. */
+
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { pause } from '#base/time/clock.ts';
+import { nodeId } from '#base/values/ids.ts';
 import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf, commandFor, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import type { ClusterClient } from '#swarm/client/client.ts';
+import type { PlannedRun } from '#runs/prepare/plan.ts';
+import { type ClientOptions, ClusterClient } from '#swarm/client/client.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
+import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { Count } from '../clients.ts';
+import { HostProcess, type HostSite, type HostWorld } from '../hosts/host-process.ts';
+import { continuedRun, runSettings } from '../hosts/planned-run.ts';
 import { Violation } from '../violation.ts';
 import type { Attempts, Script } from './attempts.ts';
+import type { End } from './client-network.ts';
 import type { Crews } from './crews.ts';
 import { PATHS } from './ledger.ts';
 import { Participant } from './participant.ts';
 
-export interface HostOptions {
+interface RunUserOptions {
   readonly name: string;
-  openClient(): ClusterClient;
+  clientOptions(end: End, clock: Clock): ClientOptions;
+  readonly time: VirtualTime;
   readonly clock: Clock;
   readonly chance: Chance;
   readonly crews: Crews;
   readonly attempts: Attempts;
-  /** Ids of deleted runs, shared by all hosts. Like their branches, they keep new runs from taking these ids. */
+  /** Ids of deleted runs, shared by all users. Like their branches, they keep new runs from taking these ids. */
   readonly deleted: string[];
   readonly count: Count;
   readonly note: (who: string, what: string) => void;
@@ -28,17 +37,17 @@ export interface HostOptions {
   onAlarm(error: unknown): void;
 }
 
-/** One run, as its host knows it. */
+/** One run, as its user knows it. */
 interface Hosted {
-  readonly key: string;
-  /** Scoped to the run once that has an id. */
+  readonly plan: PlannedRun;
+  readonly site: HostSite;
+  /** The user's own client. Scoped to the run once that has an id. */
   readonly client: ClusterClient;
   /** Tasks whose submission was acknowledged. */
   readonly tasks: string[];
-  /** Of the latest acknowledged start; undefined while the run has no host. */
-  held: RunFence | undefined;
-  /** The fences of its earlier hosts. */
-  readonly former: RunFence[];
+  host: HostProcess | undefined;
+  /** The fences that the log has shown, oldest first. */
+  readonly fences: Set<number>;
 }
 
 /** Every run uses these task ids, in this order. */
@@ -63,44 +72,74 @@ type Act = keyof typeof ACTS;
 
 const ACT_LIST = (Object.keys(ACTS) as Act[]).flatMap((act) => Array.from({ length: ACTS[act] }, () => act));
 
-/** Starts one run after another, and does to each what its host and its users do. */
-export class Host extends Participant {
-  readonly #options: HostOptions;
+/** Starts one run after another, steers it, and sends the commands of hosts at times at which the log must refuse them. */
+export class RunUser extends Participant {
+  readonly #options: RunUserOptions;
+  readonly #world: HostWorld;
   readonly #acts: Readonly<Record<Act, (run: Hosted, held: RunFence) => Promise<unknown>>> = {
-    close: (run, held) => this.#close(run, held),
+    close: ({ client }, held) => client.execute({ kind: 'close-run', ...held }),
     decide: (run) => this.#decide(run),
     add: (run) => this.#add(run),
     look: (run) => this.#look(run),
     claim: (run, held) => this.#claim(run, held),
     pause: (run) => this.#pause(run),
     budget: ({ client }) => client.execute({ kind: 'configure', maxTokens: this.#drawBudget() }),
-    interrupt: ({ client }, held) => client.execute({ kind: 'stop-run', ...held }),
-    die: async (run) => this.#abandon(run),
-    linger: (run) => this.#linger(run),
+    interrupt: async ({ host }) => host?.interrupt(),
+    die: async (run) => this.#kill(run),
+    linger: (run, held) => this.#linger(run, held),
     cancel: ({ client }, { runId }) => client.execute({ kind: 'cancel-run', runId, reason: 'not needed' }),
   };
   #sequence = 0;
 
-  constructor(options: HostOptions) {
-    super(options.onAlarm);
+  constructor(options: RunUserOptions) {
+    const { chance, count, note, onAlarm, time } = options;
+    super(onAlarm);
     this.#options = options;
+    const noteOfHost: HostWorld['note'] = (who, event, details) => {
+      count(event, 1);
+      note(who, `${event} ${details?.() ?? ''}`);
+    };
+    this.#world = { chance, time, fail: onAlarm, note: noteOfHost };
   }
 
   protected async live(): Promise<void> {
-    const { chance, clock, crews, openClient, pauseMs } = this.#options;
+    const { chance, clock, crews, pauseMs } = this.#options;
     while (this.isOpen) {
-      const run: Hosted = { key: this.#newKey(), client: openClient(), tasks: [], held: undefined, former: [] };
+      const run: Hosted = this.#newRun();
       let ended: RunJson | undefined;
       while (ended === undefined) {
         await pause(clock, this.isOpen ? chance.integer(pauseMs.min, Math.ceil(pauseMs.max / 4)) : 200);
         ended = await this.#try('step', () => this.#step(run));
       }
-      crews.dismiss(run.key);
+      crews.dismiss(run.plan.key);
       this.#options.count(`runs ${ended.state}`, 1);
       await this.#afterEnd(run, ended.id);
       await run.client.close();
     }
     this.doing = undefined;
+  }
+
+  #newRun(): Hosted {
+    const { chance, clientOptions, clock, crews, deleted, name } = this.#options;
+    const key = this.#newKey();
+    const ids = NAMES.slice(0, chance.integer(1, 3));
+    const tasks = ids.map((id, at) => this.#drawTask(id, ids.slice(0, at)));
+    const settings = runSettings({ roster: { leaseMs: chance.pick([500, 3_000, 10_000]) } });
+    const site: HostSite = {
+      name,
+      order: undefined,
+      taken: deleted,
+      clientOptions: (host) => clientOptions({ id: host.id, isAlive: () => host.isAlive }, host.clock),
+      startWorkers() {
+        crews.hire(key, chance.integer(1, 2));
+        // The workers stay until the run has ended, so that the log alone must hold its tasks back.
+        return { drain: async () => undefined, stop: async () => undefined };
+      },
+    };
+    const client = new ClusterClient(clientOptions({ id: nodeId(name), isAlive: () => true }, clock));
+    // A run and a queue of the same name belong together, so the name must differ from `QUEUE`.
+    const plan = { key, name: 'work', settings, tasks, changed: [] };
+    return { client, plan, site, fences: new Set(), host: undefined, tasks: [] };
   }
 
   #newKey(): string {
@@ -127,16 +166,19 @@ export class Host extends Participant {
 
   /** Decides from the log, because any earlier command may have had an unknown outcome. Returns the run once it has ended. */
   async #step(run: Hosted): Promise<RunJson | undefined> {
-    const known = (await run.client.query({ kind: 'runs' })).find(({ key }) => key === run.key);
-    const { held } = run;
-    if (known === undefined && run.client.runId !== undefined) {
-      throw new Violation('Nothing is lost', `run ${run.client.runId} is gone`);
+    const { client, host, plan } = run;
+    const isHosted = host?.isAlive === true;
+    const known = (await client.query({ kind: 'runs' })).find(({ key }) => key === plan.key);
+    if (known === undefined && client.runId !== undefined) {
+      throw new Violation('Nothing is lost', `run ${client.runId} is gone`);
     }
-    if (known !== undefined && hasEnded(known.state)) return known;
-    if (held === undefined || known?.state !== 'running' || known.fence !== held.fence) await this.#start(run, known);
-    else if (run.tasks.length === 0) await this.#add(run);
-    else if (this.isOpen) await this.#act(run, held);
-    else await this.#finish(run, held);
+    if (known !== undefined) client.scopeTo(known.id);
+    if (known !== undefined) run.fences.add(known.fence);
+    if (known !== undefined && hasEnded(known.state)) return isHosted ? undefined : known;
+    if (!isHosted) await this.#start(run, known);
+    else if (known?.state !== 'running' || run.tasks.length === 0) return undefined;
+    else if (this.isOpen) await this.#act(run, { runId: known.id, fence: known.fence });
+    else await this.#clearWay(run);
     return undefined;
   }
 
@@ -146,34 +188,35 @@ export class Host extends Participant {
   }
 
   async #start(run: Hosted, known: RunJson | undefined): Promise<void> {
-    const { chance, count, crews, deleted } = this.#options;
-    if (run.held !== undefined) this.#abandon(run);
-    if (known?.state === 'needs-review' || known?.state === 'interrupted') {
+    const { chance, count, name } = this.#options;
+    if ((known?.state === 'needs-review' || known?.state === 'interrupted') && run.tasks.length > 0) {
       count(`runs ${known.state}`, 1);
       if (chance.happens(0.3)) await this.#try('add while stopped', () => this.#add(run));
       else await this.#try('decide while stopped', () => this.#decide(run));
     }
-    crews.hire(run.key, chance.integer(1, 2));
-    const plan = { settings: '{}', ...(chance.happens(0.5) ? { leaseMs: chance.pick([500, 3_000]) } : {}) };
-    // A run and a queue of the same name belong together, so this must differ from `QUEUE`.
-    const start = { key: run.key, name: 'work', taken: [...deleted], plan, maxTokens: this.#drawBudget() };
-    run.held = await run.client.execute({ kind: 'start-run', ...start });
-    run.client.scopeTo(run.held.runId);
+    const budget = { maxTokens: this.isOpen ? this.#drawBudget() : null };
+    // Without a review, the host retries the tasks that have failed.
+    const review = chance.happens(0.5) && { review: { by: name, decisions: new Map() } };
+    const planned = known === undefined ? run.plan : continuedRun(known, run.site.order);
+    run.host = new HostProcess(this.#world, run.site, planned, { budget, ...review });
+    void run.host.started.then((hasStarted) => {
+      if (hasStarted && run.tasks.length === 0) run.tasks.push(...run.plan.tasks.map(({ id }) => id));
+    });
   }
 
   /** The host dies without a command. Its workers may outlive it. */
-  #abandon(run: Hosted): void {
-    if (run.held !== undefined) run.former.push(run.held);
-    run.held = undefined;
-    if (this.#options.chance.happens(0.3)) this.#options.crews.dismiss(run.key);
+  #kill({ host, plan }: Hosted): void {
+    host?.kill();
+    if (this.#options.chance.happens(0.3)) this.#options.crews.dismiss(plan.key);
   }
 
-  /** An earlier host was only paused, and continues. */
-  async #linger({ client, former }: Hosted): Promise<void> {
+  /** A command of an earlier host arrives late. */
+  async #linger({ client, fences }: Hosted, { fence, runId }: RunFence): Promise<void> {
     const { chance } = this.#options;
+    const former = [...fences].filter((other) => other !== fence);
     if (former.length === 0) return;
     const kind = chance.pick(['close-run', 'stop-run', 'finish-run'] as const);
-    await client.execute({ kind, ...chance.pick(former) });
+    await client.execute({ kind, runId, fence: chance.pick(former) });
   }
 
   #drawBudget(): number | null {
@@ -182,8 +225,6 @@ export class Host extends Participant {
 
   async #add({ client, tasks }: Hosted): Promise<void> {
     const { chance } = this.#options;
-    // A host that never learned the id of its run would add tasks without one.
-    if (client.runId === undefined) return;
     const known = (await client.query({ kind: 'tasks' })).map(({ id }) => id);
     const ids = NAMES.filter((id) => !known.includes(id)).slice(0, chance.integer(1, 3));
     if (ids.length > 0) {
@@ -228,7 +269,6 @@ export class Host extends Participant {
 
   async #decide({ client }: Hosted): Promise<void> {
     const { chance, name } = this.#options;
-    if (client.runId === undefined) return;
     for (const task of await client.query({ kind: 'tasks' })) {
       if (!waitsForPerson(task, 'run')) continue;
       const choice = chance.pick(choicesOf(task).filter((one) => one !== 'grant'));
@@ -254,27 +294,17 @@ export class Host extends Participant {
     await client.execute({ kind: 'resume' });
   }
 
-  /** Tries at any time: the log must refuse while a task can progress. */
-  async #close({ client }: Hosted, held: RunFence): Promise<void> {
-    const { phase } = await client.execute({ kind: 'close-run', ...held });
-    if (phase === 'stopped') return;
-    await client.execute({ kind: 'land-run', runId: held.runId, result: { into: 'main' } });
-    await client.execute({ kind: 'finish-run', ...held });
-  }
-
   /** After the faults: removes whatever holds the run back. */
-  async #finish(run: Hosted, held: RunFence): Promise<void> {
+  async #clearWay(run: Hosted): Promise<void> {
     const { budget, paused } = await run.client.query({ kind: 'overview' });
     if (budget.maxTokens !== null) await run.client.execute({ kind: 'configure', maxTokens: null });
     if (paused !== null) await run.client.execute({ kind: 'resume' });
     await this.#try('decide', () => this.#decide(run));
-    await this.#close(run, held);
   }
 
   /** Tries what an ended run must refuse, and sometimes deletes it. */
   async #afterEnd(run: Hosted, runId: string): Promise<void> {
     const { chance, deleted } = this.#options;
-    run.client.scopeTo(runId);
     await this.#try('add after the end', () => this.#add(run));
     await this.#try('retry after the end', () => run.client.execute({ kind: 'retry', taskId: chance.pick(NAMES) }));
     if (chance.happens(0.7)) return;

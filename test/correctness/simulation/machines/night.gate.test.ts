@@ -1,0 +1,95 @@
+import { describe, expect, test } from 'vitest';
+import { SEED } from '../../../support/seed.ts';
+import type { HostStep } from '../hosts/host-process.ts';
+import { HOST_STEPS } from '../hosts/host-process.ts';
+import { INCIDENTS, type Incident, LONG_MS } from './plan.ts';
+import { simulateMachines } from './simulation.ts';
+
+const SEEDS_PER_PART = 15;
+
+const REQUIRED_EVENTS = [
+  ...INCIDENTS,
+  ...HOST_STEPS.map((step) => `before ${step}`),
+  ...['dead host', 'dead member', 'machine returns', 'stand-in', 'second stand-in', 'take-run STALE_FENCE'],
+  ...['host launches a host', 'deliver launches a host', 'renew-run STALE_FENCE'],
+  ...['user interrupts', 'user stops', 'user resumes', 'user resumes elsewhere'],
+  ...['result reconciled', 'fail ok', 'landed by host', 'landed by returned', 'left to the user'],
+];
+
+describe('once the faults of a night stop, the run lands or waits for a decision of its user', () => {
+  const seen = new Set<string>();
+
+  // The fixed seeds have every kind of event.
+  test.each([1, 1 + SEEDS_PER_PART, SEED + 2 * SEEDS_PER_PART])('from seed %i on', async (first) => {
+    for (let seed = first; seed < first + SEEDS_PER_PART; seed++) {
+      const { counts, failure } = await simulateMachines({ seed, isNight: true });
+      const command = `npm run suite sim -- --hosts --seed ${seed} --trace`;
+      expect(failure, `seed ${seed}: ${failure?.message}\n${failure?.tail.join('\n')}\n${command}`).toBeUndefined();
+      for (const name of counts.keys()) seen.add(name);
+    }
+  });
+
+  test('every kind of event has occurred', () => {
+    expect(REQUIRED_EVENTS.filter((name) => !seen.has(name))).toEqual([]);
+  });
+
+  test('a seed repeats its run', async () => {
+    const run = () => simulateMachines({ seed: 2, isNight: true });
+    expect(await run()).toEqual(await run());
+  });
+});
+
+interface Row {
+  readonly why: string;
+  /** The incidents, each with the step of a host before which it comes. */
+  readonly script: readonly (readonly [HostStep, Incident['kind']])[];
+  /** An event that shows that the night went as intended. */
+  readonly event: string;
+}
+
+/** The run starts on `beta`, which has joined `alpha` and has another client. */
+const ROWS: readonly Row[] = [
+  {
+    why: 'a machine returns to a moved target',
+    script: [
+      ['announce', 'commit that breaks a criterion'],
+      ['update result', 'death until morning'],
+    ],
+    event: 'left to the user',
+  },
+  {
+    why: 'a member reconciles with new commits',
+    script: [['announce', 'commit that conflicts']],
+    event: 'result reconciled',
+  },
+  {
+    why: 'the inviting machine stands in',
+    script: [['update result', 'death until morning']],
+    event: 'landed by returned',
+  },
+  {
+    why: 'a resume is cut off while it is paused',
+    script: [
+      ['plan check', 'interrupt'],
+      ['open', 'partition'],
+    ],
+    event: 'landed by host',
+  },
+  {
+    why: 'an interrupt ends the push of a base',
+    script: [
+      ['announce', 'commit that conflicts'],
+      ['push', 'no remote'],
+      ['push', 'interrupt'],
+    ],
+    event: 'user interrupts',
+  },
+];
+
+test.each(ROWS)('every property holds when $why', async ({ event, script }) => {
+  const incidents = script.map(([at, kind]) => ({ at, kind, durationMs: LONG_MS }));
+  const plan = { healthy: 'alpha', night: { focus: [], incidents, rate: 0 }, starter: 'beta', unmetCriteria: 0 };
+  const { counts, failure } = await simulateMachines({ seed: 1, isNight: true, plan });
+  expect(failure, `${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
+  expect([...counts.keys()]).toContain(event);
+});

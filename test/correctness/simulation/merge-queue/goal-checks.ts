@@ -1,0 +1,83 @@
+/** What a run with a goal promises: its planner is called a limited number of times, and only a met or accepted result lands. */
+
+import { MAX_GOAL_ROUNDS } from '#base/limits/tasks.ts';
+import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { Violation } from '../violation.ts';
+import { countUnmet } from './goal.ts';
+import { QUEUE } from './plan.ts';
+import type { SharedLog } from './shared-log.ts';
+import type { World } from './world.ts';
+
+export class GoalChecks {
+  readonly #world: World;
+  readonly #log: SharedLog;
+  /** The result that the user has accepted. */
+  #accepted: string | undefined;
+
+  constructor(world: World, log: SharedLog) {
+    this.#world = world;
+    this.#log = log;
+  }
+
+  get #tasks() {
+    return [...this.#log.machine.tasks.values()];
+  }
+
+  onAccepted(): void {
+    this.#accepted = this.#log.ledger.head;
+  }
+
+  /** The host moves the target to `commit`. */
+  onLanding(commit: string): void {
+    this.#checkMayLand(commit);
+    this.#world.note('host', `landed ${this.#log.machine.describeRuns(QUEUE)[0]?.goal?.status}`);
+  }
+
+  /** The run is closed. The host does not ask to land an open goal, so a copy of the log is asked whether it would refuse. */
+  onClosed(): void {
+    const { ledger, machine } = this.#log;
+    const queue = machine.queues.get(QUEUE);
+    if (queue === undefined || queue.decision !== undefined) return;
+    const { ok } = this.#log.tryOnCopy([
+      { kind: 'take-queue', queue: QUEUE, holder: queue.lease?.holder ?? 'other' },
+      { kind: 'decide-landing', queue: QUEUE, fence: machine.appliedIndex + 1, into: 'main', to: ledger.head },
+    ]);
+    if (ok) return this.#checkMayLand(ledger.head);
+    if (this.#tasks.findLast(({ spec }) => spec.role?.name === 'tester')?.phase.state !== 'cancelled') {
+      throw new Violation(
+        'Liveness',
+        `the run ends without landing, and its goal is ${machine.describeRuns(QUEUE)[0]?.goal?.status}`,
+      );
+    }
+    this.#world.note('host', 'not landed');
+  }
+
+  /** An acceptance also covers later commits of the target, but no further work. */
+  #checkMayLand(commit: string): void {
+    const { repository } = this.#world;
+    const workIn = (one: string) =>
+      repository
+        .changesOf(one)
+        .filter(
+          ({ taskId }) => taskId !== undefined && this.#log.machine.tasks.get(taskId)?.spec.source !== LANDING_SOURCE,
+        );
+    const isAccepted = this.#accepted !== undefined && workIn(this.#accepted).length === workIn(commit).length;
+    if (countUnmet(this.#world, commit) === 0 || isAccepted) return;
+    throw new Violation('An open goal does not land', `${commit} lands with unmet criteria`);
+  }
+
+  checkRounds(): void {
+    const checks = this.#tasks.filter(({ spec }) => spec.role?.name === 'tester');
+    const subjects = this.#tasks.flatMap(({ spec }) => spec.role?.subject ?? []);
+    const others = subjects.filter((subject) => !checks.some(({ id }) => bareId(id) === subject));
+    const rounds = subjects.length - others.length;
+    const answers = checks.flatMap(({ notes }) => notes).filter(({ isAnswer }) => isAnswer).length;
+    if (rounds > MAX_GOAL_ROUNDS + answers || new Set(others).size < others.length) {
+      throw new Violation('Replanning ends', `the planner was called for ${subjects}`);
+    }
+    if (rounds >= MAX_GOAL_ROUNDS) this.#world.note('host', 'last round');
+    if (others.length > 0) this.#world.note('host', 'task replanned');
+    if (this.#tasks.some(({ losses, spec }) => spec.role && losses > 0)) this.#world.note('host', 'role lost');
+  }
+}
