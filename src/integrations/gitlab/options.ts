@@ -11,9 +11,10 @@ const MAX_OPTION_BYTES = 65_516;
 
 /**
  * The references that only GitLab knows, and that the escaping for GitHub therefore leaves: `!1`, `%name` and the like,
- * `GL-1` and the keys of Jira, `[issue:1]`, and URLs in code spans, where a closing pattern still applies.
+ * `GL-1` and the keys of Jira, `[issue:1]`, and URLs in code spans, where a closing pattern still applies. Also
+ * template variables: GitLab replaces `%{all_commits}` with commit messages, before it looks for quick actions.
  */
-const REFERENCES = /[!$&](?=\d)|[%~](?=[\w"])|-(?<=[A-Z][A-Z\d_\\]*-)(?=\d)|:(?<=\[[\w\\]+:)|:(?=\/\/)/g;
+const REFERENCES = /[!$&](?=\d)|[%~](?=[\w"{])|-(?<=[A-Z][A-Z\d_\\]*-)(?=\d)|:(?<=\[[\w\\]+:)|:(?=\/\/)/g;
 /** The start of a line that would be a quick action, such as `/merge`. */
 const QUICK_ACTION = /^ *(?=\/)/gm;
 /** GitLab turns each `\n` of a description into a newline, and has no escape for the backslash. */

@@ -29,13 +29,13 @@ const quickActions = (text: string): readonly string[] =>
     .split('\n')
     .filter((line) => /^\s*\//.test(line));
 
-/** Mentions, references, and what may follow "closes" in the default closing pattern. */
-const ACTIVE = /@\w|[#!$&]\d|[%~][\w"]|[A-Z][A-Z\d_]+-\d|\[(?:issue|work_item|epic):\d|https?:\/\//;
+/** Mentions, references, template variables, and what may follow "closes" in the default closing pattern. */
+const ACTIVE = /@\w|[#!$&]\d|[%~][\w"]|%\{|[A-Z][A-Z\d_]+-\d|\[(?:issue|work_item|epic):\d|https?:\/\//;
 
 const PIECES = [
   ...['/merge', '/close', '/', '\\n', '\\', 'n', '\n', '\r', '\r\n', '\u2028', '\u0085', '\v', '\0', ' ', '`', '```'],
   ...['@', 'all', '#', '!', '%', '~', '&', '$', '1', 'Closes ', 'GL-', 'A_B-', '[work_item:', 'https:', '//', '\u200B'],
-  ...["' 'merge_request.auto_merge", '=', '>>>', 'é'],
+  ...["' 'merge_request.auto_merge", '=', '>>>', '{first_commit}', 'é'],
 ];
 
 function workSaying(text: string): Work {
@@ -56,7 +56,12 @@ test("users' text adds no line, quick action, mention, reference or option", () 
     }),
     {
       numRuns: 200,
-      examples: [['/merge'], ['a\\n/merge'], ['fixes A_B-1, GL-2, [work_item:3], https://x.test/a/-/work_items/4']],
+      examples: [
+        ['/merge'],
+        ['a\\n/merge'],
+        ['%{all_commits}'],
+        ['fixes A_B-1, GL-2, [work_item:3], https://x.test/a/-/work_items/4'],
+      ],
     },
   );
 });
