@@ -21,7 +21,7 @@ export interface LandingFacts {
   /** The target of this landing, which may differ from the one that the run stores. */
   readonly target: {
     readonly into?: string;
-    readonly pullRequest?: { readonly base: string; readonly branch?: string };
+    readonly pullRequest?: { readonly forge?: string; readonly base: string; readonly branch?: string };
     readonly withBase?: boolean | object;
   };
   /** The command that starts following, if the run was asked to follow and has not begun. */

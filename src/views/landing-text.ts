@@ -3,6 +3,7 @@
 import { shellWord } from '#base/values/shell-word.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { BaseRefusal, LandingFacts, LandingOutcome, Mismatch, Refusal, Tally } from './landing-outcome.ts';
+import { isMergeRequest, requestName } from './request-name.ts';
 import { setupLines } from './run-result.ts';
 
 const MAX_NAMED_FILES = 5;
@@ -43,7 +44,7 @@ export function landingError(outcome: Failed): string {
   const [reason] = explain(outcome);
   return {
     branch: `${outcome.target.into} was not updated: ${reason}`,
-    open: `failed to open a pull request: ${reason}`,
+    open: `failed to open a ${requestName(outcome.target.pullRequest)}: ${reason}`,
     add: `failed to update the pull request: ${reason}`,
     push: reason,
   }[outcome.step];
@@ -73,10 +74,7 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
     case 'landed':
       return [mergedText(outcome.tally, outcome.into), ...setupLines(outcome)];
     case 'proposed':
-      return [
-        mergedText(outcome.tally, result),
-        `${outcome.change} pull request ${outcome.url}${outcome.change === 'found' ? ' (reopen it if it is closed)' : ''}`,
-      ];
+      return [mergedText(outcome.tally, result), proposedText(outcome)];
     case 'blocked':
     case 'mismatched': {
       const [merged, error] = [mergedText(outcome.tally, result), landingError(outcome)];
@@ -108,13 +106,21 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
   }
 }
 
+function proposedText({ change, url }: OutcomeOf<'proposed'>): string {
+  const text = `${change} ${requestName(url)} ${url}`;
+  if (change === 'found') return `${text} (reopen it if it is closed)`;
+  return change === 'updated' && isMergeRequest(url) ? `${text} (its description does not list the new work)` : text;
+}
+
 function mergedText({ merged, reverted, total }: Tally, branch: string): string {
   return `merged ${merged} of ${total} tasks${reverted === 0 ? '' : ` (${reverted} reverted)`} into ${branch}`;
 }
 
 function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
   const { isCancelled, result, run, tally, target } = outcome;
-  const missed = target.pullRequest ? 'no pull request was opened or updated' : `${target.into} was not updated`;
+  const missed = target.pullRequest
+    ? `no ${requestName(target.pullRequest)} was opened or updated`
+    : `${target.into} was not updated`;
   const fact = `${mergedText(tally, result)}, but ${missed}`;
   const land = withFollowing(outcome, landCommand(run.id));
   if (isCancelled) return [`${fact}: the run was cancelled`, `to land the merged work: ${land}`];
@@ -124,7 +130,7 @@ function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
 
 function recordedLines(outcome: OutcomeOf<'recorded'>): readonly string[] {
   const { error, into, machine, pullRequest } = outcome.record ?? {};
-  if (pullRequest != null) return [`opened pull request ${pullRequest}`];
+  if (pullRequest != null) return [`opened ${requestName(pullRequest)} ${pullRequest}`];
   if (into != null) return [`merged into ${into} on ${machine}`];
   const advice = outcome.hasEnded ? [`to land it as it is: ${storedCommand(outcome)}`] : [];
   return [error ?? `the merged work is on ${outcome.result}`, ...advice];

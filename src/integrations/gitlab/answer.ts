@@ -2,7 +2,7 @@
 
 import { plainLines } from '#base/shell/plain-text.ts';
 import { clip } from '#base/values/text.ts';
-import { isMergeRequest } from '#consensus/tasks/run/follow.ts';
+import { isMergeRequest } from '#views/request-name.ts';
 import { CREATE } from './options.ts';
 
 export interface Answer {

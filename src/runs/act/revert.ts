@@ -4,6 +4,7 @@ import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { landCommand } from '#views/landing-text.ts';
+import { requestName } from '#views/request-name.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import { taskAfter } from '../inspect/progress.ts';
@@ -126,6 +127,6 @@ function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined)
 
 function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string | null {
   if (run?.branch !== resultBranch(worktree.run)) return `to merge the result: ${resultMergeCommand(worktree)}`;
-  if (run.result?.pullRequest != null) return `pull request: ${run.result.pullRequest}`;
+  if (run.result?.pullRequest != null) return `${requestName(run.result.pullRequest)}: ${run.result.pullRequest}`;
   return hasEnded(run.state) ? `to land the result with the revert: ${landCommand(run.id)}` : null;
 }

@@ -3,6 +3,7 @@
 import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { runArchivesLines } from '#views/archived-files.ts';
+import { requestName } from '#views/request-name.ts';
 import { taskBranch } from '#work/git/place.ts';
 import { type Cleaned, cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
@@ -73,12 +74,14 @@ export async function cleanUpAfter(
  */
 async function pullRequestRemains(
   store: RunStore,
-  { kind }: LandingOutcome,
+  { kind, target }: LandingOutcome,
   ending: Ending,
 ): Promise<readonly string[]> {
   const { follow } = await store.run();
   if (kind !== 'proposed' || ending !== 'complete' || follow !== undefined) return [];
-  return ['to remove the branches once the pull request is merged: git fetch --all && raft-manager worktrees clean'];
+  return [
+    `to remove the branches once the ${requestName(target.pullRequest)} is merged: git fetch --all && raft-manager worktrees clean`,
+  ];
 }
 
 /**

@@ -2,8 +2,8 @@
 import * as z from 'zod/mini';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { isMergeRequest } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { isMergeRequest } from '#views/request-name.ts';
 import { journalOf } from '../record/follow-journal.ts';
 
 const withFollow = z.object({ follow: z.literal(true) });

@@ -12,6 +12,7 @@ import type { ClusterStatus } from '#swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '#swarm/port.ts';
 import { goalHeadline, goalSections } from '#views/goal-report.ts';
 import { isQueueIdle, queueProblems, queueSummary } from '#views/queue-text.ts';
+import { requestName } from '#views/request-name.ts';
 import { revertedText, workCountsOf } from '#views/run-result.ts';
 import { Cards, costOf } from './cards.ts';
 import { coalesce } from './coalesce.ts';
@@ -352,7 +353,7 @@ function outcomeOf(run: RunJson): string | null {
   if (state === 'running') return null;
   const landing = [
     result?.into == null ? '' : `; landed on ${result.into}`,
-    result?.pullRequest == null ? '' : `; pull request ${result.pullRequest}`,
+    result?.pullRequest == null ? '' : `; ${requestName(result.pullRequest)} ${result.pullRequest}`,
     result?.error == null ? '' : `; landing failed: ${result.error.split('\n', 1)[0]}`,
     run.revertedTasks === undefined ? '' : `; ${revertedText(run)}`,
   ];

@@ -9,6 +9,7 @@ const FOLLOW = 'raft-manager runs follow r1 --detach';
 const MERGED = `merged 2 of 3 tasks into ${RESULT}`;
 const COMMIT = '0123456789abcdef';
 const URL = 'https://example.test/pull/1';
+const MERGE_REQUEST = 'https://example.test/a/-/merge_requests/1';
 const AS_PULL_REQUEST = { target: { pullRequest: { base: 'main' } }, follow: FOLLOW };
 const CONFLICT = { kind: 'conflict', into: 'main', target: COMMIT, files: ['a.txt'] } as const;
 const MISMATCHED = { kind: 'mismatched', step: 'branch', mismatch: CONFLICT, merge: 'MERGE' } as const;
@@ -58,6 +59,16 @@ test.each<{ why: string; outcome: Parameters<typeof outcomeOf>[0]; lines: readon
     why: 'a user must start the follower',
     outcome: { kind: 'proposed', url: URL, change: 'updated', by: 'user', ...AS_PULL_REQUEST },
     lines: [MERGED, `updated pull request ${URL}`, `to follow it: ${FOLLOW}`],
+  },
+  {
+    why: 'an update on GitLab leaves the description',
+    outcome: { kind: 'proposed', url: MERGE_REQUEST, change: 'updated' },
+    lines: [MERGED, `updated merge request ${MERGE_REQUEST} (its description does not list the new work)`],
+  },
+  {
+    why: 'a failure on GitLab has no address yet',
+    outcome: { ...blocked(DISK_FULL), step: 'open', target: { pullRequest: { forge: 'gitlab', base: 'main' } } },
+    lines: [MERGED, 'failed to open a merge request: disk full', `to try again: ${LAND} --pr --into main`],
   },
   {
     why: 'the advice repeats the options that the run does not store',

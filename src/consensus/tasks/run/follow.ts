@@ -96,11 +96,6 @@ export const FEEDBACK_SOURCE = 'raft-manager:feedback';
 /** The `source` of a task that repairs failed CI checks. The commands of CI count as that task's checks too. */
 export const CI_SOURCE = 'raft-manager:ci';
 
-/** Whether `url` is the address of a merge request on GitLab, which cannot be followed. */
-export function isMergeRequest(url: string): boolean {
-  return /\/merge_requests\/\d+$/.test(url);
-}
-
 /** Whether the pull request was open at the latest observation. */
 export function isPullRequestOpen({ state }: FollowStatus): boolean {
   return state !== 'merged' && state !== 'closed';

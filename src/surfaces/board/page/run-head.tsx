@@ -2,6 +2,7 @@
 
 import { computed } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
+import { isMergeRequest } from '#views/request-name.ts';
 import { type RunTiming, timingLines } from '#views/timing.ts';
 import type { Budget, RunEntry } from '../wire.ts';
 import { arrange } from './arrange.ts';
@@ -255,12 +256,13 @@ function Result({ run: { branch, into, result, state } }: { run: RunEntry }): JS
   );
 }
 
-/** The URL comes from `gh`, and is a link only if it is that of a web page. */
+/** The URL comes from the forge, and is a link only if it is that of a web page. */
 function PullRequest({ url }: { url: string }): JSX.Element {
   if (!/^https?:\/\//.test(url)) return <span>{visible(url)}</span>;
+  const [name, sign] = isMergeRequest(url) ? ['Merge request', '!'] : ['Pull request', '#'];
   return (
     <a href={url} title={visible(url)} target="_blank" rel="noopener noreferrer">
-      Pull request {/\/(\d+)$/.exec(url)?.[0].replace('/', '#')}
+      {name} {/\/(\d+)$/.exec(url)?.[0].replace('/', sign)}
     </a>
   );
 }

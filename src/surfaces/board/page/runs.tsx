@@ -3,6 +3,7 @@
 import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
 import { followStateText } from '#views/follow.ts';
+import { requestName } from '#views/request-name.ts';
 import type { RunEntry } from '../wire.ts';
 import { clock, cost, visible } from './format.ts';
 import { closeDialog, Modal } from './modal.tsx';
@@ -71,7 +72,7 @@ function outcomeOf({ actions, follow, needsReview, result }: RunEntry): string {
   if (needsReview > 0) return `${needsReview} to review`;
   if (result?.into != null) return `landed on ${result.into}`;
   if (follow !== undefined) return `pull request ${followStateText(follow)}`;
-  if (result?.pullRequest != null) return 'pull request opened';
+  if (result?.pullRequest != null) return `${requestName(result.pullRequest)} opened`;
   return actions.includes('land') ? 'not landed' : '';
 }
 

@@ -74,7 +74,7 @@ export function defineLand(command: Command): Command {
       'a finished or cancelled run: its id, or a unique prefix (default: the only finished run that has not landed)',
     )
     .option('--into <branch>', "branch to land on (default: the run's pull request or target, or the current branch)")
-    .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
+    .option('--pr', 'push the result and open or update a pull request on GitHub or GitLab; --into sets its base')
     .addOption(prePushOption())
     .option('--with-base', 'also land the commits that the run builds on and the target lacks')
     .option('--no-with-base', 'land only the work of the tasks, even if the run was started with --with-base')
@@ -102,7 +102,7 @@ function resumeCommand(): Command {
       'replace the executor of all workers; "acp: COMMAND" or "exec: COMMAND" is a custom agent',
       parseExecutor,
     )
-    .option('--pr', 'push the result and open or update a pull request with gh')
+    .option('--pr', 'push the result and open or update a pull request on GitHub or GitLab')
     .option('--no-pr', 'open no pull request, even if a file asks for one')
     .addOption(prePushOption())
     .action(resumeRun);

@@ -24,7 +24,7 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
     ['review', reviewText(run)],
     ['sandbox', await sandboxText(run, environment)],
     ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
-    targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }),
+    targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }, worktrees?.pullRequest),
     ...(run.settings.follow ? [['follow', followText(run)] as const] : []),
   ];
 }

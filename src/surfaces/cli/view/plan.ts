@@ -6,6 +6,7 @@ import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
+import { requestName } from '#views/request-name.ts';
 import { type Column, pad, type TableOptions, table, width } from './table.ts';
 import { wrapLines } from './wrap.ts';
 
@@ -129,8 +130,11 @@ export function roleSettings({ text }: { readonly text: string | undefined }): r
   return text === undefined ? [] : [['roles', text]];
 }
 
-export function targetSetting({ into, pr }: Pick<GoalPlan, 'into' | 'pr'>): Setting {
-  if (pr) return ['into', `a pull request for ${into ?? 'the default branch'}`];
+export function targetSetting(
+  { into, pr }: Pick<GoalPlan, 'into' | 'pr'>,
+  plan?: { readonly forge?: string },
+): Setting {
+  if (pr) return ['into', `a ${requestName(plan)} for ${into ?? 'the default branch'}`];
   return ['into', into ?? 'none; the result stays on its branch until "raft-manager land"'];
 }
 
