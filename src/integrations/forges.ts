@@ -56,7 +56,7 @@ function otherForgeError({
     `--pr supports GitHub and GitLab, and ${remote}${host ? ` (${host})` : ''} is not known to be on either`,
     `if it is on GitHub, check "gh auth status${host ? ` --hostname ${host}` : ''}": ${cause}`,
     `if it is on GitLab, set \`forge: gitlab\` in ${file}`,
-    `otherwise ${run === undefined ? 'run with --no-pr, ' : ''}push the result with "${push}", and open the request by hand`,
+    `otherwise ${run === undefined ? 'run with --no-into instead of --pr and --into, ' : ''}push the result with "${push}", and open the request by hand`,
   ];
   return new SwarmError('BAD_INPUT', lines.join('\n  '));
 }

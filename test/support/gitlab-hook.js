@@ -24,6 +24,7 @@ function alert(text) {
   return ['='.repeat(72), '', ...centred, '', '='.repeat(72)].join('\n');
 }
 
+state.lastOptions = raw;
 const messages = [];
 for (const change of readFileSync(0, 'utf8').trim().split('\n')) {
   const [, commit, ref] = change.split(' ');

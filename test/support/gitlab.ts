@@ -22,6 +22,8 @@ interface MergeRequest {
 interface GitLabState {
   page: string;
   requests: MergeRequest[];
+  /** The options of the latest push. */
+  lastOptions?: string[];
   /** The error with which options are refused. */
   refusal?: string | undefined;
   /** The project prints no link after a push. */

@@ -8,7 +8,7 @@ import { gitAt, isAncestor, resultBranch } from '#work/git/place.ts';
 import { fetchObjects, hasObjects } from '#work/git/remote-refs.ts';
 import type { Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';
 import { commitToPublish, publish } from '../pull-request/push.ts';
-import { addressesOf, baseRemoteFor, pushRemoteOf } from '../pull-request/remotes.ts';
+import { addressesOf, baseRemoteFor, pushRemoteOf, webPageOf } from '../pull-request/remotes.ts';
 import { type Answer, readAnswer } from './answer.ts';
 import { findBranch, nameOf, nextBranch, type PushedBranch, type SourceBranch } from './branches.ts';
 import { CREATE, creationOptions } from './options.ts';
@@ -46,7 +46,7 @@ async function checkPushOptions(repository: string, remote: string): Promise<voi
   // A dry run writes its options after the remote has stopped reading, so it may also fail with a broken pipe.
   const { output = '' } = (await gitAt({ repository }, args, { exitCodes: [1, 128] }).catch(ifSwarmError)) ?? {};
   if (output.includes('does not support push options')) {
-    const message = `--pr: ${remote} does not accept push options, as GitLab would; correct \`forge\`, or do without a pull request`;
+    const message = `--pr: ${remote} does not accept push options, as GitLab would; correct \`forge\`, or push the result by hand`;
     throw new SwarmError('BAD_INPUT', message);
   }
   if (isAccessRefused(output) || /not allowed to (?:push|upload) code/.test(output)) {
@@ -88,7 +88,7 @@ async function updateExisting(
     const remedy = `once the run has ended, merge them with "${pull}"; or delete that branch to get a new merge request`;
     throw new SwarmError('WRONG_STATE', `${name} in ${plan.remote} has commits that the result lacks; ${remedy}`);
   }
-  const answer = await push(work, branch, { commit, options: [] });
+  const answer = await push(work, branch, { commit });
   if (answer.url !== undefined) return { url: answer.url, change: 'updated' };
   if (answer.form !== undefined) return undefined;
   throw unconfirmed(plan, branch, answer);
@@ -97,7 +97,7 @@ async function updateExisting(
 async function push(
   { place, plan, prePush, signal }: PullRequestWork,
   branch: SourceBranch,
-  content: { readonly commit: string; readonly options: readonly string[] },
+  content: { readonly commit: string; readonly options?: readonly string[] },
 ): Promise<Answer> {
   const name = nameOf(branch);
   const output = await publish(place, { ...content, prePush, ref: `refs/heads/${name}`, remote: plan.remote, signal });
@@ -122,7 +122,7 @@ async function requestAt(
     if (numbers.length > 0 && numbers.length <= otherTargets) return undefined;
     if (numbers.includes(recorded)) return recordedUrl;
     const [address] = numbers.length === 0 ? [] : await addressesOf(place, remote);
-    if (address !== undefined) return `${address.page}/-/merge_requests/${Math.max(...numbers)}`;
+    if (address !== undefined) return `${await webPageOf(place, address)}/-/merge_requests/${Math.max(...numbers)}`;
     isOutdated ||= heads.some(([, , number]) => Number(number) === recorded);
   }
   return isOutdated ? undefined : recordedUrl;
@@ -136,6 +136,8 @@ function unconfirmed({ remote }: PullRequestPlan, branch: SourceBranch, { form, 
     ...(warning ? [`GitLab warned: ${warning}`] : []),
   ];
   if (facts.length === 1)
-    facts.push('one may exist nevertheless, because a project can turn off the link that follows a push');
+    facts.push(
+      'one may exist nevertheless, because a project can turn off that link; look in GitLab before you try again',
+    );
   return externalError('service', facts.join('\n'));
 }

@@ -25,7 +25,7 @@ const NON_INTERACTIVE_ENV = { GH_PROMPT_DISABLED: '1', GH_NO_UPDATE_NOTIFIER: '1
 const REMOVED_VARIABLES: ReadonlySet<string> = new Set(['GH_FORCE_TTY', 'CLICOLOR_FORCE', 'GH_DEBUG', 'DEBUG']);
 
 /** Runs `program` in the directory `cwd`. It is found on the PATH, but never in that directory. */
-export function toolNamed(program: 'bd' | 'gh', cwd: string, retry: RetryOptions = {}): Tool {
+export function toolNamed(program: 'bd' | 'gh' | 'ssh', cwd: string, retry: RetryOptions = {}): Tool {
   const run: Tool = async (args, input) => {
     const inherited = Object.entries(process.env).flatMap(([name, value = '']) =>
       REMOVED_VARIABLES.has(name) ? [] : [[name, value]],

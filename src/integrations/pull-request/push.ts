@@ -7,6 +7,7 @@ import { plainLines } from '#base/shell/plain-text.ts';
 import { hasPrePushHook } from '#work/git/git-hooks.ts';
 import { uploadLfsObjects } from '#work/git/lfs.ts';
 import { commitOf, gitAt, headRef, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { keptPushOptions, pushSettings } from '#work/git/push-options.ts';
 import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
 
 interface Push {
@@ -16,7 +17,7 @@ interface Push {
   readonly ref: string;
   /** An ancestor of `commit` that must be the tip of the branch, so that one which was reset or deleted meanwhile is not restored. */
   readonly expected?: string | undefined;
-  /** The push options, which replace those of the user's `push.pushOption`. Default: the user's apply. */
+  /** The push options, which follow those of the user. */
   readonly options?: readonly string[];
   /** False skips the user's pre-push hook. */
   readonly prePush?: boolean | undefined;
@@ -36,13 +37,14 @@ export async function commitToPublish(place: RunPlace): Promise<string> {
  * @throws SwarmError BAD_INPUT if the pre-push hook or the remote rejects the push; STOPPED after `signal`.
  */
 export async function publish(place: RunPlace, push: Push): Promise<string> {
-  const { commit, expected, options, prePush, ref, remote, signal } = push;
+  const { commit, expected, options = [], prePush, ref, remote, signal } = push;
   const lease = expected === undefined ? [] : [`--force-with-lease=${ref}:${expected}`];
   const target = ['--no-follow-tags', ...lease, '--', remote, `${commit}:${ref}`];
-  const run = { settings: options === undefined ? [] : ['push.pushOption='], signal };
+  const run = { settings: await pushSettings(place), signal };
   if (prePush !== false && (await hasPrePushHook(place.repository))) await runPrePush(place, target, run);
   await uploadLfsObjects(place, [{ ref, to: commit }], { remote, signal });
-  const flags = (options ?? []).map((option) => `--push-option=${option}`);
+  // An option on the command line replaces all configured ones.
+  const flags = [...(await keptPushOptions(place)), ...options].map((option) => `--push-option=${option}`);
   return (await gitAt(place, ['push', '--quiet', '--no-verify', ...flags, ...target], run)).output;
 }
 

@@ -1,8 +1,9 @@
 /** Finds the git remotes of a pull request, and their addresses. It needs neither `gh` nor the network. */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { lastValue } from '#base/shell/git-settings.ts';
 import { gitAt, type RunPlace, settingsAt } from '#work/git/place.ts';
+import { toolNamed } from '../import/tool.ts';
 import type { PullRequestPlan } from './port.ts';
 
 /** The `OWNER/NAME` that ends a URL or an scp-like address. The host is ignored, because it may be an SSH alias. */
@@ -59,10 +60,12 @@ export async function baseRemoteFor(
 }
 
 export interface Address {
-  /** The host in lower case, without a port. It may be an SSH alias. */
+  /** The host in lower case, without a port. */
   readonly host: string;
   /** The web page of the repository. For SSH, it is assumed to be on the same host. */
   readonly page: string;
+  /** Whether the host is an SSH alias, such as `work` or `gitlab.com-work`, and no domain name. */
+  readonly isAlias: boolean;
 }
 
 /** The host and the path of a URL or an scp-like address. See "Git URLs" in git-push(1). */
@@ -84,9 +87,22 @@ export async function addressesOf(place: Pick<RunPlace, 'repository'>, remote: s
       scheme = '',
     } = LOCATIONS.map((form) => form.exec(url)).find(Boolean)?.groups ?? {};
     if (host === undefined) return [];
-    const site = /^https?$/.test(scheme) ? `${scheme}://${host}${port}` : `https://${host}`;
-    return { host: host.toLowerCase(), page: `${site}/${path.replace(/(?:\.git)?\/*$/, '')}` };
+    const isWeb = /^https?$/.test(scheme);
+    const site = isWeb ? `${scheme}://${host}${port}` : `https://${host}`;
+    return {
+      host: host.toLowerCase(),
+      isAlias: !isWeb && !/\.[a-z]+$/i.test(host),
+      page: `${site}/${path.replace(/(?:\.git)?\/*$/, '')}`,
+    };
   });
+}
+
+/** The web page of `address`, on the host that its SSH alias stands for. `ssh -G` prints the configuration, and does not connect. */
+export async function webPageOf({ repository }: Pick<RunPlace, 'repository'>, address: Address): Promise<string> {
+  const { host, isAlias, page } = address;
+  const answer = isAlias ? await toolNamed('ssh', repository)(['-G', host]).catch(ifSwarmError) : undefined;
+  const name = /^hostname ([\w.-]+)$/m.exec(answer?.stdout ?? '')?.[1];
+  return name === undefined ? page : page.replace(/\/\/[^/]+/, `//${name}`);
 }
 
 function pathOf(url: string): string | undefined {
@@ -105,7 +121,10 @@ export async function pushRemoteOf(repository: string): Promise<string> {
   const remotes = (await gitAt({ repository }, ['remote'])).stdout.split('\n').filter((name) => name !== '');
   const remote = remotes.includes('origin') ? 'origin' : remotes[0];
   if (remote === undefined) {
-    throw new SwarmError('BAD_INPUT', '--pr requires a remote on GitHub or GitLab; run "git remote add origin URL"');
+    throw new SwarmError(
+      'BAD_INPUT',
+      '--pr requires a remote on GitHub or GitLab; run "git remote add origin URL" or "gh repo create"',
+    );
   }
   return remote;
 }

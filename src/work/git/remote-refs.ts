@@ -4,6 +4,7 @@ import { FURTHER_VARIABLES } from '#base/shell/git-environment.ts';
 import { gitReason, isAccessRefused, lockError } from '#base/shell/git-errors.ts';
 import { uploadLfsObjects } from './lfs.ts';
 import { type AbortOptions, gitAt, type RunPlace, settingsAt } from './place.ts';
+import { pushSettings } from './push-options.ts';
 import { branchPrefix, type RefUpdate } from './refs.ts';
 
 // Every function throws BAD_INPUT if the remote is not configured or rejects a login or push, and a transient error if it is
@@ -91,9 +92,10 @@ export async function pushRefs(
   return isComplete;
 }
 
-function exchange(place: RunPlace, args: readonly string[], { signal }: AbortOptions): Promise<GitAnswer> {
+async function exchange(place: RunPlace, args: readonly string[], { signal }: AbortOptions): Promise<GitAnswer> {
   const exitCodes = [1, 128, USAGE_ERROR];
-  return gitAt(place, args, { exitCodes, signal, timeoutMs: EXCHANGE_TIMEOUT_MS });
+  const settings = args[0] === 'push' ? await pushSettings(place) : [];
+  return gitAt(place, args, { exitCodes, settings, signal, timeoutMs: EXCHANGE_TIMEOUT_MS });
 }
 
 /** Returns the URL of the remote. @throws SwarmError BAD_INPUT if it is not configured. */

@@ -10,6 +10,7 @@ import {
   type RunPlace,
   resultBranch,
 } from '../../git/place.ts';
+import { pushSettings } from '../../git/push-options.ts';
 import { branchPrefix, readRefs, updateRefs } from '../../git/refs.ts';
 import { fetchObjects, hasObjects, listRemote, pushRefs } from '../../git/remote-refs.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
@@ -107,7 +108,7 @@ async function push(
   remote: string,
   { refspec, signal }: AbortOptions & { readonly refspec: string },
 ): Promise<boolean> {
-  const run = { signal, exitCodes: [1], timeoutMs: EXCHANGE_TIMEOUT_MS };
+  const run = { signal, exitCodes: [1], settings: await pushSettings(place), timeoutMs: EXCHANGE_TIMEOUT_MS };
   const { exitCode, output } = await gitAt(place, ['push', '--quiet', '--no-verify', remote, refspec], run);
   if (exitCode === 0) return true;
   if (/non-fast-forward|fetch first|stale info|cannot lock ref/.test(output)) return false;

@@ -5,6 +5,8 @@ import { defaultForge, planPullRequest } from '#integrations/forges.ts';
 import { gitLabOpener } from '#integrations/gitlab/merge-request.ts';
 import type { PullRequestWork } from '#integrations/pull-request/port.ts';
 import { addressesOf } from '#integrations/pull-request/remotes.ts';
+import { pushRefs } from '#work/git/remote-refs.ts';
+import { pushResult } from '#work/worktree/result/remote.ts';
 import { GitLab, PROJECT_PAGE } from '../../../support/gitlab.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 import { taskSaying } from '../../../support/tasks/evidence.ts';
@@ -48,6 +50,30 @@ test("later work updates the same request, and keeps the user's edits despite th
   expect(await open({}, 'continuation')).toEqual(request(1, 'updated'));
   expect(gitlab.state.requests).toMatchObject([edits]);
   expect(tipOf(BRANCH)).toBe(head);
+});
+
+test("no push sends the user's options for a merge request, and each sends their others", async () => {
+  const { git, gitlab, merge, open, repository } = await withGitLab();
+  for (const option of ['cleared', '', 'merge_request.create', 'ci.skip', 'mr.auto_merge']) {
+    git('config', '--add', 'push.pushOption', option);
+  }
+  await pushRefs(repository.place, [{ ref: 'refs/heads/raft/r1/task/a', to: merge('two') }], { remote: 'origin' });
+  expect(gitlab.state.lastOptions).toEqual(['ci.skip']);
+  await pushResult(repository.place, 'origin', { commit: merge('three') });
+  expect(gitlab.state).toMatchObject({ lastOptions: ['ci.skip'], requests: [] });
+  await open();
+  expect(gitlab.state.lastOptions?.slice(0, 2)).toEqual(['ci.skip', 'merge_request.target=main']);
+});
+
+test('the address of a request that is found has the host for which an SSH alias stands', async () => {
+  const { git, open, repository } = await withGitLab();
+  await open();
+  git('config', '--add', `url.${repository.folder}/.insteadOf`, 'work:');
+  git('remote', 'set-url', 'origin', 'work:acme/tools/app.git');
+  write(repository.folder, { 'bin/ssh': '#!/bin/sh\n[ "$*" = "-G work" ] && echo hostname git.example.test' });
+  chmodSync(join(repository.folder, 'bin/ssh'), 0o755);
+  vi.stubEnv('PATH', `${repository.folder}/bin:${process.env.PATH}`);
+  expect(await open()).toEqual(request(1, 'found'));
 });
 
 test('a result that is already in the remote, as that of a shared run, gets a request of the longest description', async () => {
@@ -173,7 +199,7 @@ test('another forge is refused with both supported ones, and the command for a p
   vi.stubEnv('PATH', `${repository.folder}/bin:${process.env.PATH}`);
   const target = { forge: undefined, into: undefined, repository: repository.top };
   await expect(planPullRequest(target)).rejects.toThrow(
-    /^--pr supports GitHub and GitLab, and origin \(git.example.test\).*`forge: gitlab`.*git push origin raft\/RUN\/result/s,
+    /^--pr supports GitHub and GitLab, and origin \(git.example.test\).*`forge: gitlab`.*--no-into.*git push origin raft\/RUN\/result/s,
   );
   await expect(planPullRequest({ ...target, forge: 'github' })).rejects.toThrow('--pr: gh is not logged in');
 });
