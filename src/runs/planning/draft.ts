@@ -11,7 +11,12 @@ import { listText } from '#base/values/text.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import {
+  EXECUTOR_NAMES,
+  type ExecutorName,
+  isCustomExecutor,
+  isExecutorName,
+} from '#definitions/agents/executor-name.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { withoutFirstUse } from '#definitions/task-file/problems.ts';
@@ -358,7 +363,10 @@ async function consult(
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
   const conversation = { agent, checkout, confinement, cwd, environment, message, timeoutMs, signal, accept, onEvent };
   const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
-  const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...format, ...conversation, ask, onSpent });
+  // A custom agent has no other way to get its key. The user has allowed the project file, but maybe not the plan.
+  const envFrom = isCustomExecutor(planner) ? (planning.projectKeys.envFrom ?? []) : [];
+  const asked = { ...format, ...conversation, envFrom, ask, onSpent };
+  const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...asked });
   for (const { id, keys } of changed.dropped)
     warn(`the revision removed task ${id}, and with it your ${keys.join(', ')}`);
   const usage = totalOf(start.usage, used);

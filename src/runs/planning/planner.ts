@@ -49,6 +49,8 @@ export interface PlannerCall<Plan> extends PlannerRequest {
   readonly checkout: Worktree;
   readonly cwd: string;
   readonly environment: Environment;
+  /** Further variables of `environment` that the planner gets. */
+  readonly envFrom?: readonly string[];
   readonly message: string;
   /** The time limit for all calls together. */
   readonly timeoutMs: Millis;
@@ -150,11 +152,12 @@ interface CallState {
 }
 
 function executionOf(
-  { agent, checkout, confinement, cwd, environment, onEvent, rules, schema, signal, textFormat }: PlannerCall<unknown>,
+  { envFrom = [], environment, ...call }: PlannerCall<unknown>,
   { attempt, followUp, message, saved, timeoutMs, usage: spent = NO_USAGE }: CallState,
 ): Execution {
+  const { agent, checkout, confinement, cwd, onEvent, rules, schema, signal, textFormat } = call;
   const env = { ...planningMark(checkout.place), RAFT_PLAN_ATTEMPT: String(attempt) };
-  const variables = taskEnvironment({ env }, environment, checkout);
+  const variables = taskEnvironment({ env, envFrom }, environment, checkout);
   return {
     ...consultationOf(agent, { checkout, cwd, variables, rules, message, schema, ...present({ textFormat }) }),
     ...present({ followUp, sandbox: confinement?.policyIn(checkout.path) }),

@@ -11,6 +11,7 @@ import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { NO_SANDBOX } from '#work/sandbox/availability.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
+import { writeAllowed } from '../../../support/runs/project-file.ts';
 import { write } from '../../../support/worktree/repository.ts';
 
 const FILES = { 'price.txt': '10\n', Makefile: 'test:\n\ttrue\n' };
@@ -246,4 +247,12 @@ test('a plan replaces a file only if asked to, and is never written through a li
     expect(() => checkPlanPath({ path, overwrite: true }, context.cwd)).toThrow(error);
   }
   expect(readdirSync(top).sort()).toEqual(['.git', '.raft-manager', 'link', 'new', 'private.yaml']);
+});
+
+test('a custom planner gets the variables that the project file lists, and no others', async () => {
+  const bench = new PlanningBench(FILES);
+  await writeAllowed(bench.repository.top, 'envFrom: [AGENT_KEY]\n');
+  const environment = { ...process.env, AGENT_KEY: 'listed', OTHER_KEY: 'unlisted' };
+  await draftPlan(bench.request([PLAN], 'echo "$AGENT_KEY,$OTHER_KEY" > "$OUT/seen"'), bench.context({ environment }));
+  expect(bench.read('seen')).toBe('listed,\n');
 });
