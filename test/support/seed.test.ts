@@ -73,8 +73,8 @@ test.each([
   expect(everyNth([...cases], 3, seed).join('')).toBe(chosen);
 });
 
-test('CI installs exact versions of its tools', () => {
-  const read = (name: string) => JSON.parse(readFileSync(`.ci/tools/${name}.json`, 'utf8'));
+test.each(['.ci/tools', '.ci/tools/full'])('CI installs exact versions of the tools in %s', (directory) => {
+  const read = (name: string) => JSON.parse(readFileSync(`${directory}/${name}.json`, 'utf8'));
   const { dependencies, optionalDependencies } = read('package');
   const pinned = { ...dependencies, ...optionalDependencies };
   const { packages } = read('package-lock');

@@ -130,10 +130,13 @@ function cutOffEvents(format: Format, text: string): readonly object[] {
 
 type Call = readonly [name: string, input: object] | undefined;
 
+/** Numbers the tool calls, because Cline rejects a conversation that repeats an id. */
+let chatCalls = 0;
+
 function chatEvents(text: string, call: Call): readonly object[] {
   const called = call && { name: call[0], arguments: JSON.stringify(call[1]) };
   const delta = called
-    ? { tool_calls: [{ index: 0, id: 'c', type: 'function', function: called }] }
+    ? { tool_calls: [{ index: 0, id: `c${++chatCalls}`, type: 'function', function: called }] }
     : { content: text };
   const usage = { prompt_tokens: 100, completion_tokens: 10, total_tokens: 110 };
   return [{ id: 'r', choices: [{ index: 0, delta, finish_reason: called ? 'tool_calls' : 'stop' }], usage }];
