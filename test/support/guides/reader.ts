@@ -1,6 +1,6 @@
 /** Follows a guide in its scene, with real commands, git and tests, and scripted clients. */
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { PageReader, stepsOf } from '../cli/page-steps.ts';
 import { hostedRepository } from '../forge/followed-project.ts';
@@ -43,6 +43,7 @@ async function followGuide(page: string, scene: Scene): Promise<void> {
   const shell = (script: string) => project.start([script], { cwd: top, program: ['bash', '-c'] }).ended;
   const stage: Stage = {
     github: github.model,
+    home: dirname(bin),
     shell,
     until: (script, output) =>
       eventually(`${output} from ${script}`, async () => output.test((await shell(script)).stdout)),

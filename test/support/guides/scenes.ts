@@ -1,10 +1,14 @@
 /** For each guide, the repository and the agents that its examples assume. */
+import { COPILOT, installAgent, playGoal } from '../../e2e/agent-clients/acp-agents.ts';
+import { startModelApi } from '../../e2e/agent-clients/model-api.ts';
 import type { GitHubModel } from '../forge/github-model.ts';
 import { type Cast, checkout, discount, type Files, PLAN, planOf, RECEIPT, ROUNDING, SHIPPING, SHOP } from './shop.ts';
 
 /** What happens besides the reader's commands. */
 export interface Stage {
   readonly github: GitHubModel;
+  /** The reader's home directory. Its `bin` is at the start of `PATH`. */
+  readonly home: string;
   /** Runs a script in the repository, whatever its exit code. */
   shell(script: string): Promise<unknown>;
   /** Repeats a script until its output matches. */
@@ -64,6 +68,13 @@ export const SCENES: Readonly<Record<string, Scene>> = {
   'landing.md': {
     files: PLANNED,
     tasks: { 'discount-follow-up': [discount(0.9, 'code?.toUpperCase()')] },
+  },
+  'other-agents.md': {
+    before: {
+      'raft-manager trust raft-manager.yaml': async ({ home }) =>
+        installAgent(COPILOT, await startModelApi('chat', playGoal(COPILOT)), home),
+    },
+    isFull: true,
   },
   'own-agents.md': { isFull: true },
   'planning.md': { files: { 'gift-wrap.md': 'Offer gift wrapping for 2.\n' } },
