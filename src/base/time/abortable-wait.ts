@@ -1,11 +1,10 @@
 /** Waits that an `AbortSignal` ends. */
-import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode } from '../errors/errors.ts';
 import type { Millis } from '../values/ids.ts';
+import { pause, systemClock } from './clock.ts';
 
 /** Resolves after `ms`, or as soon as `signal` is aborted. */
-export async function sleep(ms: Millis, signal?: AbortSignal): Promise<void> {
-  await delay(ms, undefined, { signal }).catch(ifCode('ABORT_ERR'));
+export function sleep(ms: Millis, signal?: AbortSignal): Promise<void> {
+  return pause(systemClock, ms, signal);
 }
 
 /** Once `until` is aborted, this stops listening and never resolves. */

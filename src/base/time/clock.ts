@@ -109,13 +109,20 @@ export function pause(clock: Clock, ms: Millis, signal?: AbortSignal): Promise<v
   });
 }
 
+/** The longest delay that `setTimeout` accepts, about 25 days. Node replaces a longer one with 1 ms. */
+const MAX_TIMEOUT_MS: Millis = 2 ** 31 - 1;
+
 /** The clock of a real process. A turn ends after the event loop has handled its I/O. */
 export const systemClock: Required<Clock> = {
   now,
   sleptMs,
   setTimer(at, callback) {
+    let timer: NodeJS.Timeout;
+    const wait = (ms: Millis): void => {
+      timer = ms > MAX_TIMEOUT_MS ? setTimeout(wait, MAX_TIMEOUT_MS, ms - MAX_TIMEOUT_MS) : setTimeout(callback, ms);
+    };
     // Node drops fractions, and the callback would find nothing due.
-    const timer = setTimeout(callback, Math.ceil(Math.max(0, at - now())));
+    wait(Math.ceil(Math.max(0, at - now())));
     return () => clearTimeout(timer);
   },
   defer(callback) {

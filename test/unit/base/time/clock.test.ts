@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest';
-import { createClock, every, pause } from '#base/time/clock.ts';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { createClock, every, pause, systemClock } from '#base/time/clock.ts';
 import { nodeId } from '#base/values/ids.ts';
 import { createNodeClock, VirtualTime } from '../../../support/simulation/virtual-time.ts';
 
@@ -66,5 +66,33 @@ describe('waiting on a clock', () => {
     }
     if (tookMs > 0) runUntil(begun + tookMs);
     expect(await ended).toBe(tookMs);
+  });
+});
+
+describe('a system timer beyond the range of setTimeout', () => {
+  const DAY = 24 * HOUR;
+
+  /** Sets a timer for 60 days. */
+  function setLongTimer() {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const callback = vi.fn();
+    return { callback, cancel: systemClock.setTimer(systemClock.now() + 60 * DAY, callback) };
+  }
+
+  test('fires once, when it is due', () => {
+    const { callback } = setLongTimer();
+    vi.advanceTimersByTime(59 * DAY);
+    expect(callback).not.toHaveBeenCalled();
+    vi.advanceTimersByTime(2 * DAY);
+    expect(callback).toHaveBeenCalledOnce();
+  });
+
+  test('can be cancelled after its first part', () => {
+    const { cancel } = setLongTimer();
+    vi.advanceTimersByTime(30 * DAY);
+    expect(vi.getTimerCount()).toBe(1);
+    cancel();
+    expect(vi.getTimerCount()).toBe(0);
   });
 });
