@@ -8,7 +8,16 @@
  * ```
  */
 
-import { hasCode, hasKind, invariant, reworded, SwarmError, unreachable } from '#base/errors/errors.ts';
+import {
+  asSwarmError,
+  hasCode,
+  hasKind,
+  invariant,
+  isCode,
+  reworded,
+  SwarmError,
+  unreachable,
+} from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { isRetriable } from '#base/time/request-retry.ts';
 import { clip } from '#base/values/text.ts';
@@ -225,8 +234,10 @@ function close(state: HostState, { held }: { readonly held: RunFence }): Transit
 }
 
 /** Shuts down after a failure. If a resume can overcome it, the error says so. */
-function giveUp(state: HostState, { error, held, isCheckoutGone }: In<'abandoning'>): Transition {
+function giveUp(state: HostState, { error: cause, held, isCheckoutGone }: In<'abandoning'>): Transition {
   const reason = state.stop?.reason;
+  // A step that needs the missing checkout fails in git or in the file system.
+  const error = isCheckoutGone && isCode(cause, 'ENOENT') ? asSwarmError(cause, 'BAD_INPUT') : cause;
   const isResumable =
     (reason !== undefined && (hasKind(error, 'unavailable') || hasCode(error, 'STOPPED'))) ||
     hasCode(error, 'NO_QUORUM', 'DISK_FULL') ||

@@ -195,7 +195,8 @@ const ROWS: readonly Row[] = [
       {
         roles: ['local'],
         steps: `${START} <warning> <draining> pause report-run close-run stop-run <stopping> [drain] report-run stop-run ${SHUT_DOWN} <stopped>`,
-        outcome: "throws ENOENT: ENOENT: no such file or directory, stat 'CHECKOUT'",
+        outcome:
+          'throws BAD_INPUT: CHECKOUT no longer exists; resume in any checkout of the repository; progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume RUN"',
         left: 'interrupted',
       },
     ],
