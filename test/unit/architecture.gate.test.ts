@@ -237,6 +237,15 @@ describe('layers', () => {
     ]);
   });
 
+  test.each([
+    { why: 'in runs', path: 'src/runs/act/a.ts', count: 1 },
+    { why: 'in an attempt', path: 'src/work/attempt/a.ts', count: 1 },
+    { why: 'but not elsewhere', path: 'src/views/a.ts', count: 0 },
+  ])('refuse a second type of the same name $why', ({ count, path }) => {
+    const files = new Map([path, 'src/work/git/b.ts'].map((one) => [one, 'export type Entry = string;']));
+    expect(violations(files)).toEqual(Array(count).fill(expect.stringContaining('Entry is also a type of')));
+  });
+
   test('refuse a directory with more than 50 files', () => {
     const directory = (length: number) => new Map(Array.from({ length }, (_, at) => [`src/work/git/a${at}.ts`, '']));
     expect(violations(directory(50))).toEqual([]);

@@ -214,6 +214,7 @@ export function violations(files: FileMap): readonly string[] {
     ]),
     ...crowdedDirectories([...paths]),
     ...cycles(sources),
+    ...ambiguousTypes(sources),
   ].sort();
 }
 
@@ -231,6 +232,18 @@ function placeViolations({ path }: Source): readonly string[] {
   }
   if (innerPartOf(path)?.layer === -1) found.push(`${path}: in no layer; move it into a directory of INNER_LAYERS`);
   return found;
+}
+
+/** The exported types of runs and attempts that share their name with another. The library's `Run` wraps that of `runs/`. */
+function ambiguousTypes(sources: readonly Source[]): readonly string[] {
+  const types = sources.flatMap(({ path, syntax }) =>
+    [...syntax.text.matchAll(/^export (?:type|interface|class) (\w+)/gm)].map(([, name]) => ({ name, path })),
+  );
+  return types.flatMap(({ name, path }) => {
+    if (name === 'Run' || !/^src\/(?:runs|work\/attempt)\//.test(path)) return [];
+    const other = types.find((one) => one.name === name && one.path !== path);
+    return other === undefined ? [] : `${path}: ${name} is also a type of ${other.path}; rename one of them`;
+  });
 }
 
 function crowdedDirectories(paths: readonly string[]): readonly string[] {
