@@ -8,7 +8,7 @@ import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
-import type { Review } from '../host/start.ts';
+import type { UserDecisions } from '../host/start.ts';
 import { sendDecisions } from '../host/start.ts';
 import type { FoundTask } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
@@ -48,7 +48,7 @@ export async function decideTask(
  * Sends decisions to a run, and returns whether the run was resumed. The new host of a stopped run sends them, so a run
  * that cannot resume stays unchanged.
  */
-async function applyReview(run: Run, review: Review): Promise<boolean> {
+async function applyReview(run: Run, review: UserDecisions): Promise<boolean> {
   if (run.isStopped && (await run.resume(review))) return true;
   const { stopped } = await run.apply((client) => sendDecisions(client, review), { resume: 'always' });
   return stopped?.resumed === true;

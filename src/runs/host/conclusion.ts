@@ -3,7 +3,7 @@
 import { hasCode, ifCode } from '#base/errors/errors.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import type { Ending } from '../land/landing-outcome.ts';
+import type { RunEnding } from '../land/landing-outcome.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
 
 /**
@@ -21,8 +21,8 @@ export async function closeOrStop(client: TaskClient, held: RunFence): Promise<b
   }
 }
 
-/** The `Ending` of a closed run. A run without open tasks is complete even if the user has halted it meanwhile. */
-export function endingOf({ isComplete, isHalted }: Readonly<Record<'isComplete' | 'isHalted', boolean>>): Ending {
+/** The `RunEnding` of a closed run. A run without open tasks is complete even if the user has halted it meanwhile. */
+export function endingOf({ isComplete, isHalted }: Readonly<Record<'isComplete' | 'isHalted', boolean>>): RunEnding {
   if (isComplete) return 'complete';
   return isHalted ? 'halted' : 'incomplete';
 }

@@ -4,11 +4,11 @@ import { wallTimeOf } from '#base/time/clock.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { isShared } from '../submit/sharing.ts';
 import { begin, next } from './machine/next.ts';
-import type { Alarm, Interruption, Origin, Role, StepResult } from './machine/state.ts';
+import type { Alarm, AlarmEffect, HostOrigin, HostRole, HostStepEnd } from './machine/state.ts';
 import type { RunReport } from './report.ts';
 import { returnSteps, takeBack } from './return.ts';
-import type { HostOptions } from './run-options.ts';
-import type { Action, ReturnSteps, Steps } from './steps.ts';
+import type { HostLoopOptions } from './run-options.ts';
+import type { HostAction, HostSteps, ReturnSteps } from './steps.ts';
 import { Tenure } from './tenure.ts';
 
 /**
@@ -17,12 +17,12 @@ import { Tenure } from './tenure.ts';
  *
  * @throws SwarmError the error of a failed step; ALREADY_RUNNING if a user has resumed the run on another machine.
  */
-export async function hostRun(run: PlannedRun, options: HostOptions): Promise<RunReport> {
+export async function hostRun(run: PlannedRun, options: HostLoopOptions): Promise<RunReport> {
   const { clock, machine } = options;
   const startedAt = wallTimeOf(clock);
   const identity = { machine, origin: originOf(run), role: roleOf(run), runName: run.name };
   let { state, step } = begin(identity, run.duty === 'deliver' ? 'deliver' : 'host');
-  const raise = (alarm: Alarm): Interruption => {
+  const raise = (alarm: Alarm): AlarmEffect => {
     const transition = next(state, alarm);
     state = transition.state;
     return transition.step;
@@ -42,21 +42,21 @@ export async function hostRun(run: PlannedRun, options: HostOptions): Promise<Ru
   return { ...step.outcome.report, durationMs: wallTimeOf(clock) - startedAt };
 }
 
-async function execute(steps: ReturnSteps | Tenure | undefined, action: Action): Promise<StepResult> {
+async function execute(steps: ReturnSteps | Tenure | undefined, action: HostAction): Promise<HostStepEnd> {
   try {
     // The compiler cannot see that the object, the method and its argument belong to the same kind.
-    return { kind: action.kind, value: await (steps as Steps)[action.kind](action as never) } as StepResult;
+    return { kind: action.kind, value: await (steps as HostSteps)[action.kind](action as never) } as HostStepEnd;
   } catch (error) {
     return { kind: 'failed', error };
   }
 }
 
-function roleOf({ duty, settings }: PlannedRun): Role {
+function roleOf({ duty, settings }: PlannedRun): HostRole {
   if (duty === 'stand-in') return 'stand-in';
   return isShared(settings) ? 'shared' : 'local';
 }
 
-function originOf({ duty, resumedIn, staleFence }: PlannedRun): Origin {
+function originOf({ duty, resumedIn, staleFence }: PlannedRun): HostOrigin {
   if (duty !== undefined && staleFence !== undefined) return { kind: 'takeover', fence: staleFence };
   return { kind: resumedIn === undefined ? 'new' : 'resumed' };
 }

@@ -7,7 +7,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import type { Ending } from '../land/landing-outcome.ts';
+import type { RunEnding } from '../land/landing-outcome.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';
 import type { RunChange } from '../read/watch.ts';
@@ -21,7 +21,7 @@ export interface HostPort {
   /** Connects to the log of the run with this key until `use` ends. Starts no workers. */
   visit<T>(key: string, use: (log: RunConnection) => Promise<T>): Promise<T>;
   /** Lands the result of a run that has ended under another host, if `isLandingDue`, by the rules for a returning machine. */
-  deliver(run: PlannedRun, store: RunStore): Promise<Delivery>;
+  deliver(run: PlannedRun, store: RunStore): Promise<LandingReport>;
 }
 
 /** The workers, the clone and the run's directory, during one tenure. The methods are in the order of their use. */
@@ -44,7 +44,7 @@ export interface Workplace {
   /** Stores the plan as the log now has it, and warns the user of a shared run if no member could stand in. */
   announce(): Promise<void>;
   /** Takes the workers off their tasks, lands the result, and cleans up. `ending` is called once the workers have let go. */
-  land(ending: () => Ending, tasks: readonly TaskJson[]): Promise<Landed>;
+  land(ending: () => RunEnding, tasks: readonly TaskJson[]): Promise<LandingEnd>;
   /** Copies the run out of its private log, if it has one. */
   archive(run: RunJson): Promise<void>;
   /** Closes the client and stops the workers. It is always called, also if `start` has failed. */
@@ -94,9 +94,9 @@ export interface Admission {
 }
 
 /** The part of a report that landing provides. `landing` and `changes` are absent for a run without worktrees. */
-export type Delivery = Pick<RunReport, 'changes' | 'landing' | 'tasks'>;
+export type LandingReport = Pick<RunReport, 'changes' | 'landing' | 'tasks'>;
 
-export interface Landed extends Delivery {
+export interface LandingEnd extends LandingReport {
   /** Whether landing gave up because of the signal. */
   readonly isInterrupted: boolean;
 }

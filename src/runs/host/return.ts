@@ -7,11 +7,11 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { logStore } from '../read/run-store.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
-import type { HostOptions } from './run-options.ts';
+import type { HostLoopOptions } from './run-options.ts';
 import { whyStartsPaused } from './start.ts';
 import type { FoundRun, ReturnSteps } from './steps.ts';
 
-export function returnSteps(planned: PlannedRun, options: HostOptions): ReturnSteps {
+export function returnSteps(planned: PlannedRun, options: HostLoopOptions): ReturnSteps {
   const { clock, onEvent, port, random } = options;
   // The running swarm is asked, because the files of a stopped one may be behind the other machines.
   const find = (): Promise<FoundRun> =>
@@ -39,7 +39,7 @@ export function returnSteps(planned: PlannedRun, options: HostOptions): ReturnSt
 }
 
 /** Tells the user that this process takes its run back, and returns the plan for that. */
-export function takeBack(planned: PlannedRun, { folder, run }: FoundRun, { warn }: HostOptions): PlannedRun {
+export function takeBack(planned: PlannedRun, { folder, run }: FoundRun, { warn }: HostLoopOptions): PlannedRun {
   warn(`connected to the swarm again; this process continues run ${run.id}`);
   const again = { ...planned, name: run.id, resumedIn: folder.root, staleFence: run.fence };
   // A resume that was cut off during its own pause is repeated. A takeover would neither apply its edits nor end the pause.

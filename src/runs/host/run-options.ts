@@ -5,7 +5,7 @@ import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Notifier } from '#integrations/notifications/notify.ts';
 import type { RunListener } from '../record/events.ts';
 import type { HostPort } from './port.ts';
-import type { Review } from './start.ts';
+import type { UserDecisions } from './start.ts';
 
 export interface RunOptions {
   /** Limits for all tasks together; an absent limit keeps its stored value. */
@@ -19,7 +19,7 @@ export interface RunOptions {
   /** Where to send notifications: `desktop` or a URL. Default: where they were sent before the run was resumed, or that of the file. */
   readonly notify?: string;
   /** The decisions that a resumed run applies instead of retrying all failed and parked tasks. */
-  readonly review?: Review;
+  readonly review?: UserDecisions;
 }
 
 /** The program that hosts a run. */
@@ -32,7 +32,9 @@ export interface RunHost {
 }
 
 /** Everything that the loop of a host uses. The simulator passes its own port and clock. */
-export interface HostOptions extends Pick<RunOptions, 'budget' | 'isAttended' | 'review'>, Omit<RunHost, 'haltSignal'> {
+export interface HostLoopOptions
+  extends Pick<RunOptions, 'budget' | 'isAttended' | 'review'>,
+    Omit<RunHost, 'haltSignal'> {
   readonly port: HostPort;
   readonly clock: Clock;
   /** Returns a random number in [0, 1). Default: `Math.random`. */

@@ -17,7 +17,7 @@ import { supportedGoal } from '../record/unattended-keys.ts';
 import type { Admission, HostClient, Workplace } from './port.ts';
 
 /** Review decisions by bare task id, and the name of the user who made them. */
-export interface Review {
+export interface UserDecisions {
   readonly by: string;
   readonly decisions: Decisions;
 }
@@ -33,7 +33,7 @@ export function checkRunBudget(run: PlannedRun, budget: UsageLimits): void {
   if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
 }
 
-export interface StartOptions {
+export interface RunStartOptions {
   readonly admission: Admission;
   readonly budget: UsageLimits;
   warn(text: string): void;
@@ -78,7 +78,7 @@ export function whyStartsPaused({ changed, duty, goal, resumedIn }: PlannedRun):
 }
 
 /** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
-export async function recordStart(client: HostClient, run: PlannedRun, options: StartOptions): Promise<RunFence> {
+export async function recordStart(client: HostClient, run: PlannedRun, options: RunStartOptions): Promise<RunFence> {
   const { admission, budget, warn } = options;
   const limits = limitsAtStart(run, budget);
   const paused = present({ paused: whyStartsPaused(run) });
@@ -107,7 +107,7 @@ export interface PushOptions extends Pick<Workplace, 'push'> {
 }
 
 interface QueueOptions extends PushOptions {
-  readonly review: Review | undefined;
+  readonly review: UserDecisions | undefined;
   readonly runId: string;
 }
 
@@ -140,7 +140,7 @@ export async function queueTasks(client: TaskClient, run: PlannedRun, options: Q
 /** Executes the command for each decision of a review. `client` is scoped to the run. */
 export async function sendDecisions(
   client: TaskClient,
-  { by, decisions }: Review,
+  { by, decisions }: UserDecisions,
   options?: ExecuteOptions,
 ): Promise<void> {
   for (const [id, decision] of decisions) await client.execute(parseCommand(commandFor(id, decision, by)), options);

@@ -4,7 +4,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import type { Delivery, Landed } from './port.ts';
+import type { LandingEnd, LandingReport } from './port.ts';
 import type { RunReport } from './report.ts';
 
 /** The report of a host, without the duration, which the loop measures. */
@@ -51,11 +51,13 @@ export interface TenureSteps {
   /** Closes the run, or stops it if a task can still progress. */
   close(): Promise<ClosedRun>;
   /** Lands the result. `isHalted`: a user has stopped or cancelled the run through the log. */
-  land(step: Pick<ClosedRun, 'isComplete' | 'tasks'> & { readonly isHalted: boolean }): Promise<Landed & Leadership>;
+  land(
+    step: Pick<ClosedRun, 'isComplete' | 'tasks'> & { readonly isHalted: boolean },
+  ): Promise<LandingEnd & Leadership>;
   /** Ends the landing phase with `command`, if there is one, and builds the report. */
   finish(step: {
     readonly command: 'finish-run' | 'stop-run' | undefined;
-    readonly delivery: Delivery & Leadership;
+    readonly delivery: LandingReport & Leadership;
   }): Promise<HostReport>;
   /** Looks for the checkout, and records the reason for the stop. */
   explain(): Promise<{ readonly isCheckoutGone: boolean }>;
@@ -75,14 +77,14 @@ export interface ReturnSteps {
   deliver(): Promise<HostReport>;
 }
 
-export type Steps = TenureSteps & ReturnSteps;
+export type HostSteps = TenureSteps & ReturnSteps;
 
-type Arguments<Kind extends keyof Steps> = Parameters<Steps[Kind]> extends [infer Given] ? Given : unknown;
+type Arguments<Kind extends keyof HostSteps> = Parameters<HostSteps[Kind]> extends [infer Given] ? Given : unknown;
 
-/** A call of one of the `Steps`, as data. */
-export type Action = { [Kind in keyof Steps]: { readonly kind: Kind } & Arguments<Kind> }[keyof Steps];
+/** A call of one of the `HostSteps`, as data. */
+export type HostAction = { [Kind in keyof HostSteps]: { readonly kind: Kind } & Arguments<Kind> }[keyof HostSteps];
 
 /** A step that has succeeded, with its value. */
-export type Done = {
-  [Kind in keyof Steps]: { readonly kind: Kind; readonly value: Awaited<ReturnType<Steps[Kind]>> };
-}[keyof Steps];
+export type HostStepValue = {
+  [Kind in keyof HostSteps]: { readonly kind: Kind; readonly value: Awaited<ReturnType<HostSteps[Kind]>> };
+}[keyof HostSteps];

@@ -15,11 +15,11 @@ import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { type CheckAccess, renewCheck, startDueCheck } from './goal-checker.ts';
-import type { Alarm, Interruption } from './machine/state.ts';
+import type { Alarm, AlarmEffect } from './machine/state.ts';
 import { RunMonitor } from './monitor.ts';
 import { OutageWatch } from './outage-watch.ts';
 import type { RunConnection, Workplace } from './port.ts';
-import type { HostOptions } from './run-options.ts';
+import type { HostLoopOptions } from './run-options.ts';
 import { fencedStore, renewHostLease } from './shared-host.ts';
 import { type PushOptions, queueTasks, recordStart, shareBases, whyStartsPaused } from './start.ts';
 import type { TenureSteps } from './steps.ts';
@@ -39,8 +39,8 @@ const SHORT_TIMEOUT = { timeoutMs: 2_000 } as const;
 /** Executes the `TenureSteps`, and reports each `Alarm` to the state machine. */
 export class Tenure implements TenureSteps {
   readonly #run: PlannedRun;
-  readonly #options: HostOptions;
-  readonly #raise: (alarm: Alarm) => Interruption;
+  readonly #options: HostLoopOptions;
+  readonly #raise: (alarm: Alarm) => AlarmEffect;
   readonly #workplace: Workplace;
   readonly #monitor: RunMonitor;
   readonly #outages: OutageWatch;
@@ -55,7 +55,7 @@ export class Tenure implements TenureSteps {
   #preparing: Promise<void> | undefined;
   #stopReason: string | undefined;
 
-  constructor(run: PlannedRun, options: HostOptions & Given<'start'>, raise: (alarm: Alarm) => Interruption) {
+  constructor(run: PlannedRun, options: HostLoopOptions & Given<'start'>, raise: (alarm: Alarm) => AlarmEffect) {
     this.#run = run;
     this.#options = options;
     this.#raise = raise;

@@ -13,7 +13,7 @@ import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import { localBranch } from '../result/landing-base.ts';
 import { isLandingTask } from '../result/result-work.ts';
 import { goalWarnings } from './goal-check.ts';
-import { type Ending, factsOf, recordOf } from './landing-outcome.ts';
+import { factsOf, type RunEnding, recordOf } from './landing-outcome.ts';
 import { destinationOf, type LandingVeto, landOnBranch } from './landing-rule.ts';
 import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions, syncBranches } from './landing-steps.ts';
 import { propose } from './proposal.ts';
@@ -34,7 +34,7 @@ export interface Preparation {
  */
 export async function landResult(
   options: StepOptions,
-  ending: Ending,
+  ending: RunEnding,
   preparation: Preparation = { notices: [] },
 ): Promise<LandingOutcome> {
   const { by, context, hasEnded, port, run, store, worktrees } = options;
@@ -62,7 +62,7 @@ export async function commitsOf({ port, store, worktrees }: StepOptions, into: s
 }
 
 interface ClosedRun {
-  readonly ending: Ending;
+  readonly ending: RunEnding;
   readonly preparation: Preparation;
   readonly tasks: readonly TaskJson[];
 }

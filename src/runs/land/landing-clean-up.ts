@@ -12,7 +12,7 @@ import { reportSharedState } from '#work/worktree/shared-state/guard.ts';
 import type { RunStore } from '../read/run-store.ts';
 import { settingsOf } from '../record/settings.ts';
 import { remainsLines } from '../result/remains.ts';
-import { type Ending, hasLanded, type LandingOutcome } from './landing-outcome.ts';
+import { hasLanded, type LandingOutcome, type RunEnding } from './landing-outcome.ts';
 import type { LanderOptions } from './landing-steps.ts';
 
 /**
@@ -22,7 +22,7 @@ import type { LanderOptions } from './landing-steps.ts';
 export async function cleanUpAfter(
   options: LanderOptions,
   outcome: LandingOutcome,
-  ending: Ending,
+  ending: RunEnding,
 ): Promise<LandingOutcome> {
   const { store, worktrees } = options;
   const { repository, run } = worktrees;
@@ -75,7 +75,7 @@ export async function cleanUpAfter(
 async function pullRequestRemains(
   store: RunStore,
   { kind, target }: LandingOutcome,
-  ending: Ending,
+  ending: RunEnding,
 ): Promise<readonly string[]> {
   const { follow } = await store.run();
   if (kind !== 'proposed' || ending !== 'complete' || follow !== undefined) return [];

@@ -39,7 +39,7 @@ export interface Landing {
  * The state in which a run reaches its landing. `complete`: no task is left. `incomplete`: some are, so only a pull request
  * receives the work so far. `halted`: the user has stopped or cancelled the run, so nothing is delivered.
  */
-export type Ending = 'complete' | 'incomplete' | 'halted';
+export type RunEnding = 'complete' | 'incomplete' | 'halted';
 
 /** The fields that every outcome of a landing has, with no notices yet. */
 export function factsOf(by: LandingActor, run: RunJson, target: LandingFacts['target'] = {}): LandingFacts {

@@ -3,7 +3,7 @@
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { Blocker, LandingActor, Refusal } from '#views/landing-outcome.ts';
-import type { Ending } from './landing-outcome.ts';
+import type { RunEnding } from './landing-outcome.ts';
 
 /** The checks with which the state and the goal of a run can refuse its landing. */
 export interface LandingVeto {
@@ -21,7 +21,7 @@ export interface BranchPort {
 }
 
 interface Situation {
-  readonly ending: Ending;
+  readonly ending: RunEnding;
   readonly into: string | undefined;
   readonly pullRequest: object | undefined;
   readonly hasMerged: boolean;

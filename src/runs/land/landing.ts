@@ -7,7 +7,7 @@ import { isMismatch, type LandingOutcome } from '#views/landing-outcome.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import { commitsOf, landResult, type Preparation } from './delivery.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
-import type { Ending } from './landing-outcome.ts';
+import type { RunEnding } from './landing-outcome.ts';
 import { attempt, type LanderOptions, type StepOptions, stepOptionsOf } from './landing-steps.ts';
 import { planLandingTask, whyNoMoreTasks } from './landing-task.ts';
 import { bringUpToDate, catchUpWithPullBranch } from './result-update.ts';
@@ -46,12 +46,12 @@ export class Lander {
   }
 
   /** Delivers the result of the closed run, and records the outcome. */
-  land(ending: Ending): Promise<LandingOutcome> {
+  land(ending: RunEnding): Promise<LandingOutcome> {
     return landResult(this.#options, ending, this.#preparation);
   }
 
   /** Removes merged worktrees, and the branches unless they are still needed. Adds notices about what remains. */
-  cleanUp(outcome: LandingOutcome, ending: Ending): Promise<LandingOutcome> {
+  cleanUp(outcome: LandingOutcome, ending: RunEnding): Promise<LandingOutcome> {
     return cleanUpAfter(this.#options, outcome, ending);
   }
 

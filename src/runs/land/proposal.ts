@@ -11,7 +11,7 @@ import { revertsInOf } from '../read/later-reverts.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { fetchBase } from '../result/landing-base.ts';
 import { continuedRuns, describedWork } from '../result/result-work.ts';
-import type { Ending } from './landing-outcome.ts';
+import type { RunEnding } from './landing-outcome.ts';
 import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
 import { catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
@@ -23,7 +23,7 @@ const INTERRUPTED: Blocker = { kind: 'interrupted' };
  */
 export async function propose(
   options: StepOptions,
-  { ending, hasMerged }: { readonly ending: Ending; readonly hasMerged: boolean },
+  { ending, hasMerged }: { readonly ending: RunEnding; readonly hasMerged: boolean },
 ): Promise<Noted<Delivery> | undefined> {
   const { by, run, store, worktrees } = options;
   const { pullRequest } = worktrees;
@@ -37,7 +37,7 @@ export async function propose(
   return { notices: [], value: await failedAt(isNew ? 'open' : 'add', { kind: 'other-login', reason }, options) };
 }
 
-async function open(options: StepOptions, plan: PullRequestPlan, ending: Ending): Promise<Noted<Delivery>> {
+async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEnding): Promise<Noted<Delivery>> {
   const { context, signal, store, worktrees } = options;
   const { notices, value } = await attempt(options, async (held) => {
     const base = await fetchBase(worktrees, plan, signal);

@@ -16,13 +16,17 @@ interface LackedBase {
 }
 
 /** A commit that could land on the target. At most one of `omitted` and `included` is present. */
-export interface Candidate extends Extract<ResultUpdate, { kind: 'updated' }> {
+export interface LandingCandidate extends Extract<ResultUpdate, { kind: 'updated' }> {
   readonly omitted?: LackedBase;
   readonly included?: LackedBase;
 }
 
 /** The outcome of building a candidate. `contained` means that the target already has the work. */
-export type Built = Candidate | Extract<ResultUpdate, { kind: 'conflict' }> | BaseRefusal | typeof CONTAINED;
+export type BuildOutcome =
+  | LandingCandidate
+  | Extract<ResultUpdate, { kind: 'conflict' }>
+  | BaseRefusal
+  | typeof CONTAINED;
 
 const CONTAINED = { kind: 'contained' } as const;
 
@@ -30,7 +34,7 @@ const CONTAINED = { kind: 'contained' } as const;
  * Builds the commit that would land on `onto`. It contains `onto`, the work of `head`, and the rest of `head` only if
  * the user has approved that.
  */
-export async function buildCandidate(result: HeldResult, head: string, onto: NamedCommit): Promise<Built> {
+export async function buildCandidate(result: HeldResult, head: string, onto: NamedCommit): Promise<BuildOutcome> {
   const { place } = result;
   if (await result.port.isMergedInto(place, head, onto.commit)) return CONTAINED;
   const division = await result.port.divideResult(place, { head, target: onto.commit }, await result.work());
@@ -64,7 +68,7 @@ async function update(result: HeldResult, move: Move): Promise<ResultUpdate> {
   return result.port.updateResult(result.place, { ...(await result.history()), ...move });
 }
 
-async function withLackedBase(result: HeldResult, move: Move, base: LackedBase): Promise<Built> {
+async function withLackedBase(result: HeldResult, move: Move, base: LackedBase): Promise<BuildOutcome> {
   const { place, worktrees } = result;
   const fate = await fateOfBase(place, base.division, worktrees.withBase);
   if (fate === 'omitted') return withoutBase(result, move.onto, base);
@@ -76,7 +80,7 @@ async function withLackedBase(result: HeldResult, move: Move, base: LackedBase):
   return refuseBase(result, base, { kind: 'history-changed' });
 }
 
-async function withoutBase(result: HeldResult, onto: string, base: LackedBase): Promise<Built> {
+async function withoutBase(result: HeldResult, onto: string, base: LackedBase): Promise<BuildOutcome> {
   const { baseTips: bases, isEntangled, work } = base.division;
   const isOnlyTasks = !isEntangled && work.every((entry) => entry.tasks.length > 0);
   const tasks = work.flatMap((entry) => entry.tasks);

@@ -8,7 +8,7 @@ import { hasDiscarded, localBranch, type NamedCommit } from '../result/landing-b
 import { fetchPullBranch } from '../result/pull-branch.ts';
 import type { HeldResult } from './held-result.ts';
 import type { LandingVeto } from './landing-rule.ts';
-import { type Built, buildCandidate, type Candidate, refuseBase } from './result-candidate.ts';
+import { type BuildOutcome, buildCandidate, type LandingCandidate, refuseBase } from './result-candidate.ts';
 import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './result-checks.ts';
 
 /**
@@ -17,7 +17,7 @@ import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './resul
  */
 type Update = Ready | { readonly kind: 'contained' } | { readonly kind: 'stale' } | Blocker;
 
-interface Ready extends Pick<Candidate, 'included'> {
+interface Ready extends Pick<LandingCandidate, 'included'> {
   readonly kind: 'ready';
   readonly head: string;
 }
@@ -161,7 +161,7 @@ async function updateOnce(result: HeldResult, round: Round): Promise<Update> {
   const { onto } = round;
   const { head } = await result.read();
   const start = result.edit?.kind === 'added' ? result.edit.tip : head;
-  const built: Built =
+  const built: BuildOutcome =
     onto === undefined ? { kind: 'updated', commit: start, rewritten: [] } : await buildCandidate(result, start, onto);
   if (built.kind === 'contained') {
     if (start !== head) await result.decide({ from: head, to: start, rewritten: [], verified: false });
@@ -179,7 +179,7 @@ async function updateOnce(result: HeldResult, round: Round): Promise<Update> {
 }
 
 /** Refuses `--with-base` if it comes too late, because an earlier landing has already moved the work off its base. */
-async function whyBaseIsGone(result: HeldResult, { commit, included }: Candidate): Promise<Refusal | undefined> {
+async function whyBaseIsGone(result: HeldResult, { commit, included }: LandingCandidate): Promise<Refusal | undefined> {
   const { base } = (await result.work()).origin;
   if (result.worktrees.withBase !== true || included !== undefined || base === null) return undefined;
   if (await result.port.isAncestor(result.place, base, commit)) return undefined;
@@ -189,7 +189,7 @@ async function whyBaseIsGone(result: HeldResult, { commit, included }: Candidate
 /** Verifies a candidate and makes it the head. `start`: the commit from which it was built. */
 async function accept(
   result: HeldResult,
-  candidate: Candidate,
+  candidate: LandingCandidate,
   { isStale, onto, start }: Round & { readonly start: string },
 ): Promise<Update> {
   const { commit, omitted, rewritten } = candidate;

@@ -14,7 +14,7 @@ import { findRun } from '#swarm/client/run-scope.ts';
 import { clientOfRun, type TaskClient } from '#swarm/client/run-view.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '#swarm/port.ts';
 import type { StartContext } from '../host/detach.ts';
-import type { Review } from '../host/start.ts';
+import type { UserDecisions } from '../host/start.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { withReverts } from '../read/later-reverts.ts';
 import type { SwarmLog } from '../read/log-reader.ts';
@@ -228,7 +228,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
    *
    * @throws SwarmError as `planResume`; the errors of starting a run.
    */
-  async resume(review: Review = { by: this.context.identity.name, decisions: new Map() }): Promise<boolean> {
+  async resume(review: UserDecisions = { by: this.context.identity.name, decisions: new Map() }): Promise<boolean> {
     const { context, record } = this;
     if (record === undefined) return false;
     const [{ planResume }, { startUnattended }] = await Promise.all([

@@ -10,7 +10,7 @@ import { detachRun } from '#runs/host/detach.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
 import { hasSucceeded, type RunReport, reportJson } from '#runs/host/report.ts';
 import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
-import type { Review } from '#runs/host/start.ts';
+import type { UserDecisions } from '#runs/host/start.ts';
 import { readDelay } from '#runs/inspect/timing/delays.ts';
 import { agentFilesOfRun, reportFoundFiles } from '#runs/prepare/agent-files.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
@@ -45,7 +45,7 @@ interface Invocation {
 
 const STATUS_TIMEOUT_MS = 1_000;
 
-function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
+function runOptionsOf(flags: RunFlags, review?: UserDecisions): RunOptions {
   return {
     budget: budgetOf(flags),
     keep: flags.keep === true,
@@ -56,13 +56,13 @@ function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
 }
 
 /** Executes a run, shows its progress and report, and sets the exit code. With `--detach`, only starts it. */
-export async function startRun(run: PlannedRun, invocation: Invocation, review?: Review): Promise<void> {
+export async function startRun(run: PlannedRun, invocation: Invocation, review?: UserDecisions): Promise<void> {
   await sayAgentFiles(run, invocation);
   return startShownRun(run, invocation, review);
 }
 
 /** Starts a run whose agent files and their notices the caller has already shown. */
-export async function startShownRun(run: PlannedRun, invocation: Invocation, review?: Review): Promise<void> {
+export async function startShownRun(run: PlannedRun, invocation: Invocation, review?: UserDecisions): Promise<void> {
   const { context, flags } = invocation;
   const options = runOptionsOf(flags, review);
   if (!flags.detach) {

@@ -14,7 +14,7 @@ import { LONG_TIMEOUT } from '../../record/host-wait.ts';
 import { encodeSettings } from '../../record/settings.ts';
 import { checkUnattendedKeys, requiredLevel } from '../../record/unattended-keys.ts';
 import type { Admission } from '../port.ts';
-import { limitsAtStart, type StartOptions, startCommand } from '../start.ts';
+import { limitsAtStart, type RunStartOptions, startCommand } from '../start.ts';
 
 /** The `Admission` of a run that stays on this machine. */
 export function admissionOf(
@@ -43,7 +43,7 @@ export async function takenNames(run: PlannedRun, swarmRoot: string, context: Ru
 export async function checkRunLevel(
   client: ClusterClient,
   run: PlannedRun,
-  options: Omit<StartOptions, 'warn'> & { readonly startsSwarm: boolean },
+  options: Omit<RunStartOptions, 'warn'> & { readonly startsSwarm: boolean },
 ): Promise<void> {
   const given = [
     { ...limitsAtStart(run, options.budget), ...run.goal, ...present({ attachments: run.attachments }) },

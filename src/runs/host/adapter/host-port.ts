@@ -9,12 +9,12 @@ import type { RunStore } from '../../read/run-store.ts';
 import type { RunEvent } from '../../record/events.ts';
 import { worktreesOf } from '../../record/settings.ts';
 import { withRunClient } from '../connect.ts';
-import type { Delivery, HostPort, RunConnection, Workplace, WorkplaceOptions } from '../port.ts';
+import type { HostPort, LandingReport, RunConnection, Workplace, WorkplaceOptions } from '../port.ts';
 import { readPatches } from '../report.ts';
 import type { RunHost } from '../run-options.ts';
-import { RealWorkplace, type Surroundings } from './workplace.ts';
+import { type HostResources, RealWorkplace } from './workplace.ts';
 
-type PortOptions = Surroundings & Pick<RunHost, 'onEvent' | 'signal'>;
+type PortOptions = HostResources & Pick<RunHost, 'onEvent' | 'signal'>;
 
 export class RealHostPort implements HostPort {
   readonly #options: PortOptions;
@@ -40,7 +40,7 @@ export class RealHostPort implements HostPort {
     return withRunClient(context, entry, (client) => use({ client, folder: entry.log.folder, runId: entry.run.id }));
   }
 
-  async deliver({ settings }: PlannedRun, store: RunStore): Promise<Delivery> {
+  async deliver({ settings }: PlannedRun, store: RunStore): Promise<LandingReport> {
     const { context, onEvent, signal, withPatches } = this.#options;
     const landing = landingOf(await landOnReturn(context, store, { onEvent, settings, signal }));
     const tasks = await store.tasks();

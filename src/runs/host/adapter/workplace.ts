@@ -24,7 +24,7 @@ import { pushResult } from '#work/worktree/result/remote.ts';
 import { readResultTip } from '#work/worktree/result/result-branch.ts';
 import { repairSharedState } from '#work/worktree/shared-state/guard.ts';
 import type { Lander } from '../../land/landing.ts';
-import { type Ending, isInterrupted, landingOf } from '../../land/landing-outcome.ts';
+import { isInterrupted, landingOf, type RunEnding } from '../../land/landing-outcome.ts';
 import { runBudgetWarnings } from '../../prepare/budget-warnings.ts';
 import { placeRun, type RunPlacement } from '../../prepare/placement.ts';
 import type { PlannedRun } from '../../prepare/plan.ts';
@@ -39,7 +39,7 @@ import { chooseSharing, isShared, memberSwarmFor } from '../../submit/sharing.ts
 import { planCheck } from '../check-task.ts';
 import { archiveRun } from '../clean-up.ts';
 import { nightWarning } from '../night-check.ts';
-import type { Admission, HostClient, Landed, Workplace, WorkplaceOptions } from '../port.ts';
+import type { Admission, HostClient, LandingEnd, Workplace, WorkplaceOptions } from '../port.ts';
 import { readPatches } from '../report.ts';
 import type { RunOptions } from '../run-options.ts';
 import { whyOtherLogin } from '../stand-in.ts';
@@ -48,7 +48,7 @@ import { recordWaits } from '../wait-recorder.ts';
 import { admissionOf, checkRunLevel, takenNames } from './admission.ts';
 
 /** What the process of a host provides for all its tenures. */
-export interface Surroundings extends Pick<RunOptions, 'budget' | 'keep' | 'notify' | 'withPatches'> {
+export interface HostResources extends Pick<RunOptions, 'budget' | 'keep' | 'notify' | 'withPatches'> {
   readonly context: RunContext;
   /** Resolves when the workers are to be killed without a grace period. */
   readonly halted: Promise<void>;
@@ -67,7 +67,7 @@ const loadLanding = () => import('../../land/landing.ts');
 export class RealWorkplace implements Workplace {
   readonly planCheck = planCheck;
   readonly #run: PlannedRun;
-  readonly #options: Surroundings & WorkplaceOptions;
+  readonly #options: HostResources & WorkplaceOptions;
   readonly #folder: SwarmFolder;
   #launch: Launch | undefined;
   /** The lander, and the store with which it was opened. Absent for a run without worktrees. */
@@ -76,7 +76,7 @@ export class RealWorkplace implements Workplace {
   /** How far the run has come in the log. A directory whose run is `absent` is removed at the end. */
   #inLog: 'absent' | 'possibly' | 'ended';
 
-  constructor(run: PlannedRun, options: Surroundings & WorkplaceOptions) {
+  constructor(run: PlannedRun, options: HostResources & WorkplaceOptions) {
     this.#run = run;
     this.#options = options;
     this.#folder = runFolderOf(options.context.project, run.key);
@@ -166,7 +166,7 @@ export class RealWorkplace implements Workplace {
     if (warning !== undefined) context.warn(warning);
   }
 
-  async land(endingNow: () => Ending, stopped: readonly TaskJson[]): Promise<Landed> {
+  async land(endingNow: () => RunEnding, stopped: readonly TaskJson[]): Promise<LandingEnd> {
     const { context, withPatches } = this.#options;
     // The settings of the run then name another checkout of the repository.
     if (this.#landing !== undefined && this.missingCheckout() !== undefined)

@@ -23,35 +23,35 @@ import { isRetriable } from '#base/time/request-retry.ts';
 import { clip } from '#base/values/text.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
-import type { Done, FoundRun } from '../steps.ts';
+import type { FoundRun, HostStepValue } from '../steps.ts';
 import type {
   Alarm,
+  AlarmEffect,
   Holding,
   HostEvent,
+  HostOutcome,
+  HostPhase,
   HostState,
-  Interruption,
+  HostStep,
+  HostStepEnd,
+  HostTransition,
   Lost,
-  Outcome,
-  Phase,
-  Step,
-  StepResult,
   Stopping,
-  Transition,
 } from './state.ts';
 
 type Identity = Pick<HostState, 'machine' | 'origin' | 'role' | 'runName'>;
 type In<Kind extends Holding['kind']> = Extract<Holding, { readonly kind: Kind }>;
 
 /** The first transition of a host. A host with the duty to `deliver` is started for a run that a stand-in has finished. */
-export function begin(identity: Identity, duty: 'host' | 'deliver'): Transition {
+export function begin(identity: Identity, duty: 'host' | 'deliver'): HostTransition {
   const state = fresh(identity);
   return duty === 'deliver' ? enter(state, { kind: 'returning' }, { kind: 'find' }) : start(state);
 }
 
 /** Advances the host. The result of a step leads to the next step; an alarm can only cut the current one short. */
-export function next(state: HostState, event: StepResult): Transition;
-export function next(state: HostState, event: Alarm): Transition<Interruption>;
-export function next(state: HostState, event: HostEvent): Transition<Step | Interruption> {
+export function next(state: HostState, event: HostStepEnd): HostTransition;
+export function next(state: HostState, event: Alarm): HostTransition<AlarmEffect>;
+export function next(state: HostState, event: HostEvent): HostTransition<HostStep | AlarmEffect> {
   switch (event.kind) {
     case 'interrupted':
     case 'obstructed':
@@ -66,7 +66,7 @@ export function next(state: HostState, event: HostEvent): Transition<Step | Inte
   }
 }
 
-function onDone(state: HostState, done: Done): Transition {
+function onDone(state: HostState, done: HostStepValue): HostTransition {
   const { phase } = state;
   switch (phase.kind) {
     case 'starting':
@@ -100,19 +100,19 @@ function onDone(state: HostState, done: Done): Transition {
   }
 }
 
-function stepStarting(state: HostState, done: Done): Transition {
+function stepStarting(state: HostState, done: HostStepValue): HostTransition {
   const { held, isShared } = valueIn(done, 'start');
   const granted = isShared ? state : { ...state, role: 'local' as const, mayReturn: false };
   return enter(granted, { kind: 'queueing', held }, { kind: 'queue', isShared });
 }
 
-function stepWorking(state: HostState, { held }: In<'working'>): Transition {
+function stepWorking(state: HostState, { held }: In<'working'>): HostTransition {
   // Draining pauses the run, which a host that has lost it must not do.
   const drains = state.stop !== undefined && state.stop.dismissal === undefined;
   return drains ? enter(state, { kind: 'draining', held }, { kind: 'drain' }) : close(state, { held });
 }
 
-function stepClosing(state: HostState, { held }: In<'closing'>, done: Done): Transition {
+function stepClosing(state: HostState, { held }: In<'closing'>, done: HostStepValue): HostTransition {
   const { isComplete, isStoppedByOther, run, tasks } = valueIn(done, 'close');
   // The log refuses a stale fence in the same way whether the run has stopped or has another host.
   const isReplaced = state.role !== 'local' && run.fence !== held.fence;
@@ -123,7 +123,7 @@ function stepClosing(state: HostState, { held }: In<'closing'>, done: Done): Tra
   return enter(state, { kind: 'landing', held, isComplete }, { kind: 'land', isComplete, isHalted, tasks });
 }
 
-function stepLanding(state: HostState, { held, isComplete }: In<'landing'>, done: Done): Transition {
+function stepLanding(state: HostState, { held, isComplete }: In<'landing'>, done: HostStepValue): HostTransition {
   const { isInterrupted, ...delivery } = valueIn(done, 'land');
   const finishing = { kind: 'finishing', held } as const;
   if (!isComplete) return enter(state, finishing, { kind: 'finish', command: undefined, delivery });
@@ -131,7 +131,7 @@ function stepLanding(state: HostState, { held, isComplete }: In<'landing'>, done
   return enter(state, finishing, { kind: 'finish', command: isInterrupted ? 'stop-run' : 'finish-run', delivery });
 }
 
-function stepFailing(state: HostState, { error, held }: In<'failing'>, done: Done): Transition {
+function stepFailing(state: HostState, { error, held }: In<'failing'>, done: HostStepValue): HostTransition {
   const abandoning = { kind: 'abandoning', error, held, ...valueIn(done, 'explain') } as const;
   // Other machines continue a shared run whose host is cut off. A failure after a takeover may be that of this machine,
   // so the next member tries.
@@ -140,13 +140,13 @@ function stepFailing(state: HostState, { error, held }: In<'failing'>, done: Don
   return enter(state, abandoning, { kind: 'abandon' });
 }
 
-function stepStopping(state: HostState, { held, outcome }: Stopping): Transition {
+function stepStopping(state: HostState, { held, outcome }: Stopping): HostTransition {
   if (outcome.kind === 'report' || !state.mayReturn) return end(state, outcome);
   const fence = held?.fence ?? (state.origin.kind === 'takeover' ? state.origin.fence : undefined);
   return enter(state, { kind: 'lost', error: outcome.error, fence }, { kind: 'awaitLog' });
 }
 
-function stepLost(state: HostState, { error, fence }: Lost, done: Done): Transition {
+function stepLost(state: HostState, { error, fence }: Lost, done: HostStepValue): HostTransition {
   const found = valueIn(done, 'awaitLog');
   const { level, run } = found;
   const standsInFor = run.sharing?.standsInFor;
@@ -159,7 +159,7 @@ function stepLost(state: HostState, { error, fence }: Lost, done: Done): Transit
 }
 
 /** A step has thrown. */
-function onFailure(state: HostState, cause: unknown): Transition {
+function onFailure(state: HostState, cause: unknown): HostTransition {
   const { phase, stop } = state;
   switch (phase.kind) {
     case 'failing':
@@ -188,7 +188,7 @@ function isLoss({ origin, phase, stop }: HostState, error: unknown): boolean {
   return origin.kind === 'resumed' && hasCode(error, 'WRONG_STATE');
 }
 
-function onAlarm(state: HostState, alarm: Alarm): Transition<Interruption> {
+function onAlarm(state: HostState, alarm: Alarm): HostTransition<AlarmEffect> {
   const { phase, role, stop } = state;
   const ignored = { state, step: { kind: 'none' } } as const;
   // Once a step has failed, only an interrupt changes whether the host returns.
@@ -215,7 +215,7 @@ function onAlarm(state: HostState, alarm: Alarm): Transition<Interruption> {
   }
 }
 
-function dismiss(state: HostState, error: SwarmError): Transition<Interruption> {
+function dismiss(state: HostState, error: SwarmError): HostTransition<AlarmEffect> {
   return { state: { ...state, stop: { dismissal: error, ...state.stop } }, step: { kind: 'dismiss', error } };
 }
 
@@ -223,18 +223,18 @@ function fresh({ machine, origin, role, runName }: Identity): HostState {
   return { machine, origin, role, runName, phase: { kind: 'starting' }, mayReturn: role === 'shared' };
 }
 
-function start(state: HostState, takesBack?: FoundRun): Transition {
+function start(state: HostState, takesBack?: FoundRun): HostTransition {
   // The roster of the run describes the starting machine, whose client and agent files a stand-in may lack.
   return enter(state, { kind: 'starting' }, { kind: 'start', usesMembers: state.role === 'stand-in', takesBack });
 }
 
-function close(state: HostState, { held }: { readonly held: RunFence }): Transition {
+function close(state: HostState, { held }: { readonly held: RunFence }): HostTransition {
   if (state.stop?.dismissal !== undefined) return onFailure(state, state.stop.dismissal);
   return enter(state, { kind: 'closing', held }, { kind: 'close' });
 }
 
 /** Shuts down after a failure. If a resume can overcome it, the error says so. */
-function giveUp(state: HostState, { error: cause, held, isCheckoutGone }: In<'abandoning'>): Transition {
+function giveUp(state: HostState, { error: cause, held, isCheckoutGone }: In<'abandoning'>): HostTransition {
   const reason = state.stop?.reason;
   // A step that needs the missing checkout fails in git or in the file system.
   const error = isCheckoutGone && isCode(cause, 'ENOENT') ? asSwarmError(cause, 'BAD_INPUT') : cause;
@@ -247,27 +247,30 @@ function giveUp(state: HostState, { error: cause, held, isCheckoutGone }: In<'ab
   return shutDown(state, { kind: 'error', error: reworded(error, `${reason ?? error.message}; ${remedy}`) });
 }
 
-function shutDown(state: HostState, outcome: Outcome): Transition {
+function shutDown(state: HostState, outcome: HostOutcome): HostTransition {
   const held = 'held' in state.phase ? state.phase.held : undefined;
   return enter(state, { kind: 'stopping', held, outcome }, { kind: 'shutDown' });
 }
 
 /** Continues with a run that still belongs to the user of this machine. */
-function reclaim(state: HostState, found: FoundRun): Transition {
+function reclaim(state: HostState, found: FoundRun): HostTransition {
   const { run } = found;
   if (run.endedAt !== null) return enter(state, { kind: 'delivering' }, { kind: 'deliver' });
   return start(fresh({ ...state, origin: { kind: 'takeover', fence: run.fence } }), found);
 }
 
-function end(state: HostState, outcome: Outcome): Transition {
+function end(state: HostState, outcome: HostOutcome): HostTransition {
   return { state, step: { kind: 'end', outcome } };
 }
 
-function enter(state: HostState, phase: Phase, step: Step): Transition {
+function enter(state: HostState, phase: HostPhase, step: HostStep): HostTransition {
   return { state: { ...state, phase }, step };
 }
 
-function valueIn<Kind extends Done['kind']>(done: Done, kind: Kind): Extract<Done, { kind: Kind }>['value'] {
+function valueIn<Kind extends HostStepValue['kind']>(
+  done: HostStepValue,
+  kind: Kind,
+): Extract<HostStepValue, { kind: Kind }>['value'] {
   invariant(done.kind === kind, `expected the result of ${kind}, got that of ${done.kind}`);
   return done.value as never;
 }

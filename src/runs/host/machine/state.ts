@@ -2,26 +2,26 @@
 
 import type { SwarmError } from '#base/errors/errors.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
-import type { Action, Done, HostReport } from '../steps.ts';
+import type { HostAction, HostReport, HostStepValue } from '../steps.ts';
 
 /**
  * - `local`: the run stays on this machine, and stops with its host.
  * - `shared`: other machines work for the run. The host renews a lease, may lose the run, and then tries to get it back.
  * - `stand-in`: the host replaces a lost one on another machine. No user has asked for it, so it never insists.
  */
-export type Role = 'local' | 'shared' | 'stand-in';
+export type HostRole = 'local' | 'shared' | 'stand-in';
 
 /** How a host comes to its run: a user starts it, a user resumes it, or the host replaces the one that has `fence`. */
-export type Origin = { readonly kind: 'new' | 'resumed' } | { readonly kind: 'takeover'; readonly fence: number };
+export type HostOrigin = { readonly kind: 'new' | 'resumed' } | { readonly kind: 'takeover'; readonly fence: number };
 
 export interface HostState {
   /** The name of this machine in the log. */
   readonly machine: string;
   /** The id of the run, or the id that is proposed for a new one. */
   readonly runName: string;
-  readonly role: Role;
-  readonly origin: Origin;
-  readonly phase: Phase;
+  readonly role: HostRole;
+  readonly origin: HostOrigin;
+  readonly phase: HostPhase;
   /** Present once the host has been told to stop. */
   readonly stop?: Stop | undefined;
   /** Whether the host will try to get its run back if it loses it. */
@@ -37,7 +37,7 @@ interface Stop {
 }
 
 /** What the host is doing. Each phase has one step in progress. */
-export type Phase = Starting | Holding | Stopping | Lost | Returning;
+export type HostPhase = Starting | Holding | Stopping | Lost | Returning;
 
 /** The workers start, and the log is asked for the run. */
 interface Starting {
@@ -69,7 +69,7 @@ type Activity =
 export interface Stopping {
   readonly kind: 'stopping';
   readonly held?: RunFence | undefined;
-  readonly outcome: Outcome;
+  readonly outcome: HostOutcome;
 }
 
 /** The host has lost its run, and waits for the log to say what has become of it. */
@@ -86,14 +86,14 @@ interface Returning {
   readonly kind: 'returning' | 'delivering';
 }
 
-export type Outcome =
+export type HostOutcome =
   | { readonly kind: 'report'; readonly report: HostReport }
   | { readonly kind: 'error'; readonly error: unknown };
 
-export type Step = Action | { readonly kind: 'end'; readonly outcome: Outcome };
+export type HostStep = HostAction | { readonly kind: 'end'; readonly outcome: HostOutcome };
 
 /** The end of the step in progress: its value, or its error. */
-export type StepResult = Done | { readonly kind: 'failed'; readonly error: unknown };
+export type HostStepEnd = HostStepValue | { readonly kind: 'failed'; readonly error: unknown };
 
 /** An event that may come at any time in a tenure, while a step is in progress. */
 export type Alarm =
@@ -108,17 +108,17 @@ export type Alarm =
   /** The instances of this machine are down for good, so that waiting for the network would not help. */
   | { readonly kind: 'swarm-failed'; readonly error: SwarmError };
 
-export type HostEvent = Alarm | StepResult;
+export type HostEvent = Alarm | HostStepEnd;
 
-/** What an alarm does to the step in progress, which still ends with a `StepResult`. */
-export type Interruption =
+/** What an alarm does to the step in progress, which still ends with a `HostStepEnd`. */
+export type AlarmEffect =
   | { readonly kind: 'none' }
   /** Aborts its waits. The user is warned of a `reason`. */
   | { readonly kind: 'abort'; readonly reason?: string }
   /** Makes it fail with `error` if it waits for the log. `dismiss` also aborts its other waits. */
   | { readonly kind: 'fail' | 'dismiss'; readonly error: SwarmError };
 
-export interface Transition<Next = Step> {
+export interface HostTransition<Next = HostStep> {
   readonly state: HostState;
   readonly step: Next;
 }

@@ -7,7 +7,7 @@ import { hasEnded } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import { hostRun } from '#runs/host/loop.ts';
 import type { RunReport } from '#runs/host/report.ts';
-import type { HostOptions } from '#runs/host/run-options.ts';
+import type { HostLoopOptions } from '#runs/host/run-options.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import type { ClientOptions } from '#swarm/client/client.ts';
@@ -115,7 +115,7 @@ export class HostProcess {
     world: HostWorld,
     site: HostSite,
     run: PlannedRun,
-    options: Partial<Pick<HostOptions, 'budget' | 'review'>> = {},
+    options: Partial<Pick<HostLoopOptions, 'budget' | 'review'>> = {},
   ) {
     this.id = nodeId(`${site.name}-host`);
     this.world = world;
@@ -149,7 +149,7 @@ export class HostProcess {
     this.site.onEvent?.(event);
   };
 
-  async #host(options: Partial<HostOptions>): Promise<RunReport> {
+  async #host(options: Partial<HostLoopOptions>): Promise<RunReport> {
     const { clock, onEvent, random, run, signal, site } = this;
     await this.step('launch');
     const warn = (text: string): void => onEvent({ type: 'warning', text });

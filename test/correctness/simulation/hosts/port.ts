@@ -8,15 +8,15 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { CheckedRun } from '#runs/host/check-task.ts';
 import type {
   Admission,
-  Delivery,
   HostClient,
   HostPort,
+  LandingReport,
   RunConnection,
   Workplace,
   WorkplaceOptions,
 } from '#runs/host/port.ts';
 import { Lander } from '#runs/land/landing.ts';
-import { type Ending, isInterrupted, landingOf } from '#runs/land/landing-outcome.ts';
+import { isInterrupted, landingOf, type RunEnding } from '#runs/land/landing-outcome.ts';
 import { isLandingDue } from '#runs/land/landing-rule.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import type { RunStore } from '#runs/read/run-store.ts';
@@ -51,7 +51,7 @@ export class SimulatedPort implements HostPort {
     });
   }
 
-  async deliver(_run: PlannedRun, store: RunStore): Promise<Delivery> {
+  async deliver(_run: PlannedRun, store: RunStore): Promise<LandingReport> {
     const process = this.#process;
     const isDue = isLandingDue(await store.run(), { wantsPullRequest: false });
     const lander = isDue
@@ -166,7 +166,7 @@ class SimulatedWorkplace implements Workplace {
     return this.#process.step('announce');
   }
 
-  async land(ending: () => Ending, stopped: readonly TaskJson[]) {
+  async land(ending: () => RunEnding, stopped: readonly TaskJson[]) {
     await this.#process.step('land');
     if (this.#lander === undefined) return { isInterrupted: false, tasks: stopped };
     await this.#crew?.drain();

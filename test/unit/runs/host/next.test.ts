@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
 import { begin, next } from '#runs/host/machine/next.ts';
-import type { Alarm, Origin, Role, Step, StepResult } from '#runs/host/machine/state.ts';
+import type { Alarm, HostOrigin, HostRole, HostStep, HostStepEnd } from '#runs/host/machine/state.ts';
 
 const held = { runId: 'r', fence: 5 };
 const CUT_OFF = new SwarmError('TIMEOUT', 'no response');
@@ -18,26 +18,26 @@ const standIn = (standsInFor: string) => ({ fence: 9, sharing: { standsInFor } }
 
 interface Row {
   readonly why: string;
-  readonly role: Role;
-  readonly origin?: Origin;
+  readonly role: HostRole;
+  readonly origin?: HostOrigin;
   readonly duty?: 'deliver';
   /** The alarms that come during the first step of each kind. */
-  readonly alarms?: Partial<Record<Step['kind'], readonly Alarm[]>>;
+  readonly alarms?: Partial<Record<HostStep['kind'], readonly Alarm[]>>;
   /** The error of the first step of each kind, or what replaces fields of its usual value. */
-  readonly results?: Partial<Record<Step['kind'], object>>;
+  readonly results?: Partial<Record<HostStep['kind'], object>>;
   /** The steps, each followed by its interruptions, and the code of the final error or `report`. */
   readonly steps: string;
 }
 
 function play({ alarms = {}, duty, origin, results = {}, role }: Row): string {
-  const usual: Partial<Record<Step['kind'], object>> = {
+  const usual: Partial<Record<HostStep['kind'], object>> = {
     start: { held, isShared: role !== 'local' },
     close: { isComplete: true, isStoppedByOther: false, run: { fence: 5, state: 'running' }, tasks: [] },
     land: { isInterrupted: false },
     explain: { isCheckoutGone: false },
     awaitLog: found({}),
   };
-  const start: Origin = origin ?? (role === 'stand-in' ? { kind: 'takeover', fence: 3 } : { kind: 'new' });
+  const start: HostOrigin = origin ?? (role === 'stand-in' ? { kind: 'takeover', fence: 3 } : { kind: 'new' });
   let { state, step } = begin({ machine: 'laptop', origin: start, role, runName: 'r' }, duty ?? 'host');
   const [words, seen] = [[] as string[], new Set<string>()];
   while (step.kind !== 'end') {
@@ -52,13 +52,13 @@ function play({ alarms = {}, duty, origin, results = {}, role }: Row): string {
     const given = isFirst ? results[step.kind] : undefined;
     const value = { ...usual[step.kind], ...given };
     const result = given instanceof Error ? { kind: 'failed', error: given } : { kind: step.kind, value };
-    ({ state, step } = next(state, result as StepResult));
+    ({ state, step } = next(state, result as HostStepEnd));
   }
   const { outcome } = step;
   return `${words.join(' ')}: ${outcome.kind === 'report' ? 'report' : (outcome.error as SwarmError).code}`;
 }
 
-function nameOf(step: Step): string {
+function nameOf(step: HostStep): string {
   if (step.kind === 'finish') return step.command ?? 'finish';
   if (step.kind === 'start') return step.usesMembers ? 'join' : step.kind;
   return step.kind === 'land' && step.isHalted ? 'land-halted' : step.kind;
