@@ -8,8 +8,13 @@ export function dayOf(at: number): string {
 
 /** `2026-12-23 17:03`. `at`: wall clock in ms. */
 export function momentOf(at: number): string {
+  return `${dayOf(at)} ${timeOf(at)}`;
+}
+
+/** `17:03`. `at`: wall clock in ms. */
+export function timeOf(at: number): string {
   const date = new Date(at);
-  return `${dayOf(at)} ${two(date.getHours())}:${two(date.getMinutes())}`;
+  return `${two(date.getHours())}:${two(date.getMinutes())}`;
 }
 
 function two(value: number): string {

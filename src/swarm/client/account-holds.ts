@@ -1,7 +1,7 @@
 /** Describes accounts that are paused by a usage limit or an expired login, and workers that stand aside. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { dayOf, momentOf } from '#base/time/local-time.ts';
+import { dayOf, momentOf, timeOf } from '#base/time/local-time.ts';
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import { holdText } from '#views/hold-text.ts';
 
@@ -20,6 +20,6 @@ export function holdLines(holds: readonly Hold[] | undefined, now: number): read
 /** `14:00`, or `2026-12-24 14:00` on another day. */
 function localTime(at: number, now: number): string {
   // A limit that ends within a minute has not ended yet.
-  const moment = momentOf(Math.ceil(at / 60_000) * 60_000);
-  return moment.replace(`${dayOf(now)} `, '');
+  const end = Math.ceil(at / 60_000) * 60_000;
+  return dayOf(end) === dayOf(now) ? timeOf(end) : momentOf(end);
 }
