@@ -22,6 +22,7 @@ test.each([
   { why: 'the hold decides, whatever the reason says', task: holding('content'), isHeld: true },
   { why: 'the reason is enough without holds', task: { reason: heldBackReason('a.ts:7: a token') }, isHeld: true },
   { why: 'so is that of a release, in any state', task: { state: 'queued', reason: 'held back: a.ts' }, isHeld: true },
+  { why: 'a dropped task keeps its secret', task: { ...holding('content'), state: 'cancelled' }, isHeld: true },
   { why: 'other holds hide nothing', task: holding('review'), isHeld: false },
   { why: 'approved content is shown', task: { ...holding('content'), state: 'completed' }, isHeld: false },
 ] as const)('held-back content: $why', ({ isHeld, task }) => {

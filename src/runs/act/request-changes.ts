@@ -54,7 +54,7 @@ function takesAnswer(task: TaskDetail): boolean {
  */
 export function reviewMessages(
   comments: readonly LineComment[],
-  task: Pick<TaskDetail, 'code' | 'evidence' | 'reason' | 'state'>,
+  task: Pick<TaskDetail, 'evidence' | 'reason' | 'state'>,
 ): readonly string[] {
   const messages: string[] = [];
   for (const comment of comments) {

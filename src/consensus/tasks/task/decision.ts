@@ -29,8 +29,9 @@ export function waitsForPerson(task: Pick<TaskJson, 'reason' | 'state'>, place: 
  * Whether the task's changes may contain a secret, and so must stay out of logs and messages. A log below level 6 has no
  * holds, and says so only in the reason.
  */
-export function isHeldBack(task: Pick<TaskJson, 'code' | 'evidence' | 'reason' | 'state'>): boolean {
-  const holds = task.state === 'parked' && task.code === 'NEEDS_APPROVAL' ? (task.evidence?.holds ?? []) : [];
+export function isHeldBack(task: Pick<TaskJson, 'evidence' | 'reason' | 'state'>): boolean {
+  // A task that was dropped, or is being revised, still has the content.
+  const holds = task.state === 'completed' ? [] : (task.evidence?.holds ?? []);
   return holds.some(({ kind }) => kind === 'content') || isHeldBackReason(task.reason);
 }
 
