@@ -46,6 +46,7 @@ function withTask(pair: string): string {
 /** Values of every type, and the bounds of the limits. */
 const VALUES = [
   'findings',
+  'gitlab',
   ...['null', 'true', 'false', '""', '" "', '[]', '{}', '[[]]', '[null]', '[""]', '[a]', '[a, a]', '[1, true]'],
   ...['-1', '0', '1', '1.5', '"1"', '99', '100', '101', '10000', '10001', '604800', '604801', '1e6', '1e12', '1e13'],
   ...[
