@@ -143,8 +143,9 @@ export function usageSettings({ usage }: Pick<GoalPlan, 'usage'>): readonly Sett
 }
 
 /** The file of a plan, with the cost of planning. */
-export function fileSetting(plan: Pick<GoalPlan, 'usage'>, file: string): Setting {
-  return ['file', [file, ...usageSettings(plan).map(([, cost]) => `planning cost ${cost}`)].join('; ')];
+export function fileSetting({ usage }: Pick<GoalPlan, 'usage'>, file: string): Setting {
+  if (usage === undefined || isNothing(usage)) return ['file', file];
+  return ['file', `${file}; planning cost ${usage.costMicros === 0 ? 'unknown' : costText(usage)}`];
 }
 
 /** What each agent will be told. Every line of a text is indented, so that it cannot pass for one of ours. */
