@@ -73,13 +73,30 @@ export function readFinalMessage(message: string): FinalMessage {
   const sections = sectionsOf(lines);
   const [first] = sections;
   const opens = sections.length === 1 && first?.at === 0 && first.marker !== 'TESTS';
-  const closing = opens ? sections : sections.slice(sections.findLastIndex((one) => proseIn(one).length > 0) + 1);
+  const closing = opens ? sections : closingSections(sections);
   const proposal = sections.findLast(({ marker }) => marker === 'COMMIT');
   const upToConcern = sectionsOf(all).findLast(({ marker }) => marker === 'COMMIT');
   const commit = upToConcern === undefined ? commitInLastBlock(lines) : textOf(upToConcern);
   const body = joined(lines.slice(0, Math.min(closing[0]?.at ?? lines.length, proposal?.at ?? lines.length)));
   const result = resultOf(closing, body);
   return present({ result, commit, doubt: result === undefined ? doubtOf(lines, sections) : undefined });
+}
+
+/**
+ * Whether a message that may have been cut off states its result. Unlike `readFinalMessage`, this rejects `TESTS:` alone,
+ * an unclosed code block, and a `DONE:` that opens a report of progress.
+ */
+export function hasExplicitResult(message: string): boolean {
+  const { lines, openFence } = withFences(textsOf(message));
+  const sections = sectionsOf(withoutConcerns(lines));
+  const opens = sections.length === 1 && sections[0]?.at === 0 && !/^\W*DONE\W*:/.test(lines[0]?.text ?? '');
+  const counted = opens ? sections : closingSections(sections);
+  return openFence === undefined && counted.some(({ marker }) => marker in STATUSES || marker === 'COMMIT');
+}
+
+/** The sections that no ordinary text follows. */
+function closingSections(sections: readonly Section[]): readonly Section[] {
+  return sections.slice(sections.findLastIndex((one) => proseIn(one).length > 0) + 1);
 }
 
 /**
@@ -224,13 +241,17 @@ function joined(lines: readonly Line[]): string {
 }
 
 function parseLines(message: string): readonly Line[] {
+  return withFences(textsOf(message)).lines;
+}
+
+function textsOf(message: string): readonly string[] {
   const texts = withoutColors(message)
     .trimEnd()
     .split(/\r\n?|[\n\u2028\u2029]/)
     .map((text) => text.trimEnd());
   if (isDenialNotice(texts.at(-1) ?? '')) texts.pop();
   const first = texts.findIndex((text) => text !== '');
-  return withFences(texts.slice(Math.max(0, first))).lines;
+  return texts.slice(Math.max(0, first));
 }
 
 function withoutColors(text: string): string {

@@ -6,7 +6,13 @@ import { OutputTail } from '#base/shell/output.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import { type AgentResult, RESULT_STATUSES } from '#consensus/tasks/task/evidence.ts';
-import { isMarkerLine, isStop, joinedConcerns, readFinalMessage } from '#definitions/agents/final-message.ts';
+import {
+  hasExplicitResult,
+  isMarkerLine,
+  isStop,
+  joinedConcerns,
+  readFinalMessage,
+} from '#definitions/agents/final-message.ts';
 import { LongMessage } from '#definitions/agents/long-message.ts';
 import { quotedPath } from '../worktree/conflicts/conflict-text.ts';
 import type { Execution, ExecutionResult, JsonSchema } from './port.ts';
@@ -113,7 +119,9 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
   const { abandoned = [], isSilent } = answer;
   const ending = reportedEnding(answer);
   if (isStop(ending.result)) return ending;
-  if (answer.needsMarker && ending.result === undefined) return { ...ending, doubt: isSilent ? 'silent' : 'unmarked' };
+  if (answer.needsMarker && !(ending.result && hasExplicitResult(answer.text))) {
+    return { output: ending.output, doubt: isSilent ? 'silent' : 'unmarked' };
+  }
   const isUnreported = isSilent === true && ending.result === undefined && ending.doubt === undefined;
   return { ...ending, ...(isUnreported && { doubt: 'silent' }), ...(abandoned.length > 0 && { abandoned }) };
 }

@@ -1,11 +1,18 @@
 // An agent of the Agent Client Protocol that follows the script in the JSON file of its first argument (`AcpScript` in
 // acp.ts). It appends each message that it receives to that path with `.log`.
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 const path = process.argv[2];
-const { answers = {}, banner, ignores = [], roles = {}, turns = [] } = JSON.parse(readFileSync(path, 'utf8'));
+const {
+  answers = {},
+  banner,
+  ignores = [],
+  replaysLate,
+  roles = {},
+  turns = [],
+} = JSON.parse(readFileSync(path, 'utf8'));
 const waiting = new Map();
 let sessionId = `session/${process.pid}`;
 let onCancel;
@@ -30,6 +37,7 @@ async function call({ options = ['allow_always', 'allow_once', 'reject_always', 
   if (result.outcome.optionId?.startsWith('allow') && content !== undefined) writeFileSync(file, content);
   const output = [{ type: 'content', content: { type: 'text', text: 'its output' } }];
   update({ sessionUpdate: 'tool_call_update', ...toolCall, status: 'completed', content: output });
+  return result.outcome.optionId;
 }
 
 const STEPS = {
@@ -37,6 +45,11 @@ const STEPS = {
   update,
   call,
   request: (method) => request(method, {}),
+  confined: async (text, message) => {
+    const command = /`(\S+ -c) 'COMMAND'`/.exec(message)?.[1].concat(` '${text}'`);
+    if ((await call({ kind: 'execute', rawInput: { command } })) !== 'allow_once') return;
+    appendFileSync(`${path}.out`, spawnSync('sh', ['-c', command]).stdout);
+  },
   print: (text) => console.log(text),
   flood: async () => {
     for (const piece = 'x'.repeat(1 << 20); ; ) await new Promise((done) => process.stdout.write(piece, done));
@@ -58,7 +71,7 @@ function stepsFor(text) {
 async function prompt(params) {
   for (const step of stepsFor(params.prompt[0].text)) {
     if ('result' in step || 'error' in step) return step;
-    for (const [name, value] of Object.entries(step)) await STEPS[name](value);
+    for (const [name, value] of Object.entries(step)) await STEPS[name](value, params.prompt[0].text);
   }
   return { result: { stopReason: 'end_turn' } };
 }
@@ -66,7 +79,11 @@ async function prompt(params) {
 const METHODS = {
   initialize: () => ({ result: { protocolVersion: 1, agentCapabilities: { loadSession: true } } }),
   'session/new': () => ({ result: { sessionId } }),
-  'session/load': () => say('replayed\n\nDONE') ?? { result: {} },
+  'session/load': () => {
+    const replay = () => say('replayed\n\nDONE');
+    if (replaysLate) setImmediate(replay);
+    else replay();
+  },
   'session/prompt': prompt,
 };
 

@@ -15,6 +15,8 @@ export type AcpStep =
       readonly call?: object;
       /** The method of a request to the client. */
       readonly request?: string;
+      /** A command that it asks to run with the script of the sandbox, and then runs. */
+      readonly confined?: string;
       readonly print?: string;
       /** Prints a line without an end. */
       readonly flood?: true;
@@ -34,6 +36,8 @@ export interface AcpScript {
   readonly answers?: Readonly<Record<string, Answer>>;
   /** The methods that get no answer. */
   readonly ignores?: readonly string[];
+  /** Whether `session/load` replays the history after its answer. */
+  readonly replaysLate?: true;
   /** A line that precedes the first message. */
   readonly banner?: string;
 }
@@ -49,6 +53,8 @@ export interface ScriptedAgent {
   readonly executor: `acp:${string}`;
   /** The messages that its processes have received. */
   received(): readonly Received[];
+  /** The output of its `confined` commands. */
+  printed(): string;
   prompts(): readonly { readonly session: string | undefined; readonly text: string | undefined }[];
 }
 
@@ -65,6 +71,7 @@ export function scriptedAgent(folder: string, script: AcpScript): ScriptedAgent 
   return {
     executor: `acp: ${words.map(shellWord).join(' ')}`,
     received,
+    printed: () => readFileSync(`${path}.out`, 'utf8'),
     prompts: () =>
       received().flatMap(({ params }) =>
         params?.prompt ? { session: params.sessionId, text: params.prompt[0]?.text } : [],

@@ -8,7 +8,6 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { grantsOf, unsupportedRuleError } from '../../executors/agent-cli/grants.ts';
 import { hasShell } from '../../executors/denials.ts';
-import { confinesUnderAuto } from '../../executors/port.ts';
 import { loadCoders } from '../../executors/trust/role-trust.ts';
 import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
@@ -47,17 +46,14 @@ export async function whyTesterCannotExecute(choice: AgentChoice, setting: Teste
   const hasOwnCommands = commands === 'all' || (commands !== 'settings' && commands.some((one) => !/^git /.test(one)));
   // Codex runs any command in a sandbox of its own.
   if (hasOwnCommands || executor === 'codex') return undefined;
-  return whyNoSandbox(agent, { ...setting, executor });
+  return whyNoSandbox(agent, setting);
 }
 
 /** Why the tester has no sandbox in which it may run any command; undefined if it has one. */
 async function whyNoSandbox(agent: AgentDefinition, setting: TesterSetting): Promise<string | undefined> {
-  const { environment, executor, repository, sandbox } = setting;
+  const { environment, repository, sandbox } = setting;
   const { notice, unasked } = decideUnasked(agent, repository);
   if (!unasked) return notice ?? `${agent.source.path} does not have \`sandbox: auto\``;
-  const mode = sandboxModeOf(present({ sandbox }), agent);
-  if (mode === 'off') return 'the sandbox is turned off';
-  if (mode === 'auto' && !confinesUnderAuto(executor))
-    return 'an "acp:" agent may run any command only with "--sandbox strict", or as an agent with Bash that "tester: {agent: NAME}" names';
+  if (sandboxModeOf(present({ sandbox }), agent) === 'off') return 'the sandbox is turned off';
   return (await sandboxProblem(environment)) ?? pathProblem([repository]);
 }

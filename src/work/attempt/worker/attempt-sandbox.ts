@@ -4,6 +4,7 @@ import { makeTemporaryFolder, socketRoot } from '#base/shell/files.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { filesOf } from '#definitions/agents/definition.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { confinesUnderAuto, type Executor } from '../../executors/port.ts';
 import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { taskPolicy } from '../../executors/trust/task-confinement.ts';
@@ -47,9 +48,10 @@ export async function openSandbox(
 }
 
 /**
- * Whether mode `auto` confines this task. The command of a `run` task is the user's own and is not confined. The probe
- * comes last, because it starts a sandbox.
+ * Whether mode `auto` confines this task. The command of a `run` task is the user's own and is not confined. An `acp:`
+ * agent gets a confined shell only as a tester. The probe comes last, because it starts a sandbox.
  */
 async function needsSandbox(spec: TaskSpec, { environment, executor }: Settings): Promise<boolean> {
-  return isPrompt(spec) && confinesUnderAuto(executor.name) && (await sandboxProblem(environment)) === undefined;
+  const isConfinable = spec.role?.name === 'tester' ? !isPlainProgram(executor.name) : confinesUnderAuto(executor.name);
+  return isPrompt(spec) && isConfinable && (await sandboxProblem(environment)) === undefined;
 }

@@ -32,14 +32,15 @@ export class BudgetSupport {
 
   /** Returns `result`, or a failure that parks the task if it is an answer without the usage that a budget limits. */
   apply(execution: Execution, result: ExecutionResult): ExecutionResult {
-    if (this.#client.reports !== 'unknown' || result.outcome !== 'completed') return result;
+    // An agent that has said nothing may not have reached its model.
+    if (this.#client.reports !== 'unknown' || result.outcome !== 'completed' || result.doubt === 'silent')
+      return result;
     const { usage = NO_USAGE } = result;
     const before = this.#seen.get(modelOf(execution));
     const reported = { cost: before?.cost || usage.costMicros > 0, token: before?.token || tokensOf(usage) > 0 };
-    // An agent that has said nothing may not have reached its model.
-    const hasAnswered = result.doubt !== 'silent';
-    if (hasAnswered) this.#seen.set(modelOf(execution), reported);
-    const reason = this.#errorOf(execution, hasAnswered && result.usage === undefined ? NOTHING : reported);
+    // An answer without a result may be an error message, which shows nothing about other answers.
+    if (result.doubt === undefined) this.#seen.set(modelOf(execution), reported);
+    const reason = this.#errorOf(execution, result.usage === undefined ? NOTHING : reported);
     return reason === undefined ? result : { ...result, outcome: 'failed', reason, next: 'park' };
   }
 

@@ -6,6 +6,7 @@ import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
 import { failureOf, runProgram } from '#base/shell/program.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
+import { shortName } from '#consensus/tasks/machine/sites.ts';
 import { addUsage, NO_USAGE, usageSince } from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
@@ -130,7 +131,9 @@ class Attempt {
     const { agent, cwd } = this.#execution;
     const { configDirVariable, name } = this.#client;
     const configFolder = configDirVariable === undefined ? undefined : this.#environment()[configDirVariable];
-    return { executor: name, cwd, configFolder: configFolder ?? '', agent: agent.source.sha256 };
+    // The state is logged, and a command line may contain a key. Stored sessions of `exec:` have the whole line.
+    const executor = isPlainProgram(name) ? name : shortName(name);
+    return { executor, cwd, configFolder: configFolder ?? '', agent: agent.source.sha256 };
   }
 
   /**

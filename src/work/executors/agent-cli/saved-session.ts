@@ -44,7 +44,7 @@ const schema = z
     /** What earlier tasks have used in the session. */
     inherited: usage.optional(),
   })
-  .refine(({ executor, sessionId }) => (executor.startsWith('acp:') ? PROTOCOL_ID : ARGUMENT_ID).test(sessionId));
+  .refine(({ executor, sessionId }) => (executor.startsWith('acp-') ? PROTOCOL_ID : ARGUMENT_ID).test(sessionId));
 
 /** The values that must match for a session to be resumed. */
 export interface SessionScope {

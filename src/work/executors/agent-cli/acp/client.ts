@@ -1,9 +1,11 @@
 import { AND_RESTART } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Execution } from '../../port.ts';
 import { type AgentClient, type ClientCall, modelOf } from '../client.ts';
 import { CUSTOM_VARIABLES } from '../client-variables.ts';
+import { unaskedShell } from '../confinement/unasked.ts';
 import { CommandLine } from '../custom/command-line.ts';
 import { unsupportedRestrictionError } from '../grants.ts';
 import { promptWithRules, readerOf } from '../prompt.ts';
@@ -11,6 +13,9 @@ import { AcpDialogue } from './dialogue.ts';
 
 /** How long an agent may take to answer `initialize` by default. `npx` may have to download it first. */
 const START_MS: Millis = 60_000;
+
+/** The variable with the path of the script that runs a command in the sandbox. */
+const SHELL_VARIABLE = 'RAFT_MANAGER_SANDBOX_SHELL';
 
 /** The user must choose this, because an agent with another home directory lacks the restrictions of its settings. */
 const STRICT_REMEDY = `under "sandbox: strict" the home directory is read-only; give the agent an empty one with "acp: sh -c 'HOME=$TMPDIR exec COMMAND'", and its key with envFrom`;
@@ -34,17 +39,24 @@ export function acpClient(name: ExecutorName, { startMs = START_MS } = {}): Agen
     strictRemedy: STRICT_REMEDY,
     reports: 'unknown',
     validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(ownRules(execution), program),
-    command: async ({ execution }) => ({
-      args: line.args({ folder: execution.cwd, model: modelOf(execution) ?? '' }),
+    command: async (call) => ({
+      ...(await unaskedShell(call, { shell: 'bash' }, async (script) => ({ [SHELL_VARIABLE]: script }))),
+      args: line.args({ folder: call.execution.cwd, model: modelOf(call.execution) ?? '' }),
       input: '',
     }),
-    createTranscript: (call) =>
-      new AcpDialogue(call, { prompt: promptOf(call), hasModelArgument: line.has('model'), startMs }),
+    createTranscript(call, { environment }) {
+      const sandboxShell = environment?.[SHELL_VARIABLE];
+      const prompt = promptOf(call, sandboxShell);
+      return new AcpDialogue(call, { prompt, hasModelArgument: line.has('model'), sandboxShell, startMs });
+    },
   };
 }
 
-function promptOf({ execution, session }: ClientCall): string {
-  return promptWithRules(execution, session, { ...readerOf(), needsMarker: true });
+/** The message of a call. The protocol cannot replace an agent's shell, so its model has to call `sandboxShell`. */
+function promptOf({ execution, session }: ClientCall, sandboxShell: string | undefined): string {
+  const prompt = promptWithRules(execution, session, { ...readerOf(), needsMarker: true });
+  if (sandboxShell === undefined) return prompt;
+  return `${prompt}Run every shell command as \`${shellWord(sandboxShell)} -c 'COMMAND'\`, with exactly this path and nothing before or after it. Only that form uses the sandbox, and other commands are denied.\n`;
 }
 
 /**

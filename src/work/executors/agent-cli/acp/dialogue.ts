@@ -1,4 +1,5 @@
 import type { Writable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ClientConnection,
   client,
@@ -28,11 +29,11 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { endOfError, endOfTurn, isCutShort, withLogins } from './ending.ts';
+import { endOfError, endOfTurn, isFinal, withLogins } from './ending.ts';
 import { RequestPolicy } from './permissions.ts';
 import { askingMode, offeredModel, type Selector, selectorsIn } from './session-options.ts';
 import { entryOf, nameOf, Updates } from './updates.ts';
-import { tokensSchema, usageOf } from './usage.ts';
+import { type Tokens, tokensSchema, usageOf } from './usage.ts';
 import { MAX_MESSAGE_CHARS, Wire } from './wire.ts';
 
 /** Maximum number of times that one call continues an agent whose turn a denial has ended. */
@@ -41,7 +42,8 @@ const MAX_CONTINUATIONS = 10;
 /** Maximum number of distinct denials that one call remembers. */
 const MAX_REFUSALS = 100;
 
-const optionalText = z.string().optional().catch(undefined);
+/** How long an agent must be quiet after `session/load`. Some answer it before they have replayed the history. */
+const REPLAY_QUIET_MS: Millis = 200;
 
 // The SDK validates an agent's requests, but not its answers.
 const initializedSchema = z.object({
@@ -55,9 +57,9 @@ const initializedSchema = z.object({
         .catch(undefined),
     })
     .catch({ loadSession: false }),
-  authMethods: z.array(z.object({ name: z.string(), description: optionalText })).catch([]),
+  authMethods: z.array(z.object({ name: z.string(), description: z.string().catch('') })).catch([]),
 });
-const createdSchema = z.looseObject({ sessionId: z.string() });
+const createdSchema = z.looseObject({ sessionId: z.string().max(1_024) });
 const promptedSchema = z.object({ stopReason: z.string(), usage: tokensSchema.optional().catch(undefined) });
 
 interface DialogueOptions {
@@ -66,6 +68,8 @@ interface DialogueOptions {
   readonly hasModelArgument: boolean;
   /** How long the agent may take to answer `initialize`. */
   readonly startMs: Millis;
+  /** The script that runs a command in the sandbox; undefined if the agent has none. */
+  readonly sandboxShell: string | undefined;
 }
 
 /** One process of an agent: opens its session, sends the prompt, and answers its requests until the turn ends. */
@@ -85,9 +89,10 @@ export class AcpDialogue implements Transcript, Dialogue {
   #finished: Promise<void> | undefined;
   /** The session whose turn is running. Updates at other times replay its history. */
   #prompted: string | undefined;
+  #isReplaying = false;
   #isInterrupted = false;
   #logins: readonly string[] = [];
-  #tokens: z.output<typeof tokensSchema> | undefined;
+  readonly #tokens: Tokens[] = [];
   sessionId: string | undefined;
   model: string | undefined;
   end: ClientEnd | undefined;
@@ -96,7 +101,7 @@ export class AcpDialogue implements Transcript, Dialogue {
   constructor(call: ClientCall, options: DialogueOptions) {
     this.#call = call;
     this.#options = options;
-    this.#policy = new RequestPolicy(call.execution);
+    this.#policy = new RequestPolicy(call.execution, options.sandboxShell);
     this.#updates = new Updates(call.execution, (line) => this.#report(line));
   }
 
@@ -111,6 +116,10 @@ export class AcpDialogue implements Transcript, Dialogue {
 
   get isBusy(): boolean {
     return this.#updates.isBusy;
+  }
+
+  get isEnding(): boolean {
+    return this.#prompted === undefined && this.turns > 0;
   }
 
   get wait(): Wait {
@@ -128,6 +137,7 @@ export class AcpDialogue implements Transcript, Dialogue {
     this.#connection = client()
       .onNotification('session/update', ({ params }) => {
         if (params.sessionId === this.#prompted) this.#updates.add(params.update);
+        else this.#isReplaying = true;
       })
       .onRequest('session/request_permission', ({ params }) => this.#answer(params))
       .connect(this.#wire.stream);
@@ -174,6 +184,11 @@ export class AcpDialogue implements Transcript, Dialogue {
         ? createdSchema.parse(await this.#request('session/new', place))
         : { ...Object(await this.#request(resume, { ...place, sessionId: session.id })), sessionId: session.id };
     this.isSessionLost = false;
+    this.#isReplaying = session.kind !== 'new' && resume === 'session/load';
+    while (this.#isReplaying && !this.#isInterrupted) {
+      this.#isReplaying = false;
+      await sleep(REPLAY_QUIET_MS);
+    }
     await this.#configure(opened);
     if (resume !== undefined) this.sessionId = opened.sessionId;
     return this.#work(opened.sessionId);
@@ -190,7 +205,9 @@ export class AcpDialogue implements Transcript, Dialogue {
       const end = endOfTurn(stopReason, reply, execution);
       if (end.kind === 'failed') return end;
       const refusals = [...this.#refusals].slice(known);
-      if (refusals.length === 0 || continuations === MAX_CONTINUATIONS || !isCutShort(reply, execution)) {
+      // Some agents stop at a denial, before their model can choose another way or report that it is blocked.
+      const isCutShort = refusals.length > 0 && reply.lastCall === 'denied' && !isFinal(reply.text, execution);
+      if (!isCutShort || continuations === MAX_CONTINUATIONS) {
         // Denied tools are named after the answer, where nothing may follow a verdict.
         return execution.consultation === undefined ? { ...end, deniedTools: [...this.#deniedTools] } : end;
       }
@@ -236,13 +253,15 @@ export class AcpDialogue implements Transcript, Dialogue {
   async #prompt(sessionId: string, text: string): Promise<string> {
     this.#prompted = sessionId;
     this.#updates.begin();
+    // The start of a turn checks the limits, which the previous one may have reached.
+    if (this.#isInterrupted) return 'cancelled';
     const answer = await this.#request('session/prompt', { sessionId, prompt: [{ type: 'text', text }] }).finally(
       () => {
         this.#prompted = undefined;
       },
     );
     const { stopReason, usage } = promptedSchema.parse(answer);
-    this.#tokens = usage ?? this.#tokens;
+    if (usage !== undefined) this.#tokens.push(usage);
     return stopReason;
   }
 
@@ -259,9 +278,9 @@ export class AcpDialogue implements Transcript, Dialogue {
     };
     if (this.#prompted === undefined) return choose('reject_once');
     const call = this.#updates.addCall({ ...toolCall, status: null });
-    const isOnceOffered = options.some(({ kind }) => kind === 'allow_once');
-    const reason =
-      (await this.#policy.whyDenied(call)) ?? (isOnceOffered ? undefined : 'it cannot be allowed only once');
+    const reason = options.some(({ kind }) => kind === 'allow_once')
+      ? await this.#policy.whyDenied(call)
+      : this.#policy.refuse(call, 'it cannot be allowed only once').message;
     if (reason === undefined) return choose('allow_once');
     this.#updates.deny(call);
     this.#recordDenial(call, shortened(reason, MAX_REASON_CHARS));

@@ -1,7 +1,7 @@
 /** What the end of a turn or an error of the protocol means for the task. */
 import type { RequestError } from '@agentclientprotocol/sdk/unstable';
 import { shortened } from '#base/values/text.ts';
-import { readFinalMessage } from '#definitions/agents/final-message.ts';
+import { hasExplicitResult } from '#definitions/agents/final-message.ts';
 import { classify, classifyFinish } from '../../failure-table.ts';
 import { FAILED, type Failure } from '../../failures.ts';
 import type { Execution } from '../../port.ts';
@@ -17,7 +17,7 @@ export interface Reply {
   readonly lastCall: 'denied' | 'other' | undefined;
 }
 
-type Task = Pick<Execution, 'consultation' | 'prompt' | 'title'>;
+type Task = Pick<Execution, 'consultation' | 'followUp' | 'prompt' | 'title'>;
 
 /** The result of a turn. `needsMarker` leaves an answer without a marker in doubt, because any turn ends like this. */
 export function endOfTurn(stopReason: string, reply: Reply, task: Task): ClientEnd {
@@ -27,19 +27,20 @@ export function endOfTurn(stopReason: string, reply: Reply, task: Task): ClientE
   const failure = classifyFinish(stopReason);
   if (failure !== undefined) return { kind: 'failed', ...failure };
   // An agent may cancel its own turn, for example after a denial. What it said until then is incomplete.
-  const answer = stopReason === 'end_turn' ? reply.text : '';
-  const hasMarker = task.consultation === undefined && readFinalMessage(answer).result !== undefined;
+  const answer = stopReason === 'end_turn' ? withQuoted(task.prompt ?? '', reply.text) : '';
+  const hasMarker = task.consultation === undefined && hasExplicitResult(answer);
   const error = hasMarker ? undefined : statedError(reply, task);
   return error ?? { kind: 'done', answer, isSilent: answer === '', needsMarker: true };
 }
 
-/**
- * Whether a denial may have ended the turn. Some agents stop there, before their model can choose another way or report
- * that it is blocked. The answer of a consulted agent has a JSON object instead of a marker.
- */
-export function isCutShort({ lastCall, text }: Reply, { consultation }: Task): boolean {
-  const hasResult = consultation === undefined ? readFinalMessage(text).result !== undefined : text.includes('{');
-  return lastCall === 'denied' && !hasResult;
+/** `text` with every copy of `prompt` as a block quote, in which no marker counts. */
+function withQuoted(prompt: string, text: string): string {
+  return text.replaceAll(prompt.trim(), (copy) => copy.replaceAll('\n', '\n> '));
+}
+
+/** Whether `text` seems to be a final answer. That of a consulted agent has a JSON object instead of a marker. */
+export function isFinal(text: string, { consultation }: Task): boolean {
+  return consultation === undefined ? hasExplicitResult(text) : text.includes('{');
 }
 
 /** Matches an error message: a label such as `Error:` or `[API Error:` at its start, and later an HTTP status. */
@@ -52,12 +53,13 @@ const MAX_ERROR_CHARS = 4_096;
  * status or such limits may end with the same words, so for it the reply must consist of the error alone. If the error
  * is real, the request for a result gets such a reply.
  */
-function statedError({ lastCall, lastChunk, text }: Reply, { prompt, title }: Task): ClientEnd | undefined {
+function statedError({ lastCall, lastChunk, text }: Reply, task: Task): ClientEnd | undefined {
+  const asked = [task.title, task.prompt, task.followUp, task.consultation?.message].join('\n');
   for (const line of [lastLine(text), lastLine(lastChunk)]) {
     const status = ERROR_LINE.exec(line.slice(0, MAX_ERROR_CHARS))?.[1];
     const failure = status && classify({ status: Number(status), text: line });
     if (!failure) continue;
-    const isTopic = new RegExp(String.raw`\b${status}\b|(rate|usage).?limit`, 'i').test(`${title}\n${prompt}`);
+    const isTopic = new RegExp(String.raw`\b${status}\b|(rate|usage).?limit|quota|throttl`, 'i').test(asked);
     if (!isTopic || (lastCall === undefined && lastLine(text) === text))
       return { kind: 'failed', reason: line, ...failure };
   }

@@ -16,6 +16,7 @@ import { openFileAccess } from '../../anthropic-api/tools/toolbox.ts';
 import { Denials, grantedCommands } from '../../denials.ts';
 import type { Execution } from '../../port.ts';
 import { matchesWildcard } from '../../restrictions.ts';
+import { splitWords } from '../custom/split-words.ts';
 
 /** Matches the arguments that name files or directories. The protocol does not define the input of a tool. */
 const PATH_ARGUMENT = /(?:path|file_?name|file|dir|directory)s?$|^(?:cwd|source|destination|target|from|to)$/i;
@@ -68,10 +69,13 @@ function isTexts(value: unknown): value is readonly string[] {
 export class RequestPolicy {
   readonly denials: Denials;
   readonly #execution: Execution;
+  readonly #sandboxShell: string | undefined;
   #access: Promise<FileAccess> | undefined;
 
-  constructor(execution: Execution) {
+  /** @param sandboxShell a script that runs the command after its `-c` in the sandbox. */
+  constructor(execution: Execution, sandboxShell?: string) {
     this.#execution = execution;
+    this.#sandboxShell = sandboxShell;
     this.denials = new Denials(execution, 'it was granted, but it names a file that the agent may not write');
   }
 
@@ -83,6 +87,14 @@ export class RequestPolicy {
     });
   }
 
+  /** Records the commands of `call` as denied for a cause that no grant removes, and returns the error. */
+  refuse(call: ToolCallUpdate, cause: string): SwarmError {
+    const commands = commandsIn(call);
+    const named = commands.length > 0 ? commands : [call.title?.trim() || 'an unknown command'];
+    if (toolOf(call) === 'Bash') for (const command of named) this.denials.add(command, cause);
+    return denial(cause);
+  }
+
   async #authorize(access: FileAccess, call: ToolCallUpdate): Promise<void> {
     const tool = toolOf(call);
     if (tool === undefined) throw denial(`a request of the kind "${call.kind ?? 'other'}" cannot be classified`);
@@ -91,31 +103,41 @@ export class RequestPolicy {
     const paths = await readingsOf(access, pathsIn(call));
     if (paths.length === 0) throw denial('the request names no file');
     for (const path of paths) await (tool === 'Edit' ? authorizeEdit(access, path) : authorizeRead(access, tool, path));
+    if (call.kind === 'move') await checkNewNames(access, ['mv', ...paths]);
   }
 
   async #authorizeCommands(access: FileAccess, call: ToolCallUpdate): Promise<void> {
     const commands = commandsIn(call);
-    if (commands.length === 0) throw denial('the request names no command');
-    // Only `strict` confines the agent's commands.
-    const sandbox = this.#execution.sandbox?.mode === 'strict' ? this.#execution.sandbox : undefined;
-    const own = shellGrant(access.permissions, sandbox);
-    if (own.kind === 'all') return;
-    const isConfined = own.kind === 'listed' && sandbox?.unasked === true;
+    if (commands.length === 0) throw this.refuse(call, 'the request names no command');
+    const { sandbox } = this.#execution;
+    // Only `strict` confines every command of the agent.
+    const strict = sandbox?.mode === 'strict' ? sandbox : undefined;
+    const own = shellGrant(access.permissions, strict);
+    if (own.kind === 'all' && this.#sandboxShell === undefined) return;
+    const isConfined = own.kind === 'listed' && strict?.unasked === true;
     const cause = isConfined ? undefined : await whyElsewhere(access, call);
-    if (cause !== undefined) {
-      for (const command of commands) this.denials.add(command, cause);
-      throw denial(cause);
-    }
+    if (cause !== undefined) throw this.refuse(call, cause);
     const onlyGranted = { kind: 'listed', allowed: [], denied: access.permissions.deniedPatterns('Bash') } as const;
     for (const command of commands) {
-      await authorizeCommand(own.kind === 'none' ? onlyGranted : own, command, {
+      const inner = this.#sandboxShell && commandPassedTo(this.#sandboxShell, command);
+      await authorizeCommand(own.kind === 'listed' ? own : onlyGranted, inner ?? command, {
         granted: grantedCommands(this.#execution),
         denials: this.denials,
-        sandbox: isConfined ? sandbox : undefined,
+        sandbox: isConfined || inner !== undefined ? sandbox : undefined,
         checkNewNames: (words) => checkNewNames(access, words),
       });
     }
   }
+}
+
+/** Matches one word of which a shell expands nothing. */
+const LITERAL_WORD = /^(?:'[^']*'|"[^"$`\\!]*"|\\'|[\w./-])+$/;
+
+/** The command that `text` passes to `shell`; undefined unless `text` is `SHELL -c WORD` and nothing else. */
+function commandPassedTo(shell: string, text: string): string | undefined {
+  const start = `${shellWord(shell)} -c `;
+  const word = text.trimEnd().slice(start.length);
+  return text.startsWith(start) && LITERAL_WORD.test(word) ? splitWords(word)[0] : undefined;
 }
 
 /** Why a command would not have the effect for which it is listed or granted; undefined if it would. */

@@ -8,8 +8,10 @@ import { callLine } from '../../call-line.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import type { Execution } from '../../port.ts';
 import { IGNORED_LINE, type ParsedLine, PROGRESS_LINE } from '../client.ts';
-import type { Reply } from './ending.ts';
+import { isFinal, type Reply } from './ending.ts';
 import { commandsIn, pathsIn, toolOf } from './permissions.ts';
+import type { Reported } from './usage.ts';
+import { MAX_MESSAGE_CHARS } from './wire.ts';
 
 /** Maximum number of unfinished tool calls that are remembered. An agent need not report the end of a call. */
 const MAX_OPEN_CALLS = 100;
@@ -20,6 +22,7 @@ interface OpenCall {
   /** Whether the transcript has the call. An agent may announce one before its model has written the input. */
   readonly isRecorded: boolean;
   readonly isDenied: boolean;
+  readonly chars: number;
 }
 
 /** Turns the updates of a session into progress, the entries of a transcript, and the agent's last message. */
@@ -27,7 +30,7 @@ export class Updates {
   readonly #execution: Execution;
   readonly #report: (line: ParsedLine) => void;
   readonly #calls = new Map<string, OpenCall>();
-  /** The text since the latest tool call started. */
+  /** The text since the latest tool call started or ended. */
   #message: ReturnType<typeof answerCollector>;
   /** The text that the transcript does not have yet. */
   #unrecorded = new OutputTail();
@@ -41,8 +44,7 @@ export class Updates {
   /** The responses of the model that have started. */
   turns = 0;
   isBusy = false;
-  /** The cost of the whole session; undefined if the agent reports none in dollars. */
-  costMicros: number | undefined;
+  costMicros: Reported['costMicros'];
 
   constructor(execution: Execution, report: (line: ParsedLine) => void) {
     this.#execution = execution;
@@ -61,7 +63,9 @@ export class Updates {
   end(): Reply {
     this.#flush();
     this.isBusy = false;
-    return { text: this.#message.text.trim(), lastChunk: this.#lastChunk, lastCall: this.#lastCall };
+    // JSON can encode half of a surrogate pair, and the log cannot.
+    const text = this.#message.text.replaceAll(/\p{Cs}/gu, '\uFFFD').trim();
+    return { text, lastChunk: this.#lastChunk, lastCall: this.#lastCall };
   }
 
   add(update: SessionUpdate): void {
@@ -70,10 +74,15 @@ export class Updates {
     if (update.sessionUpdate === 'tool_call' || update.sessionUpdate === 'tool_call_update') {
       if (!this.#repeatsDenied(update)) this.addCall(update);
     }
-    if (update.sessionUpdate === 'usage_update' && update.cost?.currency === 'USD' && update.cost.amount >= 0) {
-      this.costMicros = microsOf(update.cost.amount);
-      this.#report(IGNORED_LINE);
-    }
+    if (update.sessionUpdate === 'usage_update' && update.cost?.currency === 'USD') this.#addCost(update.cost.amount);
+  }
+
+  #addCost(usd: number): void {
+    const last = microsOf(usd);
+    if (last < 0 || !Number.isSafeInteger(last)) return;
+    this.costMicros = { first: this.costMicros?.first ?? last, last };
+    // A report checks the budget, which must not stop an agent that has finished.
+    if (!isFinal(this.#message.text, this.#execution)) this.#report(IGNORED_LINE);
   }
 
   /** Applies an update to its tool call, and returns all that is known about that call. */
@@ -87,8 +96,9 @@ export class Updates {
     const isDenied = known?.isDenied ?? false;
     this.#flush();
     if (known === undefined) this.#startCall();
-    if (hasEnded) this.#calls.delete(id);
-    else this.#calls.set(id, { call, isRecorded, isDenied });
+    if (known === undefined || hasEnded) this.#startMessage();
+    this.#calls.delete(id);
+    if (!hasEnded) this.#remember({ call, isRecorded, isDenied, chars: JSON.stringify(call).length });
     // Some agents leave a call `pending` while it runs.
     this.isBusy = [...this.#calls.values()].some(
       (one) => !one.isDenied && (one.isRecorded || one.call.status === 'in_progress'),
@@ -120,18 +130,23 @@ export class Updates {
 
   #startCall(): void {
     if (this.#isBetweenTurns) this.#startTurn();
-    this.#startMessage();
     this.#lastCall = 'other';
-    const [oldest] = this.#calls.keys();
-    if (oldest !== undefined && this.#calls.size >= MAX_OPEN_CALLS) this.#calls.delete(oldest);
+  }
+
+  /** Stores an unfinished call. The oldest ones are forgotten if there are too many, or they are too large. */
+  #remember(open: OpenCall): void {
+    let total = [...this.#calls.values()].reduce((sum, { chars }) => sum + chars, open.chars);
+    for (const [id, { chars }] of this.#calls) {
+      if (total <= MAX_MESSAGE_CHARS && this.#calls.size < MAX_OPEN_CALLS) break;
+      this.#calls.delete(id);
+      total -= chars;
+    }
+    this.#calls.set(open.call.toolCallId, open);
   }
 
   #addText(chunk: string, messageId: string | null | undefined): void {
     if (chunk === '') return;
-    if (this.#isBetweenTurns) {
-      this.#startMessage();
-      this.#startTurn();
-    }
+    if (this.#isBetweenTurns) this.#startTurn();
     const text = messageId === this.#messageId ? chunk : `\n\n${chunk}`;
     this.#messageId = messageId;
     this.#message.add(text);

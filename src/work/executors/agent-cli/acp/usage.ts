@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { addUsage, NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
 
 const count = z.int().nonnegative().catch(0);
 
-/** The tokens in the answer to a prompt. They are those of all turns of the process. */
+/** The tokens in the answer to a prompt. */
 export const tokensSchema = z.object({
   totalTokens: count,
   inputTokens: count,
@@ -13,30 +13,41 @@ export const tokensSchema = z.object({
   cachedWriteTokens: count,
 });
 
-interface Reported {
+export type Tokens = z.output<typeof tokensSchema>;
+
+export interface Reported {
   readonly turns: number;
-  readonly tokens: z.output<typeof tokensSchema> | undefined;
-  /** The cost of the session so far. */
-  readonly costMicros: number | undefined;
+  /** The tokens in each answer of the process. */
+  readonly tokens: readonly Tokens[];
+  /** The first and the latest cost of the session that the process has reported. */
+  readonly costMicros: { readonly first: number; readonly last: number } | undefined;
 }
 
 /** The usage of one process; undefined if the agent reports none. `earlier` is the usage of the session before it. */
 export function usageOf({ costMicros, tokens, turns }: Reported, earlier: Usage): Usage | undefined {
-  if (tokens === undefined && costMicros === undefined) return undefined;
-  const total = costMicros ?? 0;
+  if (tokens.length === 0 && costMicros === undefined) return undefined;
+  const { first = 0, last = 0 } = costMicros ?? {};
   // A total below the earlier one shows that the agent counts each process from zero.
-  const own = total < earlier.costMicros ? total : total - earlier.costMicros;
-  return withUnpriced({ ...NO_USAGE, ...(tokens && separated(tokens)), turns, costMicros: own });
+  const own = Math.min(first, last) < earlier.costMicros ? last : last - earlier.costMicros;
+  // The protocol asks for running totals. A count that falls shows that the agent reports each turn by itself.
+  const hasFallen = tokens.some((one, at) =>
+    tokens
+      .slice(0, at)
+      .some((before) => one.inputTokens < before.inputTokens || one.outputTokens < before.outputTokens),
+  );
+  const sum = (hasFallen ? tokens : tokens.slice(-1)).map(separated).reduce(addUsage, NO_USAGE);
+  return withUnpriced({ ...sum, turns, costMicros: own });
 }
 
 /** Counts each token once. Only the total shows whether the input includes the cache, and the output the thoughts. */
-function separated(tokens: NonNullable<Reported['tokens']>): Partial<Usage> {
+function separated(tokens: Tokens): Usage {
   const { cachedReadTokens, cachedWriteTokens, inputTokens, outputTokens, thoughtTokens, totalTokens } = tokens;
   const cached = cachedReadTokens + cachedWriteTokens;
   const repeated = totalTokens === 0 ? 0 : inputTokens + outputTokens + thoughtTokens + cached - totalTokens;
   const cachedInInput = repeated >= cached && inputTokens >= cached ? cached : 0;
   const areThoughtsInOutput = repeated - cachedInInput >= thoughtTokens;
   return {
+    ...NO_USAGE,
     inputTokens: inputTokens - cachedInInput,
     outputTokens: outputTokens + (areThoughtsInOutput ? 0 : thoughtTokens),
     cacheReadTokens: cachedReadTokens,

@@ -50,7 +50,9 @@ export class Wire {
     if (this.#queue === undefined) return {};
     if (line.length >= MAX_MESSAGE_CHARS)
       return { fault: `printed a line of more than ${MAX_MESSAGE_CHARS} characters` };
-    if (Object(parseJson(line)).jsonrpc !== '2.0') {
+    const { id, jsonrpc, method } = Object(parseJson(line));
+    // Our requests have numbers as ids. The SDK would print any other id of an answer to the terminal as it is.
+    if (jsonrpc !== '2.0' || (method === undefined && typeof id === 'string')) {
       const text = shortened(line, MAX_QUOTED_CHARS);
       this.#bannerLinesLeft -= 1;
       return this.#bannerLinesLeft >= 0

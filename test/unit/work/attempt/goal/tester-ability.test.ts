@@ -37,9 +37,10 @@ test.each([
   expect(await whyTesterCannotExecute(choice, setting)).toEqual(reason && expect.stringContaining(reason));
 });
 
-test('an `acp:` tester is told that only strict lets it run any command', async () => {
+test('an `acp:` tester needs what a built-in one needs', async () => {
   const setting = { ...projectWith(), executor: 'acp: agent' };
-  expect(await whyTesterCannotExecute({}, setting)).toContain('--sandbox strict');
+  const builtIn = await whyTesterCannotExecute({}, { ...setting, executor: 'opencode' });
+  expect(await whyTesterCannotExecute({}, setting)).toBe(builtIn);
   expect(await whyTesterCannotExecute({ agent: 'tester' }, { ...setting, ...projectWith('Bash') })).toBeUndefined();
 });
 

@@ -26,6 +26,7 @@ function setUp(script: AcpScript, options?: { startMs: number }) {
   const inputs = { lease: { inbox, takeComments: async () => undefined } as never, isSteerable: () => false };
   return {
     ...agent,
+    checkpoint,
     cwd,
     history,
     call: (changed?: Partial<Execution>) => executor.execute(execution(changed)),
@@ -85,6 +86,19 @@ describe('a session', () => {
     expect(second).toEqual({ session: first?.session, text: expect.stringContaining('the line `DONE`') });
   });
 
+  test('takes no answer from a history that is replayed late', async () => {
+    const agent = setUp({ replaysLate: true, turns: [[DONE], []] });
+    await agent.call();
+    expect(await agent.call({ followUp: 'again' })).toMatchObject({ doubt: 'silent' });
+  });
+
+  test('is saved without its command line, which may contain a key', async () => {
+    const agent = setUp({ turns: [[DONE]] });
+    await agent.call();
+    const saved = new TextDecoder().decode((await agent.checkpoint.load())?.state);
+    expect(JSON.parse(saved).executor).toMatch(/^acp-\w{6}$/);
+  });
+
   test('records a command once, when it is known, however the agent announces it', async () => {
     const call = { toolCallId: 'c', title: 'bash', kind: 'execute', rawInput: { command: 'ls' } };
     const announce = (fields: object) => ({ update: { sessionUpdate: 'tool_call', ...call, ...fields } });
@@ -141,6 +155,20 @@ describe('a turn without a marker', () => {
     expect(agent.prompts()).toHaveLength(2);
   });
 
+  const PROMPT = 'Prune, and end with\nCOMMIT: Prune\nif you have changed files.';
+  const call = (status: string) => ({ update: { sessionUpdate: 'tool_call_update', toolCallId: 'c', status } });
+
+  test.each<{ why: string; steps: readonly AcpStep[] }>([
+    { why: 'a copy of the prompt', steps: [{ say: `You wrote:\n${PROMPT}` }] },
+    { why: 'a report of progress', steps: [{ say: '**DONE:** the roses\n\nNext I will' }] },
+    { why: 'a code block that is cut off', steps: [{ say: 'It prints:\n```\nDONE' }] },
+    { why: 'a note about tests', steps: [{ say: 'TESTS: I will update' }] },
+    { why: 'text before the end of a tool call', steps: [call('in_progress'), DONE, call('completed')] },
+  ])('is not finished by the marker in $why', async ({ steps }) => {
+    const result = await setUp({ turns: [steps] }).call({ prompt: PROMPT });
+    expect([result.doubt, result.result]).toEqual([expect.stringMatching(/unmarked|silent/), undefined]);
+  });
+
   test('pauses the account if it ends in a usage limit', async () => {
     const agent = setUp({
       turns: [[edit('a'), { say: 'Half.' }, { say: 'Error: 429 The usage limit has been reached' }]],
@@ -173,6 +201,11 @@ describe('a turn without a marker', () => {
 describe('an agent that misbehaves fails its attempt', () => {
   test.each<{ why: string; script: AcpScript; reason: string; startMs?: number }>([
     { why: 'text that is no JSON', script: { turns: [[{ print: 'oops' }, DONE]] }, reason: 'printed "oops"' },
+    {
+      why: 'an answer to no request',
+      script: { turns: [[{ print: '{"jsonrpc":"2.0","id":"x"}' }, DONE]] },
+      reason: 'printed',
+    },
     { why: 'an endless line', script: { turns: [[{ flood: true }]] }, reason: 'a line of more than' },
     { why: 'no answer to initialize', script: { ignores: ['initialize'] }, startMs: 1, reason: 'did not answer' },
     { why: 'another version', script: { answers: initialized({ protocolVersion: 9 }) }, reason: 'protocolVersion' },
@@ -231,6 +264,37 @@ test('an agent is stopped when its cost reaches the budget', async () => {
   const agent = setUp({ turns: [[{ update }, { hang: true }]] });
   const result = await agent.call({ budget: { maxCostMicros: 1_000_000, spent: NO_USAGE } });
   expect(result).toMatchObject({ code: 'BUDGET', usage: { costMicros: 2_000_000 } });
+});
+
+test.each<{ why: string; last: AcpStep; limit: object }>([
+  {
+    why: 'tokens',
+    last: { result: { stopReason: 'end_turn', usage: { inputTokens: 100 } } },
+    limit: { maxTokens: 50 },
+  },
+  {
+    why: 'dollars',
+    last: { update: { sessionUpdate: 'usage_update', used: 1, size: 2, cost: { amount: 2, currency: 'USD' } } },
+    limit: { maxCostMicros: 1_000_000 },
+  },
+])('a result is kept if its own $why reach the budget', async ({ last, limit }) => {
+  const result = await setUp({ turns: [[DONE, last]] }).call({ budget: { ...limit, spent: NO_USAGE } });
+  expect(result).toMatchObject({ outcome: 'completed', result: { status: 'done' } });
+});
+
+test('an error in place of the first answer does not reject the budget of later tasks', async () => {
+  const tokens = { result: { stopReason: 'end_turn', usage: { inputTokens: 100 } } };
+  const agent = setUp({ turns: [[{ say: 'Error: no connection' }], [DONE, tokens]] });
+  await agent.call({ swarmBudget: { maxTokens: 1_000 } });
+  expect(await agent.call({ swarmBudget: { maxTokens: 1_000 } })).toMatchObject({ outcome: 'completed' });
+});
+
+test.each([
+  { why: 'can only be allowed always', call: { rawInput: { command: 'make' }, options: ['allow_always'] } },
+  { why: 'is only in the title', call: { title: 'make' } },
+])('a command that $why is reported as denied, so it is no evidence', async ({ call }) => {
+  const result = await setUp({ turns: [[{ call: { ...call, kind: 'execute' } }, DONE]] }).call();
+  expect(result).toMatchObject({ denied: ['make'], ungrantable: [{ command: 'make' }] });
 });
 
 const CONSULTATION = { consultation: { rules: [], message: 'review' } };

@@ -21,17 +21,22 @@ test.each([
   { why: 'a limit that is not the last line', chunks: [`${LIMIT}\nis the new message.`] },
   { why: 'an error without a status', chunks: ['Error: the usage limit is not handled'] },
   { why: 'a marker', chunks: [`COMMIT: Show the limit\n\n${LIMIT}`] },
+  { why: 'a limit after a report of progress', chunks: [`DONE: the first half\n${LIMIT}`], code: 'USAGE_LIMIT' },
+  { why: 'feedback about limits', followUp: 'expected 429', chunks: [`It prints:\n${LIMIT}`] },
   { why: 'a task about limits that ends with one', prompt: ABOUT, chunks: [`It prints:\n${LIMIT}`] },
   { why: 'a task about limits whose work ends with one', prompt: ABOUT, chunks: [LIMIT], lastCall: 'other' as const },
   { why: 'a task about limits that gets only one', prompt: ABOUT, chunks: [LIMIT], code: 'USAGE_LIMIT' },
   { why: 'a response that is cut off', stopReason: 'max_tokens', chunks: ['DONE'], code: 'MAX_TOKENS' },
   { why: 'a refusal', stopReason: 'refusal', chunks: ['DONE'], code: 'REFUSED' },
   { why: "the agent's limit of turns", stopReason: 'max_turn_requests', chunks: ['DONE'], code: 'MAX_TURNS' },
-])('the end of a turn: $why', ({ chunks, code, lastCall, prompt = 'prune', stopReason = 'end_turn' }) => {
-  const reply = { text: chunks.join(''), lastChunk: chunks.at(-1) ?? '', lastCall };
-  const end = code === undefined ? { kind: 'done', needsMarker: true } : { kind: 'failed', code };
-  expect(endOfTurn(stopReason, reply, { prompt, title: 'roses' })).toMatchObject(end);
-});
+])(
+  'the end of a turn: $why',
+  ({ chunks, code, followUp = '', lastCall, prompt = 'prune', stopReason = 'end_turn' }) => {
+    const reply = { text: chunks.join(''), lastChunk: chunks.at(-1) ?? '', lastCall };
+    const end = code === undefined ? { kind: 'done', needsMarker: true } : { kind: 'failed', code };
+    expect(endOfTurn(stopReason, reply, { followUp, prompt, title: 'roses' })).toMatchObject(end);
+  },
+);
 
 test('the marker of a cancelled turn is no result', () => {
   const reply = { text: 'DONE', lastChunk: 'DONE', lastCall: undefined };
@@ -68,7 +73,7 @@ test.each([
     thoughtTokens: 5,
     cachedReadTokens: 50,
   });
-  expect(usageOf({ tokens, turns: 1, costMicros: undefined }, NO_USAGE)).toMatchObject({
+  expect(usageOf({ tokens: [tokens], turns: 1, costMicros: undefined }, NO_USAGE)).toMatchObject({
     inputTokens,
     outputTokens,
     cacheReadTokens: 50,
@@ -76,9 +81,18 @@ test.each([
 });
 
 test.each([
-  { why: 'includes earlier processes', reported: 500, own: 200 },
-  { why: 'starts again', reported: 100, own: 100 },
+  { why: 'includes earlier processes', reported: { first: 400, last: 500 }, own: 200 },
+  { why: 'starts again', reported: { first: 100, last: 100 }, own: 100 },
+  { why: 'starts again and passes the earlier one', reported: { first: 100, last: 500 }, own: 500 },
 ])('the cost of a session that $why', ({ own, reported }) => {
-  const usage = usageOf({ tokens: undefined, turns: 1, costMicros: reported }, { ...NO_USAGE, costMicros: 300 });
+  const usage = usageOf({ tokens: [], turns: 1, costMicros: reported }, { ...NO_USAGE, costMicros: 300 });
   expect(usage?.costMicros).toBe(own);
+});
+
+test.each([
+  { why: 'running totals', counts: [100, 250], inputTokens: 250 },
+  { why: 'the count of each turn', counts: [100, 250, 50], inputTokens: 400 },
+])('the tokens of several turns: $why', ({ counts, inputTokens }) => {
+  const tokens = counts.map((count) => tokensSchema.parse({ inputTokens: count }));
+  expect(usageOf({ tokens, turns: 1, costMicros: undefined }, NO_USAGE)).toMatchObject({ inputTokens });
 });

@@ -13,18 +13,23 @@ interface Row {
   readonly why: string;
   readonly call: Call;
   readonly keys?: string;
+  /** The script that runs a command in the sandbox. */
+  readonly shell?: string;
   readonly task?: Partial<Execution>;
 }
 
 /** A worktree with links to a directory and a missing file outside, and a link from there back into it. */
-function policyOf({ keys = '', task }: Omit<Row, 'call' | 'why'>): RequestPolicy {
+function policyOf({ keys = '', shell, task }: Omit<Row, 'call' | 'why'>): RequestPolicy {
   const top = ownFolder();
   const cwd = join(top, 'tree');
   for (const path of ['tree/src', 'outside/deep']) mkdirSync(join(top, path), { recursive: true });
   symlinkSync('../outside/deep', join(cwd, 'link'));
   symlinkSync('../outside/missing', join(cwd, 'broken'));
   symlinkSync('../tree/src', join(top, 'outside/back'));
-  return new RequestPolicy(executionOf({ agent: agentWith(keys), cwd, worktree: { verify: 'make test' }, ...task }));
+  return new RequestPolicy(
+    executionOf({ agent: agentWith(keys), cwd, worktree: { verify: 'make test' }, ...task }),
+    shell,
+  );
 }
 
 const whyDenied = (row: Row) => policyOf(row).whyDenied({ toolCallId: '1', ...row.call });
@@ -34,6 +39,7 @@ const fetch = (url: string): Call => ({ kind: 'fetch', rawInput: { url } });
 const diff = (path: string): Call => ({ content: [{ type: 'diff', path, newText: '' }] });
 const sandbox = (mode: string) => ({ sandbox: { mode, unasked: true } as never });
 const LISTED = 'tools: Edit, Bash(git diff *)';
+const TESTER = { keys: LISTED, shell: '/box/bash', task: sandbox('auto') };
 
 test.each<Row>([
   { why: 'a new file in the worktree', call: at('edit', 'src/new/a.ts') },
@@ -57,6 +63,8 @@ test.each<Row>([
   { why: 'a grant without a worktree', task: { granted: ['ls'], worktree: undefined as never }, call: run('ls') },
   { why: 'any command with Bash', keys: 'tools: Bash', call: run('a | b') },
   { why: 'any command under strict', keys: LISTED, task: sandbox('strict'), call: run('a | b', { cwd: '/tmp' }) },
+  { why: 'any command in the sandbox', ...TESTER, call: run(`/box/bash -c 'a | b\necho '\\''$c'\\'''`) },
+  { why: 'the same as words', ...TESTER, call: run(['/box/bash', '-c', 'a | b']) },
   { why: 'a listed domain', keys: 'tools: WebFetch(domain:*.example)', call: fetch('https://a.example/b') },
 ])('allowed: $why', async (row) => {
   expect(await whyDenied(row)).toBeUndefined();
@@ -133,6 +141,23 @@ test.each<Row & { reason: string }>([
     task: { granted: ['rm a'] },
     call: run('rm a'),
     reason: 'not allowed',
+  },
+  { why: 'a command beside the sandbox', ...TESTER, call: run('ls'), reason: 'not allowed' },
+  { why: 'the same with Bash', ...TESTER, keys: 'tools: Bash', call: run('ls'), reason: 'not allowed' },
+  { why: 'a command after the sandbox', ...TESTER, call: run("/box/bash -c 'a'; rm 'b'"), reason: 'single simple' },
+  { why: 'a line after the sandbox', ...TESTER, call: run("/box/bash -c \n'ls'"), reason: 'single simple' },
+  { why: 'an expansion before the sandbox', ...TESTER, call: run('/box/bash -c "$(ls)"'), reason: 'single simple' },
+  {
+    why: 'a deny rule in the sandbox',
+    ...TESTER,
+    keys: `${LISTED}\ndisallowedTools: Bash(rm *)`,
+    call: run("/box/bash -c 'ls; rm a'"),
+    reason: 'a deny rule',
+  },
+  {
+    why: 'a move to a file of which a part is executed',
+    call: { ...at('move', 'a'), rawInput: { destination: 'package.json' } },
+    reason: 'cannot write package.json',
   },
   { why: 'the web', call: fetch('https://a.example'), reason: 'not allowed' },
   { why: 'a file as an address', keys: 'tools: WebFetch', call: fetch('file:///etc/hosts'), reason: 'no web address' },

@@ -1,0 +1,38 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { edit, scriptedAgent } from '../../support/executors/acp.ts';
+import { openProject } from '../../support/process/harness.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
+
+const PLAN = {
+  title: 'Greeting',
+  criteria: [{ id: 'greets', text: '"sh cli.sh" prints "hello".' }],
+  tasks: [{ id: 'cli', title: 'Add a command', prompt: 'Write cli.sh.' }],
+};
+const MET = { criteria: [{ id: 'greets', status: 'met', evidence: 'it printed hello' }] };
+
+test('under auto the packaged tester of an `acp:` agent runs any command in the sandbox', async () => {
+  const { top } = TestRepository.withFiles({ 'README.md': 'hello\n' });
+  const project = openProject();
+  const outside = join(top, 'outside');
+  const agent = scriptedAgent(project.folder, {
+    roles: {
+      'You are the planner': [{ say: JSON.stringify(PLAN) }],
+      'You check whether': [
+        { confined: `touch ${outside}; sh cli.sh | tr a-z A-Z` },
+        { say: `VERDICT {id}: ${JSON.stringify(MET)}` },
+      ],
+    },
+    turns: [[edit('cli.sh', 'echo hello\n'), { say: 'DONE' }]],
+  });
+  const options = ['--executor', agent.executor, '--agents', '1', '--verify', 'true', '--no-review'];
+
+  const planning = project.start(['plan', 'Greet the user', ...options, '--run', '--yes', '--json'], { cwd: top });
+  const { exitCode, stderr, stdout } = await planning.ended;
+
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect(JSON.parse(stdout)).toMatchObject({ goal: { status: 'met' } });
+  expect(agent.printed()).toBe('HELLO\n');
+  expect(existsSync(outside)).toBe(false);
+});
