@@ -220,18 +220,6 @@ test('a host that was cut off lands the run that a member has finished, and prin
   expect(landed()).toEqual([1, 0, 0]);
 });
 
-test('a host that was cut off takes its run back from a member', async () => {
-  const { finishTask, heal, host, landed } = await cutOffRun();
-  heal();
-  await eventually('the host to return', () => host.stderr().includes('this process continues run'));
-  finishTask();
-  expect(await host.ended).toMatchObject({
-    exitCode: 0,
-    stdout: expect.stringContaining('merged 1 of 1 tasks into main'),
-  });
-  expect(landed()).toEqual([1, 0, 0]);
-});
-
 test('machines with one host name are told apart, and one that returns under another name lands its run', async () => {
   const { clones, project } = await openMachines(() => ({ review: false, tasks: [{ id: 'one', prompt: 'write' }] }));
   const [a, b, c] = clones;

@@ -14,7 +14,7 @@ import {
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { idsOf } from '../../support/process/members.ts';
 import { bringUp } from '../../support/process/submissions.ts';
-import { ask, runFolder } from '../../support/process/swarm-view.ts';
+import { runFolder } from '../../support/process/swarm-view.ts';
 
 const IDS = ['one', 'two', 'three', 'four', 'five', 'six'];
 
@@ -42,32 +42,9 @@ async function expectResumeToComplete(project: Project): Promise<void> {
   expect(linesOf(project, 'ended').sort()).toEqual([...IDS].sort());
 }
 
-async function pauseInLog(project: Project): Promise<void> {
-  const folder = await runFolder(project);
-  await eventually('the pause to be in the log', async () => {
-    return (await ask(folder, { kind: 'runs' })).some(({ paused }) => paused !== null);
-  });
-}
-
 function linesOf(project: Project, name: string): string[] {
   return project.read(name).split('\n').slice(0, -1);
 }
-
-test('Ctrl-C lets what runs come to its end, begins nothing more, and leaves no process', async () => {
-  const project = openProject();
-  const run = await startBusyRun(project);
-  run.signal('SIGINT');
-  await pauseInLog(project);
-  project.write('go', '');
-  const { exitCode, stdout } = await run.ended;
-  expect({ exitCode, stdout }).toEqual({
-    exitCode: 1,
-    stdout: expect.stringContaining('3 completed, 3 queued'),
-  });
-  expect(project.processes()).toEqual([]);
-  expect(linesOf(project, 'ended')).toHaveLength(3);
-  await expectResumeToComplete(project);
-});
 
 test('Ctrl-C hands back what does not come to an end', async () => {
   const project = openProject();

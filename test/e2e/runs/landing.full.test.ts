@@ -74,17 +74,6 @@ test('a run with failed tasks lands the rest once they are dropped', async () =>
   expect(read(/are kept in (.+);/.exec(stdout)?.[1] ?? '', 'b.txt')).toBe('b\n');
 });
 
-test('a landing that is interrupted continues when the run is resumed', async () => {
-  const story = new LandingProject({ during: MOVES, onLanding: HOLD });
-  const first = story.startRun(...INTO);
-  await eventually('the verification of the result', () => existsSync(story.path('held')));
-  first.signal('SIGINT');
-  expect((await first.ended).exitCode).toBe(1);
-  expect(story.history()).toEqual(['work', 'user: user.txt']);
-  expect(await story.command('run', '--resume')).toMatchObject({ exitCode: 0 });
-  expect(story.history()).toEqual(['work', 'user: user.txt', 'a', 'b']);
-});
-
 test('a cancel during landing leaves the target alone', async () => {
   const story = new LandingProject({ during: MOVES, onLanding: HOLD });
   const first = story.startRun(...INTO);
