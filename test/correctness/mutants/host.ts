@@ -4,6 +4,15 @@ const SIMULATOR = 'correctness/simulation/machines/night.gate.test.ts';
 
 export const HOST_MUTANTS: readonly Mutant[] = [
   {
+    id: 'goal-counts-for-moved-target',
+    bug: 'a returning machine lands on a target that has moved, without checking the goal again',
+    file: 'runs/land/landing-rule.ts',
+    find: 'checked === undefined || commit === checked ||',
+    replace: 'true ||',
+    killedBy: SIMULATOR,
+    test: 'a machine returns to a moved target',
+  },
+  {
     id: 'base-of-repair-stays-local',
     bug: 'members cannot fetch the new commits of the target, on which a repair starts',
     file: 'runs/host/tenure.ts',

@@ -88,8 +88,8 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/landing-rule.ts',
     find: "by === 'returned' ? uncheckedRefusal",
     replace: "by === 'host' ? uncheckedRefusal",
-    killedBy: 'correctness/simulation/machines/night.gate.test.ts',
-    test: 'a machine returns to a moved target',
+    killedBy: 'unit/runs/land/automatic.gate.test.ts',
+    test: 'a result stays as it was checked',
   },
   {
     id: 'landing-overwrites-ignored-file',
