@@ -97,7 +97,8 @@ export class Promises {
     if (isCurrent || (!this.#hasMovedLate && run?.plan.sharing?.standsInFor === undefined)) {
       throw new Violation('Liveness', `nothing keeps ${head} from landing on ${home.name}, but the run says: ${error}`);
     }
-    if (error === undefined)
+    // A user who resumes a finished run on another machine lands it there.
+    if ((error ?? into) === undefined)
       throw new Violation('The goal was shown to work', `nothing says why ${head} has not landed`);
     note(home.name, 'left to the user', () => error);
   }
