@@ -79,8 +79,11 @@ export async function syncBranches(options: StepOptions): Promise<readonly strin
 export async function failedAt(
   step: DeliveryStep,
   blocker: Blocker,
-  { port, worktrees }: StepOptions,
+  { hasEnded, port, signal, worktrees }: StepOptions,
 ): Promise<Delivery> {
+  // An interrupted host gives no mismatch to an agent, so its run must stay resumable.
+  const isForAgent = isMismatch(blocker) || blocker.kind === 'pull-branch-moved';
+  if (isForAgent && signal.aborted && !hasEnded) return { kind: 'blocked', step, refusal: { kind: 'interrupted' } };
   if (!isMismatch(blocker)) return { kind: 'blocked', step, refusal: blocker };
   const merge = await port.mergeCommand(worktrees, blocker.into, resultBranch(worktrees.run));
   return { kind: 'mismatched', step, mismatch: blocker, merge };

@@ -82,7 +82,15 @@ const ROWS: readonly Row[] = [
       ['push', 'no remote'],
       ['push', 'interrupt'],
     ],
-    event: 'user interrupts',
+    event: 'result reconciled',
+  },
+  {
+    why: 'an interrupt precedes the last update',
+    script: [
+      ['plan check', 'commit that conflicts'],
+      ['update result', 'interrupt'],
+    ],
+    event: 'host interrupted',
   },
 ];
 
