@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { SEED } from '../../../support/seed.ts';
+import { Chance } from '../../../support/simulation/chance.ts';
+import { planOf } from './plan.ts';
 import { simulateMachines } from './simulation.ts';
 
 const SEEDS_PER_PART = 10;
@@ -25,7 +27,9 @@ test('every kind of event has occurred', () => {
 });
 
 test('a tester that has failed leaves the machine on which the head has passed', async () => {
-  expect((await simulateMachines({ seed: 770082 })).failure).toBeUndefined();
+  // With this plan, the tester meets a failing agent on that machine in about every second seed.
+  const plan = planOf(new Chance(770082).stream('plan'));
+  for (let seed = 1; seed <= 5; seed++) expect((await simulateMachines({ seed, plan })).failure).toBeUndefined();
 });
 
 test('a second stand-in finishes the run after the first has died too', async () => {
