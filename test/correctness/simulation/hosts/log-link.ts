@@ -13,7 +13,7 @@ import type { SharedLog } from '../merge-queue/shared-log.ts';
 import type { World } from '../merge-queue/world.ts';
 
 /** The process at the client's end of a link. */
-export interface LinkEnd {
+interface LinkEnd {
   readonly id: string;
   /** The clock of the process. Its timers end with the process. */
   readonly clock: Clock;

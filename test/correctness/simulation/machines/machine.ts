@@ -25,7 +25,7 @@ import { Violation } from '../violation.ts';
 import { MemberFaults } from './member.ts';
 import { INVITER, type MachinesPlan, type PlannedWorker } from './plan.ts';
 
-export interface MachineOptions {
+interface MachineOptions {
   readonly world: World;
   readonly plan: MachinesPlan;
   readonly log: SharedLog;
