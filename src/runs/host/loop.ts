@@ -32,7 +32,7 @@ export async function hostRun(run: PlannedRun, options: HostLoopOptions): Promis
   while (step.kind !== 'end') {
     if (step.kind === 'start') {
       const planned = step.takesBack === undefined ? run : takeBack(run, step.takesBack, options);
-      tenure = new Tenure(planned, { ...options, usesMembers: step.usesMembers }, raise);
+      tenure = new Tenure(planned, options, raise);
     }
     // An alarm may change the state while the step is in progress.
     const result = await execute(step.kind in returning ? returning : tenure, step);

@@ -2,7 +2,7 @@
 
 import type { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -27,9 +27,7 @@ export interface HostPort {
 /** The workers, the clone and the run's directory, during one tenure. The methods are in the order of their use. */
 export interface Workplace {
   /** Starts the workers, connects to their swarm, and calls `enter`, which records the start in the log. */
-  start<T extends { readonly held: RunFence }>(
-    enter: (client: HostClient, admission: Admission) => Promise<T>,
-  ): Promise<T>;
+  start<T>(enter: (client: HostClient, admission: Admission) => Promise<T>): Promise<T>;
   /** Makes the result of the run ready for work in this clone. `store` is the one to land with. */
   openResult(store: RunStore): Promise<void>;
   /** Pushes a commit to the run's remote, as the start of the result or as the base of a task. Tries once. */
@@ -54,8 +52,6 @@ export interface Workplace {
 }
 
 export interface WorkplaceOptions {
-  /** Whether the host leaves all work to the members of the swarm, even if this clone could start workers. */
-  readonly usesMembers: boolean;
   /** Aborted when the host is to stop: waits and `verify` end, and no pull request is opened. */
   readonly signal: AbortSignal;
   /** Rejects when the tenure has failed. `start` then stops waiting for the log. */

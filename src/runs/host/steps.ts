@@ -35,15 +35,14 @@ type Leadership = Pick<RunReport, 'coordinator' | 'elections' | 'term'>;
 /** What the host does in one tenure: the time from its start in the log to the stop of its workers. */
 export interface TenureSteps {
   /**
-   * Starts the workers, and starts, resumes or takes over the run. The log may be too old to share it. `takesBack` is the
-   * run that this host has found on its return.
+   * Starts the workers, starts, resumes or takes over the run, and keeps renewing its lease if it is shared. The log may be
+   * too old to share it. `takesBack` is the run that this host has found on its return.
    */
   start(step: {
-    readonly usesMembers: boolean;
     readonly takesBack?: FoundRun | undefined;
   }): Promise<{ readonly held: RunFence; readonly isShared: boolean }>;
-  /** Starts to renew the lease of a shared run, and submits or retries the tasks. */
-  queue(step: { readonly isShared: boolean }): Promise<void>;
+  /** Submits or retries the tasks. */
+  queue(): Promise<void>;
   /** Waits until no task can progress, or the host is told to stop. Meanwhile it adds the tasks that landing needs. */
   watch(): Promise<void>;
   /** Pauses the run, and gives running tasks their grace period. */

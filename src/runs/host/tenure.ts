@@ -30,6 +30,7 @@ type Result<Kind extends keyof TenureSteps> = ReturnType<TenureSteps[Kind]>;
 /** The run as this host has it in the log. */
 interface Hold extends RunConnection {
   readonly held: RunFence;
+  readonly isShared: boolean;
   readonly store: RunStore;
 }
 
@@ -55,7 +56,7 @@ export class Tenure implements TenureSteps {
   #preparing: Promise<void> | undefined;
   #stopReason: string | undefined;
 
-  constructor(run: PlannedRun, options: HostLoopOptions & Given<'start'>, raise: (alarm: Alarm) => AlarmEffect) {
+  constructor(run: PlannedRun, options: HostLoopOptions, raise: (alarm: Alarm) => AlarmEffect) {
     this.#run = run;
     this.#options = options;
     this.#raise = raise;
@@ -85,7 +86,6 @@ export class Tenure implements TenureSteps {
       onReplaced: () => this.#alarm({ kind: 'replaced' }),
     });
     this.#workplace = options.port.workplace(run, {
-      usesMembers: options.usesMembers,
       signal: this.#stopping.signal,
       failure: this.#monitor.settled,
       onEvent: this.#onEvent,
@@ -95,7 +95,7 @@ export class Tenure implements TenureSteps {
   }
 
   async start(): Result<'start'> {
-    const { budget, signal, warn } = this.#options;
+    const { budget, clock, signal, warn } = this.#options;
     const interrupt = (): void => this.#alarm({ kind: 'interrupted' });
     if (signal.aborted) interrupt();
     else signal.addEventListener('abort', interrupt, { signal: this.#over.signal });
@@ -105,17 +105,16 @@ export class Tenure implements TenureSteps {
       held: await recordStart(log, this.#run, { admission, budget, warn }),
     }));
     const { runId } = held;
-    this.#hold = { client, folder, held, runId, store: logStore(client, runId, this.#options.clock) };
-    return { held, isShared: sharing !== undefined };
-  }
-
-  async queue({ isShared }: Given<'queue'>): Promise<void> {
-    const { client, held, store } = this.#log;
-    const { clock } = this.#options;
+    const isShared = sharing !== undefined;
+    this.#hold = { client, folder, held, isShared, runId, store: logStore(client, runId, clock) };
     const { leaseMs } = this.#run.settings.roster;
     const onSilence = (): void => this.#alarm({ kind: 'cut-off' });
     if (isShared) this.#endLease = renewHostLease(client, held, { clock, leaseMs, onSilence });
-    const queueing = this.#queue(isShared ? fencedStore(store, held) : store);
+    return { held, isShared };
+  }
+
+  async queue(): Promise<void> {
+    const queueing = this.#queue();
     await Promise.race([queueing, this.#monitor.settled.then(() => queueing)]);
   }
 
@@ -222,11 +221,11 @@ export class Tenure implements TenureSteps {
     await client.execute({ kind: 'report-run', ...held, reason }).catch(ifSwarmError);
   }
 
-  async #queue(landingStore: RunStore): Promise<void> {
-    const { client, folder, held, runId } = this.#log;
+  async #queue(): Promise<void> {
+    const { client, folder, held, isShared, runId, store } = this.#log;
     const run = this.#run;
     await this.#monitor.begin(held);
-    await this.#workplace.openResult(landingStore);
+    await this.#workplace.openResult(isShared ? fencedStore(store, held) : store);
     await queueTasks(client, run, { ...this.#pushOptions, review: this.#options.review, runId });
     if (run.duty === undefined)
       await renewCheck(this.#checkAccess, run, async (tasks) =>

@@ -8,7 +8,7 @@ import { createTimeline, timelinePath } from '#base/state/timeline.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type ClientIdentity, type ClusterClient, withClient } from '#swarm/client/client.ts';
@@ -88,16 +88,14 @@ export class RealWorkplace implements Workplace {
     this.#recordWaits?.(event);
   }
 
-  start<T extends { readonly held: RunFence }>(
-    enter: (client: HostClient, admission: Admission) => Promise<T>,
-  ): Promise<T> {
-    const { budget, context, failure, usesMembers } = this.#options;
+  start<T>(enter: (client: HostClient, admission: Admission) => Promise<T>): Promise<T> {
+    const { budget, context, failure } = this.#options;
     const { project, warn } = context;
     const run = this.#run;
     return withStartLock(project, async () => {
       const placement = await placeRun(run, context);
       const swarm = placement.folder;
-      const isMember = memberSwarmFor(project, run.settings, { isStandIn: usesMembers })?.root === swarm.root;
+      const isMember = memberSwarmFor(project, run.settings, { isStandIn: this.#isStandIn })?.root === swarm.root;
       const startsSwarm = !isMember && supervisorOf(swarm) === undefined;
       const taken = await takenNames(run, swarm.root, context);
       const { client } = await this.#startWorkers(placement, { isMember });

@@ -103,7 +103,7 @@ function onDone(state: HostState, done: HostStepValue): HostTransition {
 function stepStarting(state: HostState, done: HostStepValue): HostTransition {
   const { held, isShared } = valueIn(done, 'start');
   const granted = isShared ? state : { ...state, role: 'local' as const, mayReturn: false };
-  return enter(granted, { kind: 'queueing', held }, { kind: 'queue', isShared });
+  return enter(granted, { kind: 'queueing', held }, { kind: 'queue' });
 }
 
 function stepWorking(state: HostState, { held }: In<'working'>): HostTransition {
@@ -224,8 +224,7 @@ function fresh({ machine, origin, role, runName }: Identity): HostState {
 }
 
 function start(state: HostState, takesBack?: FoundRun): HostTransition {
-  // The roster of the run describes the starting machine, whose client and agent files a stand-in may lack.
-  return enter(state, { kind: 'starting' }, { kind: 'start', usesMembers: state.role === 'stand-in', takesBack });
+  return enter(state, { kind: 'starting' }, { kind: 'start', takesBack });
 }
 
 function close(state: HostState, { held }: { readonly held: RunFence }): HostTransition {

@@ -61,7 +61,7 @@ export interface HostSite {
   readonly taken?: readonly string[];
   clientOptions(process: HostProcess): ClientOptions;
   /** @throws SwarmError BAD_INPUT if the machine lacks the client of a worker. */
-  startWorkers(process: HostProcess, run: PlannedRun, options: { readonly usesMembers: boolean }): Crew;
+  startWorkers(process: HostProcess, run: PlannedRun): Crew;
   /** Called before each step of a host, and may start a fault. */
   onStep?(step: HostStep): void;
   onEvent?(event: RunEvent): void;

@@ -3,7 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
-import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { CheckedRun } from '#runs/host/check-task.ts';
 import type {
@@ -92,18 +92,16 @@ class SimulatedWorkplace implements Workplace {
     this.#options = options;
   }
 
-  async start<T extends { readonly held: RunFence }>(
-    enter: (client: HostClient, admission: Admission) => Promise<T>,
-  ): Promise<T> {
+  async start<T>(enter: (client: HostClient, admission: Admission) => Promise<T>): Promise<T> {
     const [process, run] = [this.#process, this.#run];
-    const { failure, onChange, onEvent, usesMembers } = this.#options;
+    const { failure, onChange, onEvent } = this.#options;
     const { site } = process;
     await process.step('start');
     const listeners = { onNotice: onChange, onRelinked: () => onChange({ type: 'resync' }) };
     const client = new ClusterClient({ ...site.clientOptions(process), ...listeners });
     this.#client = client;
     process.onExit(() => void client.close());
-    this.#crew = site.startWorkers(process, run, { usesMembers });
+    this.#crew = site.startWorkers(process, run);
     onEvent({ type: 'launched' });
     const isStandIn = run.duty === 'stand-in';
     const saveOrder = (): void => {

@@ -128,8 +128,8 @@ export class Machine implements HostSite {
     this.#options.onStep(this, step);
   }
 
-  startWorkers(host: HostProcess, run: PlannedRun, { usesMembers }: { readonly usesMembers: boolean }): Crew {
-    const facts = { hasMembers: true, isJoined: this.name !== INVITER, isStandIn: usesMembers };
+  startWorkers(host: HostProcess, run: PlannedRun): Crew {
+    const facts = { hasMembers: true, isJoined: this.name !== INVITER, isStandIn: run.duty === 'stand-in' };
     const isMember = leavesWorkToMembers(run.settings, facts);
     const { executor: client } = run.settings.roster;
     if (!isMember && !this.#planned.some(({ executor }) => executor === client)) {

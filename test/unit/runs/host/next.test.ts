@@ -60,16 +60,15 @@ function play({ alarms = {}, duty, origin, results = {}, role }: Row): string {
 
 function nameOf(step: HostStep): string {
   if (step.kind === 'finish') return step.command ?? 'finish';
-  if (step.kind === 'start') return step.usesMembers ? 'join' : step.kind;
   return step.kind === 'land' && step.isHalted ? 'land-halted' : step.kind;
 }
 
 test.each<Row>([
   { why: 'a complete run lands and finishes', role: 'local', steps: `${WORK} close land finish-run shutDown: report` },
   {
-    why: 'a stand-in leaves the work to members, because it may lack the client of the starting machine',
+    why: 'a stand-in finishes the run as the first host would',
     role: 'stand-in',
-    steps: 'join queue watch close land finish-run shutDown: report',
+    steps: 'start queue watch close land finish-run shutDown: report',
   },
   {
     why: 'an interrupt gives the tasks a grace period',
@@ -94,19 +93,19 @@ test.each<Row>([
     why: 'only the first obstacle counts',
     role: 'stand-in',
     alarms: { watch: [OBSTRUCTED, OBSTRUCTED] },
-    steps: 'join queue watch (abort) (none) drain close land finish-run shutDown: report',
+    steps: 'start queue watch (abort) (none) drain close land finish-run shutDown: report',
   },
   {
     why: 'a signal makes a stand-in leave without pausing the run',
     role: 'stand-in',
     alarms: { watch: [INTERRUPTED] },
-    steps: 'join queue watch (dismiss) shutDown: STOPPED',
+    steps: 'start queue watch (dismiss) shutDown: STOPPED',
   },
   {
     why: 'a stand-in that cannot renew its lease leaves',
     role: 'stand-in',
     alarms: { watch: [{ kind: 'cut-off' }] },
-    steps: 'join queue watch (dismiss) shutDown: STOPPED',
+    steps: 'start queue watch (dismiss) shutDown: STOPPED',
   },
   {
     why: 'the host of a user that cannot renew its lease stays',
@@ -196,7 +195,7 @@ test.each<Row>([
     why: 'a failed stand-in leaves the run to the next member',
     role: 'stand-in',
     results: { queue: ENDED },
-    steps: 'join queue explain shutDown: WRONG_STATE',
+    steps: 'start queue explain shutDown: WRONG_STATE',
   },
   {
     why: 'a returning machine delivers without workers',
