@@ -198,6 +198,28 @@ test.each<Row>([
     steps: 'start queue explain shutDown: WRONG_STATE',
   },
   {
+    why: 'a stand-in that fails after an obstacle stops the run, which the next member could not continue either',
+    role: 'stand-in',
+    alarms: { queue: [OBSTRUCTED] },
+    results: { queue: CUT_OFF },
+    steps: 'start queue (abort) explain abandon shutDown: TIMEOUT',
+  },
+  {
+    why: 'a shared run that a user has stopped through the log delivers nothing',
+    role: 'shared',
+    results: {
+      close: { isComplete: false, isStoppedByOther: true, run: { fence: 5, state: 'interrupted', sharing: {} } },
+    },
+    steps: `${WORK} close land-halted finish shutDown: report`,
+  },
+  {
+    why: 'a resume that comes just after the host of a user has finished delivers nothing',
+    role: 'shared',
+    origin: { kind: 'resumed' },
+    results: { start: ENDED, awaitLog: found({ endedAt: 1 }) },
+    steps: 'start shutDown awaitLog: WRONG_STATE',
+  },
+  {
     why: 'a returning machine delivers without workers',
     role: 'shared',
     origin: { kind: 'takeover', fence: 9 },
