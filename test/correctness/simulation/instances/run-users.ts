@@ -210,13 +210,12 @@ export class RunUser extends Participant {
     if (this.#options.chance.happens(0.3)) this.#options.crews.dismiss(plan.key);
   }
 
-  /** A command of an earlier host arrives late. */
+  /** A command with an earlier fence arrives late. */
   async #linger({ client, fences }: Hosted, { fence, runId }: RunFence): Promise<void> {
     const { chance } = this.#options;
     const former = [...fences].filter((other) => other !== fence);
-    if (former.length === 0) return;
     const kind = chance.pick(['close-run', 'stop-run', 'finish-run'] as const);
-    await client.execute({ kind, runId, fence: chance.pick(former) });
+    await client.execute({ kind, runId, fence: chance.pick([fence - 1, ...former]) });
   }
 
   #drawBudget(): number | null {
