@@ -64,8 +64,7 @@ function contentsOf(transcript: AttemptTranscript, task: ConversationSource['tas
     if (entry.type === 'check') {
       const parts = checkParts(entry.text);
       contents.push(...parts.flatMap((part) => markerOf(part, entry.at)));
-      // The steps of a reviewer are in the same transcript, between the start of its review and the next check.
-      by = parts.at(-1)?.kind === 'review' ? 'reviewer' : 'agent';
+      by = speakerAfter(parts);
     } else if (entry.type === 'feedback') contents.push(...feedbackOf(entry.text, entry.at, task));
     else if (entry.type !== 'tool-result' || !reports.has(entry.id)) {
       const content = contentOf(entry, by);
@@ -81,6 +80,11 @@ function withoutRepetition(contents: readonly Content[]): readonly Content[] {
   const [message, reason] = contents.slice(-2);
   if (message?.kind !== 'message' || reason?.kind !== 'notice') return contents;
   return message.text.toLowerCase().endsWith(reason.text.toLowerCase()) ? contents.slice(0, -1) : contents;
+}
+
+/** The steps of a reviewer are in the same transcript, between the start of its review and the next check. */
+function speakerAfter(check: readonly CheckPart[]): Speaker {
+  return check.at(-1)?.kind === 'review' ? 'reviewer' : 'agent';
 }
 
 function contentOf(entry: Entry, by: Speaker): Content {
