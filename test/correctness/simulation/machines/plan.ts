@@ -63,7 +63,7 @@ export interface Incident {
   readonly at?: HostStep;
 }
 
-export interface Night {
+interface Night {
   /** What happens, in this order. */
   readonly incidents: readonly Incident[];
   /** The probability that the next incident comes at a step of a host. */
