@@ -7,7 +7,7 @@ import { type Concern, concernsOfRun } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { latestReporter } from '#consensus/tasks/goal/status.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { isPlainProgram } from '#definitions/agents/executor-name.ts';
+import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
 import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';
@@ -71,8 +71,9 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
     },
     read({ modified = [], ...answer }) {
       if (modified.length > 0) commands.clear();
-      // Clients report a refusal like a failure.
-      const mayBeRefused = answer.denied !== undefined || !hasShell({ agent: agent.definition });
+      // Clients report a refusal like a failure, and an `acp:` agent does not name those that it decides itself.
+      const mayBeRefused =
+        answer.denied !== undefined || !hasShell({ agent: agent.definition }) || isCustomExecutor(agent.executor.name);
       const hasExecuted = [...commands.values()].some((end) => end === 'passed' || (end === 'failed' && !mayBeRefused));
       const cause =
         modified.length === 0

@@ -90,6 +90,19 @@ test('a denied command is no evidence, and its grant starts a new conversation',
   expect(turns).toEqual([undefined, 1, 2, undefined]);
 });
 
+test.each([
+  { why: 'counts for a built-in client, which names its refusals', executor: 'scripted', turns: 1 },
+  { why: 'does not for an `acp:` agent, which may have refused it itself', executor: 'acp: agent', turns: 2 },
+])('a failed command as evidence $why', async ({ executor, turns }) => {
+  const task = await check(swarmWith({ executors: [executor] }), (call, round) => {
+    call.history?.record({ type: 'tool-call', id: '1', name: 'Bash', input: { command: 'false' } });
+    call.history?.record({ type: 'tool-result', id: '1', text: '', isError: true });
+    if (round > 1) shell(call, 'true');
+    return { ...verdict('met'), usage: { ...NO_USAGE, turns: 1 } };
+  });
+  expect(task, task?.reason ?? '').toMatchObject({ state: 'completed', usage: { turns } });
+});
+
 test('an account hold and a hard budget interrupt a check without failing it', async () => {
   const swarm = swarmWith();
   await swarm.execute({ kind: 'configure', maxCostMicros: 100, hardBudget: true });
