@@ -31,7 +31,7 @@ const FORMATS = {
     noChange: 'end with the line `NO CHANGES: <reason>`',
     tests: 'in the line `TESTS: <why>`',
     keep: 'add the line `KEEP OURS: <path>`, `KEEP THEIRS: <path>` or `KEEP CURRENT: <path>`',
-    commit: 'add the line `COMMIT: <subject>` last',
+    commit: 'after all other marker lines, even after `DONE`, add the line `COMMIT: <subject>`',
   },
 } as const;
 
