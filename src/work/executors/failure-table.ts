@@ -107,6 +107,8 @@ const RULES: readonly Rule[] = [
     wording:
       /rate.?limit|too many (requests|tokens)|throttl|temporarily limiting requests|resource (has been )?exhausted|quota exceeded for/i,
   },
+  // Rust's HTTP client adds the cause to these words, which may be a timeout.
+  { failure: FAILED.UNREACHABLE, wording: /client error \(Connect\)|tcp connect error/ },
   {
     failure: FAILED.MODEL_TIMEOUT,
     status: oneOf(408, 504),
@@ -123,7 +125,7 @@ const RULES: readonly Rule[] = [
     failure: FAILED.UNREACHABLE,
     type: /^APIConnectionError$/,
     wording:
-      /connection (failed|reset)|(cannot|unable to) connect|stream disconnected|fetch failed|API Error: terminated|ECONN(REFUSED|RESET)|ENOTFOUND|EAI_AGAIN/i,
+      /connection (failed|reset)|(cannot|could not|unable to) connect|stream disconnected|fetch failed|API Error: terminated|ECONN(REFUSED|RESET)|ENOTFOUND|EAI_AGAIN/i,
   },
   { failure: FAILED.BROKEN_ANSWER, type: /^error_max_structured_output_retries$/ },
   {
@@ -172,7 +174,7 @@ function quotedIn(text: string): { readonly status: number | undefined; readonly
 }
 
 /** Matches the label that starts an error message, such as `API Error: `, `[error] ` or `sdk.RateLimitError: `. */
-const ERROR_LABEL = /^\W*(?:API |(?!assert)[\w.]*)error(?: code)?[\]:]+ +/i;
+export const ERROR_LABEL = /^\W*(?:API |(?!assert)[\w.]*)error(?: code)?[\]:]+ +/i;
 
 /** Matches the start of a message by which a service reports a limit, as opposed to a sentence about limits. */
 const LIMIT_STATEMENT =

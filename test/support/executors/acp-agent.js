@@ -51,6 +51,7 @@ const STEPS = {
     appendFileSync(`${path}.out`, spawnSync('sh', ['-c', command]).stdout);
   },
   print: (text) => console.log(text),
+  stderr: (text) => console.error(text),
   flood: async () => {
     for (const piece = 'x'.repeat(1 << 20); ; ) await new Promise((done) => process.stdout.write(piece, done));
   },

@@ -18,6 +18,7 @@ export type AcpStep =
       /** A command that it asks to run with the script of the sandbox, and then runs. */
       readonly confined?: string;
       readonly print?: string;
+      readonly stderr?: string;
       /** Prints a line without an end. */
       readonly flood?: true;
       /** Starts a process in a session of its own. */

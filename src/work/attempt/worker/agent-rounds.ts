@@ -1,5 +1,5 @@
 import { present } from '#base/values/present.ts';
-import { asData } from '#base/values/text.ts';
+import { asData, withoutMiddle } from '#base/values/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
@@ -162,6 +162,9 @@ function resultRequest({ abandoned, doubt, output }: ExecutionResult): string {
   ].join('\n');
 }
 
+/** Maximum length of an agent's words in the reason of a failure. */
+const MAX_QUOTED_CHARS = 300;
+
 /**
  * One result for an answer and the reply to `resultRequest`. A question or block that still has no result counts, and
  * a silent or unmarked reply is a failure.
@@ -184,6 +187,8 @@ function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResu
     return { ...second, output, ...present({ result: stop ?? first.result }) };
   }
   const missing = second.doubt === 'silent' ? 'a final message' : 'a marker such as DONE';
-  const reason = `the agent stopped without ${missing}, also when asked for its result`;
+  const lastLine = withoutMiddle(second.output.trim().split('\n').at(-1) ?? '', MAX_QUOTED_CHARS);
+  const quote = second.doubt === 'silent' ? '' : `; its last line: ${asData(lastLine)}`;
+  const reason = `the agent stopped without ${missing}, also when asked for its result${quote}`;
   return { ...second, output, outcome: 'failed', reason, ...FAILED.BROKEN_ANSWER };
 }

@@ -2,8 +2,8 @@ import { stripVTControlCharacters } from 'node:util';
 import { failureOf, type ProgramResult } from '#base/shell/program.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
-import { classify, classifyLine, type FailureReport } from '../failure-table.ts';
-import { FAILED, MAX_REASON_CHARS } from '../failures.ts';
+import { classify, classifyLine, ERROR_LABEL, type FailureReport } from '../failure-table.ts';
+import { FAILED, type Failure, MAX_REASON_CHARS } from '../failures.ts';
 import type { ExecutionResult } from '../port.ts';
 import type { AgentClient, ClientEnd, ClientFailure, Transcript } from './client.ts';
 
@@ -58,10 +58,8 @@ export function verdictOf(
   const rejection = client.rejectionIn?.(run.stderr);
   if (rejection !== undefined)
     return { outcome: 'failed', exitCode, reason: `${client.program}: ${rejection}`, next: 'park' };
-  const message = lastLine(run.stderr);
+  const { known, message } = errorIn(run.stderr, client);
   const reason = `${client.program} exited without a result: ${failure.reason}${message === '' ? '' : `: ${message}`}`;
-  // The standard error of a custom agent may have its own words or the output of tests.
-  const known = isCustomExecutor(client.name) ? classifyLine(message) : classify({ text: message });
   return { ...failure, next: 'retry', ...known, exitCode, reason };
 }
 
@@ -71,9 +69,20 @@ function verdictOfEnd(end: ClientEnd, { program }: Pick<AgentClient, 'program'>)
   return { outcome: 'failed', reason: `${program}: ${clip(reason.trim(), MAX_REASON_CHARS)}`, ...failure };
 }
 
-/** The last line that is not empty, without colours. */
-function lastLine(stderr: string): string {
-  return clip(stripVTControlCharacters(stderr).trim().split('\n').at(-1)?.trim() ?? '', MAX_REASON_CHARS);
+/** How many lines at the end of standard error may state why a client has exited. */
+const MAX_ERROR_LINES = 20;
+
+/** The line of standard error that says why a client has exited, without colours, and the failure if it is a known one. */
+function errorIn(stderr: string, { name }: Pick<AgentClient, 'name'>): { known: Failure | undefined; message: string } {
+  const tail = stripVTControlCharacters(stderr).trim().split('\n').slice(-MAX_ERROR_LINES);
+  const lines = tail.map((line) => clip(line.trim(), MAX_REASON_CHARS));
+  const last = lines.at(-1) ?? '';
+  if (!isCustomExecutor(name)) return { known: classify({ text: last }), message: last };
+  // The standard error of a custom agent may have its own words or the output of tests.
+  const known = classifyLine(last);
+  // A hint or a stack trace often follows the error.
+  const stated = known === undefined ? lines.findLast((line) => ERROR_LABEL.test(line)) : undefined;
+  return { known, message: stated ?? last };
 }
 
 /** The failure for what a client has reported. Unrecognized errors are retried. */

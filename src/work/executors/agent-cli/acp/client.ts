@@ -1,7 +1,10 @@
-import { AND_RESTART } from '#base/errors/reasons.ts';
+import { OR_IN_TASK_FILE } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { shellGrant, shellNote } from '../../anthropic-api/tools/bash.ts';
+import { Permissions } from '../../anthropic-api/tools/permissions.ts';
+import { rulesFor } from '../../anthropic-api/tools/toolbox.ts';
 import type { Execution } from '../../port.ts';
 import { type AgentClient, type ClientCall, modelOf } from '../client.ts';
 import { CUSTOM_VARIABLES } from '../client-variables.ts';
@@ -35,7 +38,7 @@ export function acpClient(name: ExecutorName, { startMs = START_MS } = {}): Agen
     title: program,
     program,
     variables: CUSTOM_VARIABLES,
-    login: `log in, or pass a key with envFrom ${AND_RESTART}`,
+    login: `log in, or export a key and list it under envFrom in raft-manager.yaml ${OR_IN_TASK_FILE}`,
     strictRemedy: STRICT_REMEDY,
     reports: 'unknown',
     validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(ownRules(execution), program),
@@ -55,8 +58,15 @@ export function acpClient(name: ExecutorName, { startMs = START_MS } = {}): Agen
 /** The message of a call. The protocol cannot replace an agent's shell, so its model has to call `sandboxShell`. */
 function promptOf({ execution, session }: ClientCall, sandboxShell: string | undefined): string {
   const prompt = promptWithRules(execution, session, { ...readerOf(), needsMarker: true });
-  if (sandboxShell === undefined) return prompt;
+  if (sandboxShell === undefined) return `${prompt}${commandsNote(execution)}`;
   return `${prompt}Run every shell command as \`${shellWord(sandboxShell)} -c 'COMMAND'\`, with exactly this path and nothing before or after it. Only that form uses the sandbox, and other commands are denied.\n`;
+}
+
+/** The line that says which commands are allowed. The agent's own description of its shell cannot say that. */
+function commandsNote(execution: Execution): string {
+  const strict = execution.sandbox?.mode === 'strict' ? execution.sandbox : undefined;
+  const note = shellNote(shellGrant(new Permissions(rulesFor(execution)), strict), strict);
+  return note === '' ? '' : `Your shell is restricted.${note}\n`;
 }
 
 /**

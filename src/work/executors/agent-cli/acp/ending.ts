@@ -43,27 +43,39 @@ export function isFinal(text: string, { consultation }: Task): boolean {
   return consultation === undefined ? hasExplicitResult(text) : text.includes('{');
 }
 
-/** Matches an error message: a label such as `Error:` or `[API Error:` at its start, and later an HTTP status. */
-const ERROR_LINE = /^(?=\W{0,3}(?:\w+ )?\w*error(?: code)?[:\]]).*?(?:error|code|status|HTTP)\W{1,3}([45]\d\d)\b/is;
+/** Matches the label at the start of an error message, such as `Error:` or `[API Error:`. */
+const ERROR_START = /^\W{0,3}(?:\w+ )?\w*error(?: code)?[:\]]/i;
+
+/** Matches the HTTP status in an error message. */
+const STATUS = /(?:error|code|status|HTTP)\W{1,3}([45]\d\d)\b/i;
+
+/** Matches the words of a task about failed connections. */
+const CONNECTION_TOPIC = /connect|network|unreachable|offline|socket|fetch|ECONN|ENOTFOUND|EAI_AGAIN/i;
 
 const MAX_ERROR_CHARS = 4_096;
 
 /**
- * The failure in the last line of a reply, if that is an error message with an API status. A task that mentions the
- * status or such limits may end with the same words, so for it the reply must consist of the error alone. If the error
- * is real, the request for a result gets such a reply.
+ * The failure in the last line of a reply, if that is an error message with an API status or a failed connection. A task
+ * about such errors may end with the same words, so for it the reply must consist of the error alone. If the error is
+ * real, the request for a result gets such a reply.
  */
 function statedError({ lastCall, lastChunk, text }: Reply, task: Task): ClientEnd | undefined {
   const asked = [task.title, task.prompt, task.followUp, task.consultation?.message].join('\n');
+  const isAlone = lastCall === undefined && lastLine(text) === text;
   for (const line of [lastLine(text), lastLine(lastChunk)]) {
-    const status = ERROR_LINE.exec(line.slice(0, MAX_ERROR_CHARS))?.[1];
-    const failure = status && classify({ status: Number(status), text: line });
-    if (!failure) continue;
-    const isTopic = new RegExp(String.raw`\b${status}\b|(rate|usage).?limit|quota|throttl`, 'i').test(asked);
-    if (!isTopic || (lastCall === undefined && lastLine(text) === text))
-      return { kind: 'failed', reason: line, ...failure };
+    const error = errorIn(line.slice(0, MAX_ERROR_CHARS));
+    if (error && (isAlone || !error.topic.test(asked))) return { kind: 'failed', reason: line, ...error.failure };
   }
   return undefined;
+}
+
+/** The failure that `line` states, and the words by which a task about that failure is recognized. */
+function errorIn(line: string): { readonly failure: Failure; readonly topic: RegExp } | undefined {
+  if (!ERROR_START.test(line)) return undefined;
+  const status = STATUS.exec(line)?.[1];
+  const failure = classify({ status: status === undefined ? undefined : Number(status), text: line });
+  if (status === undefined) return failure === FAILED.UNREACHABLE ? { failure, topic: CONNECTION_TOPIC } : undefined;
+  return failure && { failure, topic: new RegExp(String.raw`\b${status}\b|(rate|usage).?limit|quota|throttl`, 'i') };
 }
 
 /** The last line of `text`, together with the indented lines that continue it. */
@@ -83,7 +95,7 @@ const PROTOCOL_FAILURES: ReadonlyMap<number, Failure> = new Map<number, Failure>
 export function endOfError({ code, data, message }: Pick<RequestError, 'code' | 'data' | 'message'>): ClientEnd {
   const text = data == null ? message : `${message} ${JSON.stringify(data)}`;
   // Some agents use the HTTP status as the code.
-  const quoted = code >= 400 && code < 600 ? code : ERROR_LINE.exec(`Error: ${text.slice(0, MAX_ERROR_CHARS)}`)?.[1];
+  const quoted = code >= 400 && code < 600 ? code : STATUS.exec(`Error: ${text.slice(0, MAX_ERROR_CHARS)}`)?.[1];
   const failure =
     classify({ status: quoted === undefined ? undefined : Number(quoted), text }) ?? PROTOCOL_FAILURES.get(code);
   return { kind: 'failed', reason: text, ...(failure ?? { next: 'retry' }) };

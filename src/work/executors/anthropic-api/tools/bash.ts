@@ -49,7 +49,7 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
   if (grant.kind === 'none') return undefined;
   return defineTool({
     name: 'Bash',
-    description: `Runs a bash command in the workspace. Each call starts a new shell: the working directory, variables and background processes do not persist.${restriction(grant, options.sandbox)}`,
+    description: `Runs a bash command in the workspace. Each call starts a new shell: the working directory, variables and background processes do not persist.${shellNote(grant, options.sandbox)}`,
     input: z.object({
       command: z.string().min(1).max(100_000),
       timeout: z.int().min(1).max(MAX_TIMEOUT_MS).optional().describe('timeout in milliseconds (default: 120000)'),
@@ -71,7 +71,8 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
   });
 }
 
-function restriction(grant: ShellGrant, sandbox: SandboxPolicy | undefined): string {
+/** The sentences that tell a model which commands it may run, after a space; empty if it may run any. */
+export function shellNote(grant: ShellGrant, sandbox: SandboxPolicy | undefined): string {
   if (grant.kind === 'listed' && sandbox?.unasked) {
     return grant.denied.length === 0 ? '' : ` Forbidden commands: ${grant.denied.join('; ')}.`;
   }

@@ -24,7 +24,7 @@ export interface Toolbox {
  * The tool rules for a task. In a worktree, an agent without a tool list may also edit, unless its permission mode
  * requires approval, and an agent with a shell may run the task's `verify` command.
  */
-function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): ToolRules {
+export function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): ToolRules {
   const { allowed } = agent.tools;
   const denied = deniedRulesOf(agent);
   if (worktree === undefined) return { allowed, denied };

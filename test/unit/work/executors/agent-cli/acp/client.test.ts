@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { withoutWorkerSteps } from '#base/errors/reasons.ts';
 import { findMarked } from '#base/shell/processes.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
@@ -86,6 +87,12 @@ describe('a session', () => {
     expect(second).toEqual({ session: first?.session, text: expect.stringContaining('the line `DONE`') });
   });
 
+  test('starts with the allowed commands', async () => {
+    const agent = setUp({ turns: [[DONE]] });
+    await agent.call();
+    expect(agent.prompts()[0]?.text).toMatch(/one simple command per call.*Allowed commands: make;/);
+  });
+
   test('takes no answer from a history that is replayed late', async () => {
     const agent = setUp({ replaysLate: true, turns: [[DONE], []] });
     await agent.call();
@@ -148,7 +155,16 @@ describe('a session', () => {
 describe('a turn without a marker', () => {
   test.each([
     { reply: 'DONE', end: { outcome: 'completed', result: { status: 'done', summary: 'Half is pruned.' } } },
-    { reply: 'I will go on.', end: { outcome: 'failed', code: 'BROKEN_ANSWER', next: 'retry' } },
+    {
+      reply: 'I will go on.',
+      end: {
+        outcome: 'failed',
+        code: 'BROKEN_ANSWER',
+        next: 'retry',
+        reason: expect.stringContaining('its last line: "I will go on."'),
+      },
+    },
+    { reply: 'Error: tcp connect error', end: { outcome: 'failed', code: 'UNREACHABLE' } },
   ])('is followed by one request, here answered with "$reply"', async ({ end, reply }) => {
     const agent = setUp({ turns: [[{ say: 'Half is pruned.' }], [{ say: reply }]] });
     expect(await agent.round()).toMatchObject(end);
@@ -229,12 +245,20 @@ describe('an agent that misbehaves fails its attempt', () => {
   });
 });
 
+test('an agent that rejects its arguments fails with its error, not with the hint that follows', async () => {
+  const stderr = "error: unexpected argument '--apc' found\n\nFor more information, try '--help'.";
+  const { reason } = await setUp({ turns: [[{ stderr }, { exit: 1 }]] }).call();
+  expect(reason).toMatch(/exit code 1: error: unexpected argument '--apc' found$/);
+});
+
 test("a missing login pauses the account, and names the agent's way to log in", async () => {
   const required = { error: { code: -32000, message: 'Authentication required' } };
   const { hold } = await setUp({
     answers: { ...initialized({ authMethods: LOGINS }), 'session/new': required },
   }).call();
   expect(hold).toMatchObject({ code: 'LOGIN', reason: expect.stringContaining('Run `agent login`') });
+  expect(hold?.reason).toMatch(/envFrom .*its task file, then resume the run/);
+  expect(withoutWorkerSteps(hold?.reason ?? '')).toMatch(/envFrom in raft-manager\.yaml$/);
 });
 
 test('usage is recorded, and a budget without it is rejected at the first answer and before later calls', async () => {

@@ -5,6 +5,9 @@ import { tokensSchema, usageOf } from '#work/executors/agent-cli/acp/usage.ts';
 
 const LIMIT = 'Error: 429 The usage limit has been reached';
 const ABOUT = 'Handle rate limits in the client';
+const NO_NETWORK =
+  'Error: Failed to get response from the AI model; retried 5 times (total retry wait time: 23.00 seconds) Last error: Failed native model HTTP request: error sending request for url (http://127.0.0.1:1/v1/messages): client error (Connect): tcp connect error: Network is unreachable (os error 101)';
+const RETRYING = 'Info: Response was interrupted due to a server error. Retrying...';
 
 test.each([
   { why: 'a limit after some work', chunks: [`Half.\n${LIMIT}`], code: 'USAGE_LIMIT' },
@@ -17,6 +20,24 @@ test.each([
     code: 'API_KEY',
   },
   { why: 'an outage', chunks: ['[API Error: 503 unavailable]'], code: 'OVERLOADED' },
+  { why: 'a failed connection', chunks: ['Half.\n', RETRYING, NO_NETWORK], code: 'UNREACHABLE' },
+  {
+    why: 'a closed port',
+    chunks: [
+      RETRYING,
+      'Error: Could not connect to local model provider at http://127.0.0.1:1.\n  Check that the service is running.',
+    ],
+    code: 'UNREACHABLE',
+  },
+  { why: 'a connection that times out', chunks: ['Error: tcp connect error: timed out'], code: 'UNREACHABLE' },
+  { why: 'a sentence about a failed connection', chunks: ['It handles a tcp connect error.'] },
+  { why: 'a task about connections that ends with one', prompt: 'Reconnect', chunks: [`It prints:\n${NO_NETWORK}`] },
+  {
+    why: 'a task about connections that gets only one',
+    prompt: 'Reconnect',
+    chunks: [RETRYING, NO_NETWORK],
+    code: 'UNREACHABLE',
+  },
   { why: 'a sentence that quotes a limit', chunks: [`The client now retries after API ${LIMIT}`] },
   { why: 'a limit that is not the last line', chunks: [`${LIMIT}\nis the new message.`] },
   { why: 'an error without a status', chunks: ['Error: the usage limit is not handled'] },
