@@ -61,7 +61,7 @@ const CONTENT = `Your answer has these keys:
   - "id": unique and short, 1 to 64 of the characters A-Z a-z 0-9 . _ -
   - "title": one line in the imperative
   - "prompt": which parts of the goal to do, and only what its agent cannot see in the goal or find in the code
-  - "acceptance": what a reviewer must check besides the goal and the criteria; usually empty
+  - "acceptance": a list of sentences on what a reviewer must check besides the goal and the criteria; usually empty
   - "dependsOn": a list of the ids of tasks that must be merged first
   - "files": a list of the paths or globs, from the top of the repository, that the task is expected to change
 - "noPlanReason": normally empty. If there is nothing to do, or the goal rests on a false premise and cannot be planned, say here what you found, and leave all lists empty.

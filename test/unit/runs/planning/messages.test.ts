@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { planningMessage } from '#runs/planning/messages.ts';
+
+const MESSAGE = planningMessage({
+  request: 'Parse dates.',
+  isShared: true,
+  checkout: '/checkout',
+  directory: undefined,
+  setup: undefined,
+  verify: undefined,
+  verifyMs: undefined,
+  agentCount: 1,
+  removed: [],
+  planner: 'claude-code',
+  abilities: '',
+  runtimes: [],
+  agents: [],
+  mayAsk: false,
+});
+
+test.each(['criteria', 'coveredBy', 'assumptions', 'tasks', 'acceptance', 'dependsOn', 'files'])(
+  'the planner is told that %s is a list',
+  (field) => {
+    expect(MESSAGE).toContain(`"${field}": a list`);
+  },
+);
