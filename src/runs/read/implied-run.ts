@@ -35,6 +35,15 @@ function hasLandedElsewhere({ result, state }: RunJson): boolean {
   return state === 'finished' && otherMachine(result?.machine) !== undefined;
 }
 
+/** The end of an error message that says where the latest delivered result is. Empty if no run was delivered. */
+function deliveredText(runs: readonly RunJson[]): string {
+  for (const { id, result } of runs) {
+    if (result?.into != null) return `; ${id} has landed on ${result.into}`;
+    if (result?.pullRequest != null) return `; ${id} was delivered as ${result.pullRequest}`;
+  }
+  return '';
+}
+
 /**
  * Chooses the only run that qualifies for `purpose`, or for `follow` the latest. `runs` are newest first.
  *
@@ -53,6 +62,7 @@ export function impliedRun<Run extends { readonly record: RunJson }>(runs: reado
   if (run !== undefined && (matches.length <= 1 || purpose === 'follow')) return run;
   const candidates = (run === undefined ? runs : matches).map(({ record }) => record);
   const problem = run === undefined ? `no run is ${text}; runs:` : `several runs are ${text}; specify one of`;
-  const message = runs.length === 0 ? 'this project has no runs' : `${problem} ${runListText(candidates)}`;
+  const delivered = run === undefined && purpose === 'land' ? deliveredText(candidates) : '';
+  const message = runs.length === 0 ? 'this project has no runs' : `${problem} ${runListText(candidates)}${delivered}`;
   throw new SwarmError('UNKNOWN_RUN', message, { candidates: candidates.map(({ id }) => id) });
 }

@@ -37,6 +37,8 @@ test.each<[RunPurpose, string, string]>([
 test.each<[RunPurpose, string, string]>([
   ['land', 'ready landed refused', 'specify one of ready (finished), refused (finished)'],
   ['land', 'cancelled', 'no run is finished and waiting to land; runs: cancelled (cancelled)'],
+  ['land', 'unchanged proposed landed', '(finished); proposed was delivered as https://example.com/pull/7'],
+  ['land', 'landed proposed', '(finished); landed has landed on main'],
   ['cancel', 'running stopped', 'several runs are unfinished'],
   ['stop', 'stopped', 'no run is running'],
 ])('%s among "%s" needs a name', (purpose, ids, message) => {
