@@ -71,9 +71,19 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
   return `${counted(files, 'file')} +${insertions} -${deletions}`;
 }
 
-function summaryOf({ isPrompt, output, reason, result, role, state }: TaskJson): string {
+/**
+ * The answer that describes a completed task. A result's summary has the answers of all rounds, oldest first, and a user's
+ * message may have outdated the first. The final message then replaces it, unless the output starts with other text.
+ */
+function answerOf({ messages, output, result }: TaskJson): string {
+  const [opening] = output.trim().split('\n', 1);
+  return (messages && opening && result?.summary.includes(opening) ? output : result?.summary) || output;
+}
+
+function summaryOf(task: TaskJson): string {
+  const { isPrompt, reason, role, state } = task;
   const isExplained = role !== undefined && reason !== '';
-  const lines = plainLines(state === 'completed' && !isExplained ? result?.summary || output : reason);
+  const lines = plainLines(state === 'completed' && !isExplained ? answerOf(task) : reason);
   const text = state === 'completed' && isPrompt !== true ? (lines.at(-1) ?? '') : lines.join(' ');
   return shortened(oneLine(text), MAX_SUMMARY_CHARS);
 }

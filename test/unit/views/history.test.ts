@@ -4,12 +4,29 @@ import { describeTask, diffstatText } from '#views/history.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 
 const usage = { ...NO_USAGE, turns: 1, inputTokens: 100, costMicros: 1_500_000 };
+const result = { status: 'done', summary: 'Did a.\n\nAfter a follow-up:\nDid b.' } as const;
+const messages = [{ by: 'ann', at: 1, text: 'Do b.', interrupt: false, deliveredAt: 2 }];
 
 test.each([
   {
     why: "an agent's message is one line",
     task: { isPrompt: true, output: 'Done.\n\n- a\n' },
     is: { summary: 'Done. - a' },
+  },
+  {
+    why: 'a correction follows the first answer',
+    task: { isPrompt: true, result, output: 'Did b.' },
+    is: { summary: 'Did a. After a follow-up: Did b.' },
+  },
+  {
+    why: "the answer to a user's message replaces the first",
+    task: { isPrompt: true, result, messages, output: 'Did b.' },
+    is: { summary: 'Did b.', result },
+  },
+  {
+    why: "a program's log is no answer",
+    task: { isPrompt: true, result, messages, output: 'loading\nDid b.' },
+    is: { summary: 'Did a. After a follow-up: Did b.' },
   },
   { why: 'a command ends with its result', task: { output: 'compiling\n3 passed\n\n' }, is: { summary: '3 passed' } },
   { why: 'escape sequences are removed', task: { output: '\u001B[31mred\u001B[0m' }, is: { summary: 'red' } },
