@@ -31,7 +31,7 @@ export interface GoalSection {
   readonly items: readonly GoalItem[];
 }
 
-type Task = ReportingTask & Pick<TaskJson, 'branch' | 'reason' | 'role' | 'state'>;
+type Task = ReportingTask & Pick<TaskJson, 'branch' | 'messages' | 'reason' | 'role' | 'state'>;
 
 const MAX_TITLE_CHARS = 200;
 
@@ -64,11 +64,20 @@ export function goalHeadline(goal: GoalJson | undefined): string | undefined {
   }[status];
 }
 
+/** The tasks whose work is part of the result, and whose agents have received a message or an answer from a user. */
+export function messagedTasks<One extends Task>(tasks: readonly One[]): readonly One[] {
+  return tasks.filter(({ abandoned, merged, messages, revertedBy, role, state }) => {
+    const isKept = (merged || state === 'completed') && !abandoned && revertedBy === undefined;
+    return isKept && role === undefined && messages?.some(({ deliveredAt }) => deliveredAt !== null);
+  });
+}
+
 /** The sections that are not empty, in the order in which a report starts. A run without a goal can have concerns. */
 export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[]): readonly GoalSection[] {
   const { assumptions, check, criteria, isInRepair, isOutdated, status } = goal ?? {};
   const isEarlier = (status === 'unchecked' || isOutdated) && check != null;
   const suffix = isEarlier ? ', as checked on an earlier result' : '';
+  const overridden = messagedTasks(tasks).length > 0 ? ' of the plan, which later messages to its tasks override' : '';
   const concerns = openConcerns(tasks, goal).map(({ confirmed, duplicates = [], ...concern }) => ({
     label: `${authorsOf([concern, ...duplicates])}${confirmed ? ', confirmed by the tester' : ''}`,
     text: concern.text,
@@ -93,7 +102,7 @@ export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[])
     ),
     ...section('abandoned', 'repairs that are not in the result', leftOut),
     ...checkSections(`criteria${suffix}`, criteria, check?.uncovered),
-    ...section('assumptions', 'assumptions', assumptions?.map(itemOf)),
+    ...section('assumptions', `assumptions${overridden}`, assumptions?.map(itemOf)),
     ...section('concerns', 'open concerns', concerns),
     ...section('changes', 'changes to the plan', changes),
   ];

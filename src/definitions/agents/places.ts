@@ -131,7 +131,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   'reviewer.md': [
     'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',
     '7110d53ccb22f3dc2b4a8cf411c5193a3a3987f7b868af460164f4f801277bb0',
-    'b28f879b0d1075b3fac419ae697d0641adcf0cacd85e950687df1fc8021cb312',
+    '13883721f56504753db218cf0f1a6f9fea36c4e85fbf3aede2fe3a0d394502c5',
   ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',

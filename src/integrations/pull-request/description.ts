@@ -7,7 +7,7 @@ import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { type EvidenceLine, evidenceLines, namesText, REVERTED, verifyText } from '#views/evidence-text.ts';
-import { goalHeadline, goalSections, goalTitle } from '#views/goal-report.ts';
+import { goalHeadline, goalSections, goalTitle, messagedTasks } from '#views/goal-report.ts';
 import { keyIn } from '../import/source.ts';
 import { markdownCode, markdownText, titleText } from './text.ts';
 
@@ -171,9 +171,12 @@ function taskLines(merged: readonly TaskJson[], path: string | undefined, room: 
     const issue = path === undefined ? undefined : keyIn(path, source);
     return issue !== undefined && /^\d+$/.test(issue) ? ` Closes #${issue}` : '';
   });
-  const lines = merged.map(
-    ({ id, title }, at) => `- ${markdownText(title)}${title === id ? '' : ` (${markdownCode(id)})`}${closes[at]}`,
-  );
+  // The text of a message is private.
+  const messaged = new Set(messagedTasks(merged).map(({ id }) => id));
+  const lines = merged.map(({ id, title }, at) => {
+    const name = `${markdownText(title)}${title === id ? '' : ` (${markdownCode(id)})`}`;
+    return `- ${name}${messaged.has(id) ? ' (with later instructions from a user)' : ''}${closes[at]}`;
+  });
   const listed = room.take(lines, 0.4);
   const rest = closes.filter((text, at) => text !== '' && listed[at] !== lines[at]);
   return [

@@ -81,7 +81,7 @@ const SHELL_RULES = [
 
 /** Tells an agent where the plan's assumptions come from. Otherwise it takes them for the user's requirements. */
 export const ASSUMPTIONS_NOTICE =
-  'The assumptions were made by the author of the plan, usually a planner agent. Where they contradict the goal, the goal applies.';
+  'The assumptions were made by the author of the plan, usually a planner agent. Where they contradict the goal, the goal applies. Later messages of users override them.';
 
 function worktreeRules({ agent, worktree }: Execution): readonly string[] {
   return [

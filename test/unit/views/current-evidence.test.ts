@@ -5,6 +5,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { runArchivesLines } from '#views/archived-files.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
+import { messagedTasks } from '#views/goal-report.ts';
 import { mergedTask, REVIEW } from '../../support/tasks/evidence.ts';
 
 const hold = (kind: Hold['kind']): Hold => ({ kind, text: `a finding of kind ${kind}` });
@@ -183,4 +184,16 @@ test('the archives of many tasks get one line', () => {
   expect(runArchivesLines(archives)).toEqual([
     'archived 4 uncommitted files of 2 tasks in /archive/r (kept for 90 days)',
   ]);
+});
+
+const MESSAGE = { by: 'ann', at: 1, text: 'Do b.', interrupt: false, deliveredAt: 2 };
+
+test.each<{ why: string; task: Partial<TaskJson>; count: number }>([
+  { why: 'merged work', task: {}, count: 1 },
+  { why: 'reverted work', task: { revertedBy: 'undo' }, count: 0 },
+  { why: 'work that is not merged', task: { merged: false, state: 'parked' }, count: 0 },
+  { why: 'a check', task: { role: 'tester' }, count: 0 },
+  { why: 'an agent that has not received it', task: { messages: [{ ...MESSAGE, deliveredAt: null }] }, count: 0 },
+])('whether a message overrides the plan: $why', ({ count, task }) => {
+  expect(messagedTasks([{ ...mergedTask('a', {}), messages: [MESSAGE], ...task }])).toHaveLength(count);
 });

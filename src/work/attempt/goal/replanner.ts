@@ -17,6 +17,7 @@ import { withAcceptance } from '#definitions/task-file/read-task.ts';
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
+import { resultComments } from '../reviewer/user-comments.ts';
 import { type AgentOffer, assignmentErrors } from './agent-offer.ts';
 import { type AnsweredTask, findAnswer, readAnswer, tasksSchema } from './planner-answer.ts';
 import { OUTDATED_TESTS } from './planner-facts.ts';
@@ -80,6 +81,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
     ...block('defects', check?.defects?.map(defectText) ?? []),
     ...block('findings that no criterion covers', purpose === 'defects' ? [] : (check?.uncovered ?? [])),
     ...block('assumptions of the plan', goal.assumptions).map((text) => `${ASSUMPTIONS_NOTICE}\n${text}`),
+    ...resultComments(work.map(toJson)),
     ...block(
       'tasks',
       work.map((task) => describe(task, planner)),

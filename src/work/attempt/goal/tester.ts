@@ -13,6 +13,7 @@ import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
 import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
 import { verdictFormat } from '../reviewer/messages.ts';
+import { resultComments } from '../reviewer/user-comments.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { CHECK_SCHEMA, defectText, readCheck } from './tester-answer.ts';
 
@@ -29,6 +30,8 @@ interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> 
 const SHELL_TOOL = /^(?:bash|shell|run_shell_command)$/i;
 /** The longest list of concerns or defects in the tester's message: about 16,000 tokens. */
 const MAX_CONCERNS_CHARS = 64 * 1024;
+/** The mark of a concern that is closed unless the tester reproduces it. */
+const SUPERSEDED = '(superseded: the review of the revised work no longer reports this) ';
 
 /** The rules for every tester. They must suffice alone, because a project's own `tester.md` is often about writing tests. */
 const RULES = [
@@ -89,8 +92,8 @@ function testerMessage(setting: TesterSetting, concerns: readonly Concern[]): st
   const { checkout, goal, record, restored } = setting;
   const { base, directory, setup, verify } = record.spec.worktree ?? {};
   const defects = latestReporter(setting.tasks())?.last?.result?.check?.defects ?? [];
-  const listed = (items: readonly Pick<Concern, 'id' | 'text'>[]) =>
-    items.map(({ id, text }) => `- ${id}: ${text}`).join('\n');
+  const listed = (items: readonly Pick<Concern, 'id' | 'isSuperseded' | 'text'>[]) =>
+    items.map(({ id, isSuperseded, text }) => `- ${id}: ${isSuperseded ? SUPERSEDED : ''}${text}`).join('\n');
   return [
     `Check each criterion in ${asPath(checkout)}, a checkout of the finished work.`,
     directory && `Commands run in its directory ${asPath(directory)}.`,
@@ -100,6 +103,7 @@ function testerMessage(setting: TesterSetting, concerns: readonly Concern[]): st
     asBlock('criteria', listed(goal.criteria)),
     goal.assumptions.length > 0 &&
       `${ASSUMPTIONS_NOTICE}\n${asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`)}`,
+    ...resultComments(setting.tasks().map(toJson)),
     concerns.length > 0 &&
       `Authors and reviewers have noticed these problems, and later tasks may have fixed some. Try each, and answer it with a finding. One that breaks a criterion also makes that unmet.\n${asBlock('concerns', listed(concerns), { maxChars: MAX_CONCERNS_CHARS })}`,
     defects.length > 0 &&

@@ -9,8 +9,8 @@ import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { verdictHeading } from '#views/check-output.ts';
 import { ASSUMPTIONS_NOTICE, goalText } from '../../executors/prompt.ts';
 import type { DiffExcerpt } from '../../worktree/diff/review-diff.ts';
-import { isStopNote } from '../delivery/stops.ts';
 import type { ReviewOrder } from './port.ts';
+import { COMMENTS_NOTICE, userComments } from './user-comments.ts';
 import { markerOf } from './verdict.ts';
 
 /** How much is quoted of the agent's final message, and of the output that explains findings, in UTF-16 code units. */
@@ -70,6 +70,7 @@ export function reviewMessage(brief: ReviewBrief): string {
     `Review the following change before it is merged. ${asPath(paths.checkout)} is a checkout with the change applied.`,
     ...(task.otherTasks === undefined ? [] : [OTHER_TASKS_NOTICE]),
     ...(restored.length === 0 ? [] : [restoredNote]),
+    ...(userComments(task).length === 0 ? [] : [COMMENTS_NOTICE]),
     ...contextLines(brief),
     checksText(brief),
     ...(diff.omittedCount === 0 ? [] : [omittedNote]),
@@ -122,18 +123,6 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
     ...block('findings-output', details),
     ...block('author-message', output),
   ];
-}
-
-/**
- * The comments of users, for the reviewer. An answer comes with the words of the agent that had stopped for it; see
- * `noteStop`.
- */
-function userComments({ notes }: ReviewBrief['task']): readonly unknown[] {
-  const dialogue = notes.filter(({ isAnswer, text }) => isAnswer || isStopNote(text));
-  return dialogue.flatMap(({ agent, isAnswer, text }, at) => {
-    const before = dialogue[at - 1];
-    return isAnswer ? [{ inReplyTo: before?.isAnswer ? undefined : before?.text, by: agent, text }] : [];
-  });
 }
 
 const EARLIER_TESTS = {

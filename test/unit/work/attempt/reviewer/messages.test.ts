@@ -56,3 +56,9 @@ test('has an answer together with its question', () => {
     '[{"inReplyTo":"question: UTC?","by":"ann","text":"Yes"},{"by":"ann","text":"Hurry"}]',
   );
 });
+
+test("says that a user's comments override the task, if there are any", () => {
+  const notes = [{ at: 0, index: 0, agent: 'ann', text: 'Also parse times.', isAnswer: true }];
+  expect(messageOf({}, {}, { notes })).toContain('overrides the task, the plan and its assumptions');
+  expect(messageOf({})).not.toContain('user-comments');
+});

@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { bodyOf } from '#integrations/pull-request/description.ts';
+import { offerOf } from '#work/attempt/goal/agent-offer.ts';
+import { replanQuestion } from '#work/attempt/goal/replanner.ts';
+import { testerQuestion } from '#work/attempt/goal/tester.ts';
+import { REVIEW } from '../../../../support/tasks/evidence.ts';
+import { GoalLog } from '../../../../support/tasks/goal-log.ts';
+
+/** What the tester, the planner and a pull request say about a run whose merged task has `changes`. */
+function textsWith(changes: Partial<TaskRecord>) {
+  const log = new GoalLog({ assumptions: ['Times are not parsed.'] });
+  log.work('dates');
+  log.check(1);
+  const tasks = () =>
+    [...log.machine.tasks.values()].map((one) => (one.id === 'r/dates' ? { ...one, ...changes } : one));
+  const goal = log.run('r').plannedGoal ?? expect.unreachable();
+  const setting = { checkout: '/checkout', goal, record: log.task('r/replan'), tasks };
+  const agent = { executor: { name: 'claude-code' } } as never;
+  const check = { id: 'f00', commit: 'c', tree: 't', agent, sandbox: undefined, restored: [] };
+  return {
+    tester: testerQuestion({ ...setting, ...check }).message,
+    planner: replanQuestion(setting, offerOf([])).message,
+    description: bodyOf({ goal: log.goal, tasks: tasks().map(toJson), verify: [] }, 'acme/app'),
+  };
+}
+
+const notes = [{ at: 1, index: 1, agent: 'ann', text: 'Also parse times.', isAnswer: true, deliveredAt: 2 }] as const;
+
+test.each(['tester', 'planner'] as const)(
+  'the %s gets the messages to merged tasks, which override the plan',
+  (role) => {
+    expect(textsWith({ notes })[role]).toMatch(/overrides the task, the plan.*"task":"dates".*Also parse times\./s);
+    expect(textsWith({})[role]).not.toContain('user-comments');
+  },
+);
+
+test('a pull request says that a message overrides the assumptions, and does not quote it', () => {
+  const { description } = textsWith({ notes });
+  expect(description).toMatch(/### Assumptions of the plan, which later messages.*with later instructions/s);
+  expect(description).not.toContain('Also parse times');
+  expect(textsWith({}).description).toContain('### Assumptions\n');
+});
+
+test('the tester is told which concerns a later review has dropped', () => {
+  const reviews = [
+    { ...REVIEW, concerns: ['Slow.', 'Racy.'] },
+    { ...REVIEW, diff: 'revised', concerns: ['Racy.'], restatesConcerns: true as const },
+  ];
+  expect(textsWith({ reviews }).tester).toMatch(/- dates#1: \(superseded.*\) Slow\.\n- dates#2: Racy\./);
+});
