@@ -37,6 +37,7 @@ test('a program gets a goal of several lines as one line of JSON', () => {
     diff: { files: [], omitted: [], omittedCount: 0 },
     paths: { checkout: '/review', diff: '/review/diff.txt' },
     restored: [],
+    error: undefined,
   });
   expect(message.split('\n')[0]).toBe('goal-of-all-tasks: "one\\ntwo"');
 });
