@@ -38,7 +38,7 @@ export function markReverted<T extends Task>(tasks: readonly T[], known: readonl
   });
 }
 
-/** Those of `tasks` that have `revertedBy`. Undefined if there are none. */
+/** The reverted tasks among `tasks`. Undefined if there are none. */
 export function revertedAmong(tasks: readonly Task[]): readonly RevertedTask[] | undefined {
   const reverted = tasks.flatMap(({ id, revertedBy: by }) => (by === undefined ? [] : { id: bareId(id), by }));
   return reverted.length === 0 ? undefined : reverted;
