@@ -119,7 +119,7 @@ export class AcpDialogue implements Transcript, Dialogue {
   }
 
   get isEnding(): boolean {
-    return this.#prompted === undefined && this.turns > 0;
+    return this.#prompted === undefined ? this.turns > 0 : this.#updates.isConcluding;
   }
 
   get wait(): Wait {

@@ -44,6 +44,8 @@ export class Updates {
   /** The responses of the model that have started. */
   turns = 0;
   isBusy = false;
+  /** Whether the latest cost followed a final answer, and the model has not continued. No budget needs to stop it then. */
+  isConcluding = false;
   costMicros: Reported['costMicros'];
 
   constructor(execution: Execution, report: (line: ParsedLine) => void) {
@@ -81,8 +83,8 @@ export class Updates {
     const last = microsOf(usd);
     if (last < 0 || !Number.isSafeInteger(last)) return;
     this.costMicros = { first: this.costMicros?.first ?? last, last };
-    // A report checks the budget, which must not stop an agent that has finished.
-    if (!isFinal(this.#message.text, this.#execution)) this.#report(IGNORED_LINE);
+    this.isConcluding = isFinal(this.#message.text, this.#execution);
+    this.#report(IGNORED_LINE);
   }
 
   /** Applies an update to its tool call, and returns all that is known about that call. */
@@ -152,6 +154,7 @@ export class Updates {
     this.#message.add(text);
     this.#unrecorded.add(text);
     this.#lastChunk = chunk;
+    this.isConcluding = false;
     this.isBusy = false;
     this.#report(PROGRESS_LINE);
   }
@@ -159,6 +162,7 @@ export class Updates {
   #startMessage(): void {
     this.#message = answerCollector(this.#execution);
     this.#lastChunk = '';
+    this.isConcluding = false;
   }
 
   #startTurn(): void {

@@ -302,7 +302,10 @@ test.each<{ why: string; last: AcpStep; limit: object }>([
     limit: { maxCostMicros: 1_000_000 },
   },
 ])('a result is kept if its own $why reach the budget', async ({ last, limit }) => {
-  const result = await setUp({ turns: [[DONE, last]] }).call({ budget: { ...limit, spent: NO_USAGE } });
+  // The request makes the end of the turn arrive after the cost has been read.
+  const result = await setUp({ turns: [[DONE, last, { request: 'unknown/method' }]] }).call({
+    budget: { ...limit, spent: NO_USAGE },
+  });
   expect(result).toMatchObject({ outcome: 'completed', result: { status: 'done' } });
 });
 
