@@ -108,7 +108,7 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
 
 function proposedText({ change, url }: OutcomeOf<'proposed'>): string {
   const text = `${change} ${requestName(url)} ${url}`;
-  if (change === 'found') return `${text} (reopen it if it is closed)`;
+  if (change === 'found') return `${text} (its description is unchanged; reopen it if it is closed)`;
   return change === 'updated' && isMergeRequest(url) ? `${text} (its description does not list the new work)` : text;
 }
 

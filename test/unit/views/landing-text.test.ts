@@ -66,6 +66,11 @@ test.each<{ why: string; outcome: Parameters<typeof outcomeOf>[0]; lines: readon
     lines: [MERGED, `updated merge request ${MERGE_REQUEST} (its description does not list the new work)`],
   },
   {
+    why: 'a request that needs no push may be outdated or closed',
+    outcome: { kind: 'proposed', url: MERGE_REQUEST, change: 'found' },
+    lines: [MERGED, `found merge request ${MERGE_REQUEST} (its description is unchanged; reopen it if it is closed)`],
+  },
+  {
     why: 'a failure on GitLab has no address yet',
     outcome: { ...blocked(DISK_FULL), step: 'open', target: { pullRequest: { forge: 'gitlab', base: 'main' } } },
     lines: [MERGED, 'failed to open a merge request: disk full', `to try again: ${LAND} --pr --into main`],
