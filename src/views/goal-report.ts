@@ -101,7 +101,7 @@ export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[])
       defectItems(check?.defects, concernsOfRun(tasks)),
     ),
     ...section('abandoned', 'repairs that are not in the result', leftOut),
-    ...checkSections(`criteria${suffix}`, criteria, check?.uncovered),
+    ...checkSections(`criteria${overridden}${suffix}`, criteria, check?.uncovered),
     ...section('assumptions', `assumptions${overridden}`, assumptions?.map(itemOf)),
     ...section('concerns', 'open concerns', concerns),
     ...section('changes', 'changes to the plan', changes),

@@ -39,6 +39,7 @@ test.each(['tester', 'planner'] as const)(
 test('a pull request says that a message overrides the assumptions, and does not quote it', () => {
   const { description } = textsWith({ notes });
   expect(description).toMatch(/### Assumptions of the plan, which later messages.*with later instructions/s);
+  expect(description).toContain('### Criteria of the plan, which later messages to its tasks override');
   expect(description).not.toContain('Also parse times');
   expect(textsWith({}).description).toContain('### Assumptions\n');
 });
