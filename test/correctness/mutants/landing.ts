@@ -83,13 +83,13 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     test: 'put on the result branch during the run',
   },
   {
-    id: 'returning-machine-lands-unchecked',
-    bug: 'a returning machine lands on a target that has moved since the goal was checked',
+    id: 'returning-machine-changes-checked-result',
+    bug: 'a returning machine replaces the checked result with one for a moved target, which it may not land',
     file: 'runs/land/landing-rule.ts',
     find: "by === 'returned' ? uncheckedRefusal",
     replace: "by === 'host' ? uncheckedRefusal",
     killedBy: 'unit/runs/land/automatic.gate.test.ts',
-    test: 'a result stays as it was checked',
+    test: "a result stays as it was checked if 'the target has moved'",
   },
   {
     id: 'landing-overwrites-ignored-file',
