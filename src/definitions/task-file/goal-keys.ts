@@ -4,6 +4,7 @@ import { MAX_TASK_FILE_PROBLEMS } from '#base/limits/task-files.ts';
 import { MAX_CRITERIA, MAX_DEPENDENCIES, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import type { AgentChoice, PlannedCriterion, TaskRole } from '#consensus/tasks/goal/goal.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
+import * as agentTypes from './agent-value-types.ts';
 import type { Keys } from './key.ts';
 import { REVIEWER } from './keys.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
@@ -100,7 +101,11 @@ const CRITERIA: types.ValueType<
 export function roleKeys(role: TaskRole['name']): Keys {
   return {
     agent: { ...REVIEWER.agent, default: REVIEWER.agent.default.replace('reviewer', role) },
-    executor: { type: types.executorOf(role), default: "the worker's", description: `The executor of the ${role}.` },
+    executor: {
+      type: agentTypes.executorOf(role),
+      default: "the worker's",
+      description: `The executor of the ${role}.`,
+    },
     model: { ...REVIEWER.model, description: `The model of the ${role}.` },
   };
 }
@@ -120,7 +125,7 @@ export const GOAL = {
     isFreeText: true,
   },
   tester: {
-    type: types.agentSwitch<AgentChoice>('tester', roleKeys('tester')),
+    type: agentTypes.agentSwitch<AgentChoice>('tester', roleKeys('tester')),
     default: '`true` if there are `criteria`',
     description: 'Whether an agent checks the `criteria` before the result lands. That requires tasks in worktrees.',
     flag: ['--tester', 'have a tester agent check the criteria of the plan, even if a file turns that off'],
@@ -129,7 +134,7 @@ export const GOAL = {
     forms: { plan: { kind: 'boolean' } },
   },
   planner: {
-    type: types.agentSwitch<AgentChoice>('planner', roleKeys('planner')),
+    type: agentTypes.agentSwitch<AgentChoice>('planner', roleKeys('planner')),
     default: '`true` if there are `criteria`',
     description: 'Whether an agent revises the plan after unmet `criteria` or a failed task, before you are asked.',
   },

@@ -19,6 +19,7 @@ import {
 import { PRIORITIES } from '#consensus/tasks/commands/command.ts';
 import { REVIEW_CONDITIONS, type ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { SANDBOX_MODES } from '#consensus/tasks/task/sandbox.ts';
+import * as agentTypes from './agent-value-types.ts';
 import { EXECUTION } from './execution-keys.ts';
 import type { Keys } from './key.ts';
 import * as types from './value-types.ts';
@@ -28,18 +29,18 @@ export const FORGES = ['github', 'gitlab'] as const;
 /** The keys of `review` if it is a map. */
 export const REVIEWER = {
   agent: {
-    type: types.ROLE_AGENT,
+    type: agentTypes.ROLE_AGENT,
     isFreeText: true,
     default: "the project's or your own agent named `reviewer`, otherwise the packaged one",
     description: "The name of an agent in the project's or your own `.claude/agents`.",
   },
   executor: {
-    type: types.executorOf('reviewer'),
+    type: agentTypes.executorOf('reviewer'),
     default: "that of the task's worker",
     description: 'The executor that runs the reviewer.',
   },
   model: {
-    type: types.ROLE_MODEL,
+    type: agentTypes.ROLE_MODEL,
     default: "that of the agent file, otherwise the worker's if the executor is the same",
     description: 'The model of the reviewer.',
   },
@@ -59,7 +60,7 @@ export const FILE_ONLY = {
     description: 'The tasks of the run. They run concurrently, unless `dependsOn` orders them.',
   },
   executor: {
-    type: types.EXECUTOR,
+    type: agentTypes.EXECUTOR,
     default: 'the installed client for prompts if there is a `goal` or a project file, otherwise `command`',
     description: 'The agent that works on prompts. `--executor` and the executor of an agent file take precedence.',
     page: 'reference/executors.md',
@@ -308,7 +309,7 @@ export const SHARED = {
     surfaces: ['api', 'mcpTask'],
   },
   review: {
-    type: types.agentSwitch<ReviewSpec>('reviewer', REVIEWER),
+    type: agentTypes.agentSwitch<ReviewSpec>('reviewer', REVIEWER),
     default: '`false`',
     description:
       'Whether a reviewer agent must approve the work before it is merged. A map also chooses the reviewer, and when it is called.',

@@ -17,19 +17,10 @@ import {
 } from '#base/limits/tasks.ts';
 import { parseDuration } from '#base/values/duration.ts';
 import { ID_PATTERN, isId } from '#base/values/ids.ts';
-import { present } from '#base/values/present.ts';
 import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
 import { parseDirectory } from '#consensus/tasks/task/directory.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '#consensus/tasks/task/sandbox.ts';
 import { microsOf, usdOf } from '#consensus/tasks/task/usage.ts';
-import {
-  COMMAND_FORMS,
-  COMMAND_PREFIXES,
-  commandLineOf,
-  EXECUTOR_NAMES,
-  type ExecutorName,
-  isExecutorName,
-} from '../agents/executor-name.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { mayBeSet } from '../hooks/environment.ts';
 import { parseFileSize } from './file-size.ts';
@@ -37,7 +28,6 @@ import { isNotifyTarget, notifyVariableOf } from './notify-target.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 import {
   checkText,
-  entriesOf,
   kindName,
   listOf,
   MAX_NAME_CHARS,
@@ -84,7 +74,7 @@ function grouped(number: number): string {
   return String(number).replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
-function codeList(words: readonly string[]): string {
+export function codeList(words: readonly string[]): string {
   return words.map((word) => `\`${word}\``).join(', ');
 }
 
@@ -156,21 +146,6 @@ export const TASKS: ValueType<readonly YamlValue[]> = {
     if (items === undefined || items.length <= MAX_TASKS_PER_SUBMISSION) return items;
     const message = `too many tasks in one file (${items.length}); the maximum is ${MAX_TASKS_PER_SUBMISSION}`;
     return reject({ at }, message, problems);
-  },
-};
-
-function executor(names: readonly string[]): ValueType<string> {
-  const schema = { anyOf: [{ enum: names }, { type: 'string', pattern: `^(${COMMAND_PREFIXES.join('|')})` }] };
-  return { ...LINE, name: codeList([...names, ...COMMAND_FORMS]), schema };
-}
-
-export const EXECUTOR: ValueType<ExecutorName, string> = {
-  ...executor(EXECUTOR_NAMES),
-  read(entry, problems) {
-    const name = readText(entry, MAX_WORK_CHARS, problems);
-    if (name === undefined || isExecutorName(name)) return name;
-    const hint = suggestion(name, [...EXECUTOR_NAMES, ...COMMAND_FORMS]);
-    return reject(entry.value, `unknown executor ${quoted(name)}; ${hint}`, problems);
   },
 };
 
@@ -440,62 +415,6 @@ export const HOSTS: ValueType<readonly string[]> = {
     return hosts.map((host) => host.text);
   },
 };
-
-/** A boolean, or a map with `keys` that chooses the agent of `role`. */
-export function agentSwitch<Choice>(
-  role: string,
-  keys: Readonly<Record<string, { readonly type: ValueType }>>,
-): ValueType<boolean | Choice> {
-  const names = Object.keys(keys);
-  const explain = (key: string): string | undefined =>
-    key === 'when' ? `\`when\` applies only to \`review\`, not to the ${role}; remove it` : undefined;
-  return {
-    name: '`true`, `false` or a map',
-    schema: { anyOf: [{ type: 'boolean' }, { $ref: `#/definitions/${role}` }] },
-    form: { kind: 'review' },
-    read({ key: name, value }, problems) {
-      if (value.kind === 'scalar' && typeof value.value === 'boolean') return value.value;
-      if (value.kind !== 'map') {
-        const message = `\`${name}\` must be \`true\`, \`false\` or a map with ${codeList(names.slice(0, -1))} or \`${names.at(-1)}\`, got ${kindName(value)}; write \`${name}: true\` or \`${name}: { executor: codex }\``;
-        return reject(value, message, problems);
-      }
-      entriesOf(value, { what: quoted(name), keys: names, explain }, problems);
-      const values = Object.entries(keys).map(([key, { type }]) => {
-        const entry = value.entries.get(key);
-        return [key, entry && type.read(entry, problems, value.entries)] as const;
-      });
-      return present(Object.fromEntries(values)) as Choice;
-    },
-  };
-}
-
-/** The type of an agent, executor or model name. Unlike a blank title, a blank name is invalid from programs too. */
-function strictName(type: ValueType<string>, errorOf?: (name: string) => string | undefined): ValueType<string> {
-  const read: Reader<string> = (entry, problems, siblings) => {
-    const found: Problem[] = [];
-    const name = type.read(entry, found, siblings);
-    problems.push(...found.map(({ at, message }) => ({ at, message })));
-    const error = name === undefined || found.length > 0 ? undefined : errorOf?.(name);
-    return error === undefined ? name : reject(entry.value, error, problems);
-  };
-  return { ...type, read };
-}
-
-const MODEL_EXECUTORS = EXECUTOR_NAMES.filter((name) => name !== 'command');
-
-export const ROLE_AGENT = strictName(NAME);
-
-export function executorOf(role: string): ValueType<string> {
-  return strictName(executor(MODEL_EXECUTORS), (name) => {
-    if (isExecutorName(name) && name !== 'command' && commandLineOf(name)?.trim() !== '') return undefined;
-    return `${quoted(name)} cannot run a ${role}; ${suggestion(name, [...MODEL_EXECUTORS, ...COMMAND_FORMS])}`;
-  });
-}
-
-/** An executor's command line must not take the name for an option. */
-export const ROLE_MODEL = strictName(NAME, (name) =>
-  name.startsWith('-') ? `invalid model ${quoted(name)}; write a model name such as \`sonnet\`` : undefined,
-);
 
 function scalarOf(value: YamlValue): string | number | boolean | undefined {
   return value.kind === 'scalar' ? value.value : undefined;
