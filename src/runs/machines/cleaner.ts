@@ -5,6 +5,7 @@ import { present } from '#base/values/present.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { followJson, hasEnded } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
+import { isSuccessionKnown } from '#consensus/tasks/run/succession.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { clearRun, closeRun, readRunOrder } from '#swarm/data-dir/run-folder.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
@@ -102,10 +103,10 @@ export class SharedRunCleaner implements InstancePlugin {
     const run = machine.runs.get(runId);
     if (run === undefined) return true;
     const directory = runFolderIn(this.#host, run);
-    // A clone that has just started is not registered yet, and so does not know whether it is to land the run.
-    const isRegistered = machine.instances.has(this.#host.id);
+    // A clone that has just started does not know yet whether it is to land the run.
+    if (!isSuccessionKnown(machine, this.#host.id)) return false;
     const clone = cloneOf(this.#host, this.#attempts.workspace);
-    if (!isRegistered || clone.isHosted(run) || successionIn(this.#host, clone, run) !== undefined) return false;
+    if (clone.isHosted(run) || successionIn(this.#host, clone, run) !== undefined) return false;
     // This machine has hosted the run, and another one has ended it.
     const order = readRunOrder(directory);
     if (order !== undefined) (order.keep === true ? closeRun : clearRun)(directory);

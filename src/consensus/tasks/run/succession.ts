@@ -51,6 +51,15 @@ interface Swarm {
   readonly level: number;
 }
 
+/**
+ * Whether `successionOf` can tell what an instance is to do. An instance that has just started is not registered yet, or has
+ * registered without its machine, because it had not read the level of the log.
+ */
+export function isSuccessionKnown({ instances, level }: Swarm, instanceId: string): boolean {
+  const self = instances.get(instanceId);
+  return self !== undefined && (self.machine !== undefined || level < SUCCESSION_LEVEL);
+}
+
 /** Undefined if the candidate has nothing to do for the run. The starting machine has the first turn. */
 export function successionOf(swarm: Swarm, run: RunRecord, candidate: Candidate): Succession | undefined {
   const { fence, phase, plan } = run;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import { SUCCESSION_LEVEL, successionOf } from '#consensus/tasks/run/succession.ts';
+import { isSuccessionKnown, SUCCESSION_LEVEL, successionOf } from '#consensus/tasks/run/succession.ts';
 import { WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { iterated, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
@@ -207,4 +207,15 @@ describe('take-run', () => {
     swarm.ok(swarm.take('alpha'));
     expect(swarm.run('r').sharing).toEqual({ host: 'alpha', helpers: 'all', isHostLost: false, isHelped: true });
   });
+});
+
+test.each([
+  { why: 'known once it has named its machine', id: 'alpha', level: SUCCESSION_LEVEL, isKnown: true },
+  { why: 'unknown before it registers', id: 'absent', level: SUCCESSION_LEVEL, isKnown: false },
+  { why: 'unknown while its registration lacks the machine', id: 'early', level: SUCCESSION_LEVEL, isKnown: false },
+  { why: 'known at a level without succession', id: 'early', level: SUCCESSION_LEVEL - 1, isKnown: true },
+])('the duty of an instance is $why', ({ id, isKnown, level }) => {
+  const swarm = new Swarm({ level });
+  swarm.register('early', { capabilities: [WORKTREE_WORK] });
+  expect(isSuccessionKnown(swarm.machine, id)).toBe(isKnown);
 });
