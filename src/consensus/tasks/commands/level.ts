@@ -1,7 +1,14 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { type AgentChoice, COVERAGE_LEVEL, DEFECT_LEVEL, type GoalCheck, type RunGoal } from '../goal/goal.ts';
+import {
+  type AgentChoice,
+  AREA_LEVEL,
+  COVERAGE_LEVEL,
+  DEFECT_LEVEL,
+  type GoalCheck,
+  type RunGoal,
+} from '../goal/goal.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
@@ -90,11 +97,11 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 8 are released, and therefore closed. Level 9 is open:
+ * The highest level that this release understands. Levels up to 9 are released, and therefore closed. Level 10 is open:
  * add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
  * `session.ts` does.
  */
-export const LATEST_LEVEL = COVERAGE_LEVEL;
+export const LATEST_LEVEL = AREA_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach

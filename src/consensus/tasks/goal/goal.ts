@@ -6,6 +6,9 @@ export const DEFECT_LEVEL = 8;
 /** First level at which a criterion has `coveredBy`. */
 export const COVERAGE_LEVEL = 9;
 
+/** First level at which a criterion has an `area`, and several testers check one result. */
+export const AREA_LEVEL = 10;
+
 /** Something observable that is true when the goal is reached. */
 export interface Criterion {
   /** Unique in its run, with the characters of a task id. */
