@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { latestCheck } from '#consensus/tasks/goal/round.ts';
 import { dueCheck } from '#consensus/tasks/goal/status.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
@@ -67,7 +68,7 @@ export async function renewCheck(
   updateResult: (others: readonly TaskJson[]) => Promise<unknown>,
 ): Promise<void> {
   const tasks = goal?.tester === undefined ? [] : await store.tasks();
-  const check = tasks.findLast(({ role }) => role === 'tester');
+  const check = latestCheck(tasks);
   if (check === undefined || check.state === 'completed' || check.state === 'cancelled') return;
   await updateResult(tasks.filter((other) => other !== check));
   const task = {

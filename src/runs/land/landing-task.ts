@@ -5,6 +5,7 @@ import { asBlock } from '#base/values/quote.ts';
 import { asPath, firstItems } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
+import { latestCheck } from '#consensus/tasks/goal/round.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
@@ -66,7 +67,7 @@ export async function planLandingTask(
 /** Why a running run gets no further landing task; undefined if it may get one. */
 export function whyNoMoreTasks(tasks: readonly TaskJson[]): string | undefined {
   const earlier = tasks.filter(isLandingTask);
-  const check = tasks.findLast(({ role }) => role === 'tester');
+  const check = latestCheck(tasks);
   const dropped = check?.state === 'cancelled' ? check : earlier.find(({ state }) => state !== 'completed');
   if (dropped !== undefined) return `task ${dropped.id} was dropped`;
   return earlier.length < MAX_TASKS ? undefined : `agents have already updated the result ${MAX_TASKS} times`;

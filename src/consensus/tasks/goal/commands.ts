@@ -13,7 +13,8 @@ import type { RunGoal } from './goal.ts';
 import { proposalErrors, subjectOf } from './proposal.ts';
 import { dismiss, endReferral, referIfDue } from './referral.ts';
 import { startRepairIfDue } from './repair.ts';
-import { countNotMet, isCheck } from './status.ts';
+import { isCheck } from './round.ts';
+import { countNotMet } from './status.ts';
 
 export function complete(change: Change, command: CommandOf<'complete'>): TaskResult<'complete'> {
   const { state } = change;

@@ -21,7 +21,9 @@ import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { type AgentChoice, type GoalMarks, LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
-import { countNotMet, isCheck, roundsIn, verdictsIn } from './status.ts';
+import { checkRounds, isCheck, roundOf } from './round.ts';
+import { countNotMet, roundsIn, verdictsIn } from './status.ts';
+import { verdictOf } from './verdict.ts';
 
 const MAX_LISTED_IDS = 5;
 
@@ -74,16 +76,18 @@ export function purposeOf(subject: TaskRecord): NonNullable<GoalMarks['replanned
 
 /** A user's answer is worth a round of its own. */
 function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): boolean {
-  const report = check.last?.result?.check;
+  const round = roundOf(check, tasks);
+  const report = verdictOf(round, goal);
   if (!verdictsIn(goal, report).some(({ status }) => status === 'unmet')) return false;
   // Other work may meet them, and the check is repeated after it.
   const others = tasks.filter(({ id }) => id !== check.id).map(toJson);
   const startedAt = check.last?.fence ?? 0;
   if (!isFinal(others) || others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt))
     return false;
-  if (hasMessageAfter(check.notes, check.referral?.index ?? 0)) return true;
-  const previous = tasks.findLast((task) => isCheck(task) && task.id !== check.id);
-  const before = previous?.referral === undefined ? 0 : countNotMet(goal, previous.last?.result?.check);
+  const referredAt = Math.max(...round.map(({ referral }) => referral?.index ?? 0));
+  if (round.some(({ notes }) => hasMessageAfter(notes, referredAt))) return true;
+  const previous = checkRounds(tasks).findLast(([first]) => first.id !== round[0].id);
+  const before = previous?.some(({ referral }) => referral) ? countNotMet(goal, verdictOf(previous, goal)) : 0;
   return roundsIn(tasks) < MAX_GOAL_ROUNDS && (before === 0 || countNotMet(goal, report) < before);
 }
 

@@ -16,18 +16,19 @@ import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { isGoalOpen } from './goal.ts';
 import { dismiss, refer } from './referral.ts';
-import { isCheck } from './status.ts';
+import { isCheck, latestCheck, roundOf } from './round.ts';
+import { verdictOf } from './verdict.ts';
 
 type Repairing = QueueRecord & Required<Pick<QueueRecord, 'fallback'>>;
 
-/** Sends the defects of `check`, which has just passed, to the planner if the run still has its round for them. */
+/** Sends the defects that the round of `check` has found to the planner, once in a run. The round has just passed. */
 export function startRepairIfDue(change: Change, check: TaskRecord): void {
   const { state } = change;
-  const { commit, defects = [] } = check.last?.result?.check ?? {};
   const [run, queue] = [state.runs.get(check.runId ?? ''), state.queues.get(check.runId ?? '')];
-  if (defects.length === 0 || run?.plan.goal?.planner === undefined || runExhaustion(state, run) !== undefined) return;
+  if (run?.plan.goal?.planner === undefined || runExhaustion(state, run) !== undefined) return;
   const tasks = tasksOfRun(state, run.id);
-  if (tasks.some(({ replannedFor }) => replannedFor === 'defects')) return;
+  const { commit, defects = [] } = verdictOf(roundOf(check, tasks), run.plan.goal) ?? {};
+  if (defects.length === 0 || tasks.some(({ replannedFor }) => replannedFor === 'defects')) return;
   // Other work changes the result, and the check is repeated after it.
   if (queue === undefined || queue.head !== commit || !isFinal(tasks.map(toJson))) return;
   putQueue(change, { ...queue, fallback: { head: queue.head, verified: queue.verified, index: change.index } });
@@ -60,7 +61,7 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   const repair = tasks.filter(isOfRepair);
   const stopped = repair.find(({ phase }) => phase.state !== 'completed' && phase.state !== 'blocked');
   // Dropping a check is a request not to land.
-  const isDropped = tasks.findLast(isCheck)?.phase.state === 'cancelled';
+  const isDropped = latestCheck(tasks)?.phase.state === 'cancelled';
   const { fallback: _ended, ...ended } = queue;
   if (isDropped || (stopped === undefined && !isGoalOpen(goalOfRun(state, run)))) return putQueue(change, ended);
   const cause = exhausted === undefined ? stopped && whyStopped(stopped) : `the budget is exhausted (${exhausted})`;

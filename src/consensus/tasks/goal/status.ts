@@ -4,13 +4,11 @@ import { waitsForPerson } from '../task/decision.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
 import { type GoalCheck, type GoalJson, isGoalOpen, LANDING_SOURCE, type RunGoal } from './goal.ts';
+import { checkRounds, isCheck, latestCheck, representativeOf } from './round.ts';
+import { latestReportedRound, verdictOf } from './verdict.ts';
 
-/** Checks in a row without new work. A target that moves during each of them could keep a run going forever. */
+/** The most rounds in a row without new work. A target that moves during each of them could keep a run going forever. */
 const MAX_REPEATED_CHECKS = 4;
-
-export function isCheck({ spec }: TaskRecord): boolean {
-  return spec.role?.name === 'tester';
-}
 
 /** Each criterion with its verdict in `check`. A criterion that was edited since has none. */
 export function verdictsIn(goal: RunGoal, check: GoalCheck | undefined): GoalJson['criteria'] {
@@ -33,20 +31,15 @@ export function roundsIn(tasks: readonly TaskRecord[]): number {
     .filter(({ runId = '', spec }) => checks.has(qualifiedId(runId, spec.role?.subject ?? ''))).length;
 }
 
-/** The latest check that gave verdicts, except on a repair that is no longer in the result. */
-export function latestReporter(tasks: readonly TaskRecord[]): TaskRecord | undefined {
-  return tasks.findLast((task) => isCheck(task) && task.abandoned !== true && task.last?.result?.check !== undefined);
-}
-
 /** `tasks`: those of the run, in order of submission. `head`: its result. */
 export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: string | undefined): GoalJson {
-  const reporter = latestReporter(tasks);
-  const check = reporter?.last?.result?.check;
+  const round = latestReportedRound(tasks, goal);
+  const check = round && verdictOf(round, goal);
   const criteria = verdictsIn(goal, check);
   const acceptedBy = whoAccepted(tasks);
   const seen = check?.commit === head ? statusOf(criteria) : 'unchecked';
   // Removing the unmet criteria from the task file must not make a dropped check land.
-  const found = seen === 'met' && tasks.findLast(isCheck)?.phase.state === 'cancelled' ? 'unchecked' : seen;
+  const found = seen === 'met' && latestCheck(tasks)?.phase.state === 'cancelled' ? 'unchecked' : seen;
   const isOff = goal.tester === undefined || criteria.length === 0;
   const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
   return {
@@ -55,7 +48,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     status,
     criteria,
     assumptions: goal.assumptions,
-    check: reporter && check ? { task: bareId(reporter.id), ...withoutVerdicts(check) } : null,
+    check: round && check ? { task: bareId(representativeOf(round).id), ...withoutVerdicts(check) } : null,
     rounds: roundsIn(tasks),
     acceptedBy: isOff ? null : (acceptedBy ?? null),
   };
@@ -72,7 +65,7 @@ function statusOf(criteria: GoalJson['criteria']): GoalJson['status'] {
 
 /** An acceptance is a request to land, so it outlasts updates from the target, but not further work. */
 function whoAccepted(tasks: readonly TaskRecord[]): string | undefined {
-  const { acceptedBy, changedIndex: acceptedAt = 0 } = tasks.findLast(isCheck) ?? {};
+  const { acceptedBy, changedIndex: acceptedAt = 0 } = latestCheck(tasks) ?? {};
   const isLaterWork = ({ changedIndex = 0, last, spec }: TaskRecord): boolean =>
     changedIndex > acceptedAt && last?.work?.merged === true && spec.source !== LANDING_SOURCE;
   return tasks.some(isLaterWork) ? undefined : acceptedBy;
@@ -84,7 +77,7 @@ export type DueCheck = { readonly kind: 'add' } | { readonly kind: 'repeat'; rea
 /** Undefined while other tasks are left, and if the goal is settled or waits for a user. */
 export function dueCheck(goal: GoalJson | undefined, tasks: readonly TaskJson[]): DueCheck | undefined {
   if (!isGoalOpen(goal)) return undefined;
-  const checks = tasks.filter(({ role }) => role === 'tester');
+  const checks = checkRounds(tasks).map(representativeOf);
   const latest = checks.at(-1);
   if (!isFinal(tasks.filter((task) => task !== latest))) return undefined;
   const workedAt = tasks

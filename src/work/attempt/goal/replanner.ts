@@ -8,7 +8,9 @@ import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
 import type { ProposedTask } from '#consensus/tasks/goal/goal.ts';
 import { isReplaceable, proposalErrors, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
-import { isCheck, verdictsIn } from '#consensus/tasks/goal/status.ts';
+import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
+import { verdictsIn } from '#consensus/tasks/goal/status.ts';
+import { verdictOf } from '#consensus/tasks/goal/verdict.ts';
 import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -55,7 +57,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
   const tasks = readTasks();
   const subject = subjectOf({ planner, tasks }) ?? planner;
   const name = bareId(subject.id);
-  const check = subject.last?.result?.check;
+  const check = verdictOf(roundOf(subject, tasks), goal);
   const work = tasks.filter(({ spec }) => spec.role === undefined);
   const criteria = verdictsIn(goal, check).map(({ evidence, id, status, text }) =>
     status === 'unchecked'

@@ -5,7 +5,7 @@ import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import { type Concern, concernsOfRun } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
-import { latestReporter } from '#consensus/tasks/goal/status.ts';
+import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { hasShell } from '../../executors/denials.ts';
@@ -91,7 +91,7 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
 function testerMessage(setting: TesterSetting, concerns: readonly Concern[]): string {
   const { checkout, goal, record, restored } = setting;
   const { base, directory, setup, verify } = record.spec.worktree ?? {};
-  const defects = latestReporter(setting.tasks())?.last?.result?.check?.defects ?? [];
+  const defects = latestReportedRound(setting.tasks(), goal)?.flatMap((one) => reportOf(one)?.defects ?? []) ?? [];
   const listed = (items: readonly Pick<Concern, 'id' | 'isSuperseded' | 'text'>[]) =>
     items.map(({ id, isSuperseded, text }) => `- ${id}: ${isSuperseded ? SUPERSEDED : ''}${text}`).join('\n');
   return [

@@ -1,0 +1,33 @@
+/** Groups the tasks of testers into rounds. A round is one check of the goal. */
+import type { TaskJson, TaskRecord } from '../task/task.ts';
+
+/** The testers that check one result together, in order of submission. */
+export type CheckRound<Task = TaskRecord> = readonly [Task, ...Task[]];
+
+type AnyTask = TaskRecord | TaskJson;
+
+/** Whether the task is that of a tester. */
+export function isCheck(task: AnyTask): boolean {
+  return ('spec' in task ? task.spec.role?.name : task.role) === 'tester';
+}
+
+/** The rounds among the tasks of one run, oldest first. */
+export function checkRounds<Task extends AnyTask>(tasks: readonly Task[]): readonly CheckRound<Task>[] {
+  return tasks.filter(isCheck).map((tester) => [tester]);
+}
+
+/** The round to which `tester` belongs. `tasks` are those of its run. */
+export function roundOf(tester: TaskRecord, tasks: readonly TaskRecord[]): CheckRound {
+  return checkRounds(tasks).find((round) => round.some(({ id }) => id === tester.id)) ?? [tester];
+}
+
+/** The tester whose state is that of the round. The planner and the user decide on the round through its task. */
+export function representativeOf<Task extends AnyTask>(round: CheckRound<Task>): Task {
+  return round[0];
+}
+
+/** The representative of the latest round; undefined before the first. */
+export function latestCheck<Task extends AnyTask>(tasks: readonly Task[]): Task | undefined {
+  const round = checkRounds(tasks).at(-1);
+  return round && representativeOf(round);
+}
