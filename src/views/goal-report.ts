@@ -1,6 +1,6 @@
 /** What the surfaces say about the goal of a run. Users and agents wrote the texts, so each surface escapes them. */
 
-import { counted, oneLine, shortened } from '#base/values/text.ts';
+import { counted, keptItems, oneLine, shortened } from '#base/values/text.ts';
 import {
   type Concern,
   concernsOf,
@@ -8,11 +8,14 @@ import {
   openConcerns,
   type ReportingTask,
 } from '#consensus/tasks/goal/concerns.ts';
-import type { Defect, GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { GoalCheck, GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { bySeverity, findingName, type Severity, severityOf } from '#consensus/tasks/goal/severity.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { repairedProblems } from './repaired.ts';
 
 type Criteria = GoalJson['criteria'];
+type Findings = Omit<GoalCheck, 'criteria'> | null | undefined;
 
 export interface GoalItem {
   /** The id of a criterion, or the task that the text comes from. */
@@ -22,10 +25,20 @@ export interface GoalItem {
   readonly status?: Criteria[number]['status'];
   /** The tester's evidence for a criterion or a defect. */
   readonly evidence?: string;
+  readonly severity?: Severity | undefined;
 }
 
 export interface GoalSection {
-  readonly key: 'defects' | 'abandoned' | 'criteria' | 'uncovered' | 'assumptions' | 'concerns' | 'changes';
+  readonly key:
+    | 'repaired'
+    | 'serious'
+    | 'defects'
+    | 'abandoned'
+    | 'criteria'
+    | 'uncovered'
+    | 'assumptions'
+    | 'concerns'
+    | 'changes';
   /** The heading of the section, in lower case. */
   readonly heading: string;
   readonly items: readonly GoalItem[];
@@ -34,6 +47,9 @@ export interface GoalSection {
 type Task = ReportingTask & Pick<TaskJson, 'branch' | 'messages' | 'reason' | 'role' | 'state'>;
 
 const MAX_TITLE_CHARS = 200;
+
+/** The longest list of repaired problems. A longer one would push the remaining problems out of view. */
+const MAX_REPAIRED_ITEMS = 10;
 
 /** The goal's title on one short line, or else the start of its text. Undefined if it has neither. */
 export function goalTitle(goal: GoalJson | undefined): string | undefined {
@@ -72,15 +88,56 @@ export function messagedTasks<One extends Task>(tasks: readonly One[]): readonly
   });
 }
 
-/** The sections that are not empty, in the order in which a report starts. A run without a goal can have concerns. */
+/**
+ * The sections that are not empty, in the order in which a report starts: what was repaired, the criteria if one is open, the
+ * serious problems of all lists, and then the rest.
+ */
 export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[]): readonly GoalSection[] {
-  const { assumptions, check, criteria, isInRepair, isOutdated, status } = goal ?? {};
-  const isEarlier = (status === 'unchecked' || isOutdated) && check != null;
-  const suffix = isEarlier ? ', as checked on an earlier result' : '';
+  const lists = goalLists(goal, tasks);
+  const leading = lists.filter(
+    ({ items, key }) => key === 'repaired' || items.some(({ status = 'met' }) => status !== 'met'),
+  );
+  const others = lists.filter((list) => !leading.includes(list));
+  const isSerious = ({ severity }: GoalItem): boolean => severity === 'high';
+  return [
+    ...leading,
+    ...section(
+      'serious',
+      `serious problems${earlierSuffix(goal)}`,
+      others.flatMap(({ items }) => items.filter(isSerious)),
+    ),
+    ...others.flatMap(({ heading, items, key }) =>
+      section(
+        key,
+        heading,
+        items.filter((item) => !isSerious(item)),
+      ),
+    ),
+  ];
+}
+
+/** The end of a heading that says when the latest check was not of the present result. */
+function earlierSuffix(goal: GoalJson | undefined): string {
+  return goal?.check != null && (goal.status === 'unchecked' || goal.isOutdated)
+    ? ', as checked on an earlier result'
+    : '';
+}
+
+/** One section for each kind of item that the run has, with its serious items first. A run without a goal can have concerns. */
+export function goalLists(goal: GoalJson | undefined, tasks: readonly Task[]): readonly GoalSection[] {
+  const { assumptions, check, criteria, isInRepair } = goal ?? {};
+  const suffix = earlierSuffix(goal);
   const overridden = messagedTasks(tasks).length > 0 ? ' of the plan, which later messages to its tasks override' : '';
   const concerns = openConcerns(tasks, goal).map(({ confirmed, duplicates = [], ...concern }) => ({
     label: `${authorsOf([concern, ...duplicates])}${confirmed ? ', confirmed by the tester' : ''}`,
     text: concern.text,
+    severity: severityOf(
+      [concern, ...duplicates].map(({ id }) => id),
+      check?.severities,
+    ),
+  }));
+  const repaired = keptItems(ranked(repairedProblems(goal, tasks)), MAX_REPAIRED_ITEMS, (omitted) => ({
+    text: `and ${omitted.length} more`,
   }));
   const leftOut = tasks
     .filter(({ abandoned, role }) => abandoned && role === undefined)
@@ -95,49 +152,76 @@ export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[])
       text: result?.proposed?.length && result.summary ? `${reason}: ${oneLine(result.summary)}` : reason,
     }));
   return [
+    ...section('repaired', 'caught and repaired', repaired),
     ...section(
       'defects',
       isInRepair ? 'defects in repair' : `remaining defects${suffix}`,
-      defectItems(check?.defects, concernsOfRun(tasks)),
+      defectItems(check, concernsOfRun(tasks)),
     ),
     ...section('abandoned', 'repairs that are not in the result', leftOut),
-    ...checkSections(`criteria${overridden}${suffix}`, criteria, check?.uncovered),
+    ...uncoveredSection(check),
+    ...section('concerns', 'open concerns', ranked(concerns)),
+    ...criteriaSection(`criteria${overridden}${suffix}`, criteria),
     ...section('assumptions', `assumptions${overridden}`, assumptions?.map(itemOf)),
-    ...section('concerns', 'open concerns', concerns),
     ...section('changes', 'changes to the plan', changes),
   ];
 }
 
 /** What one task has reported: its verdicts if it is a check, and its concerns, including resolved ones. */
 export function taskSections(task: Task): readonly GoalSection[] {
-  const { criteria, defects, uncovered } = task.result?.check ?? {};
+  const check = task.result?.check;
   const concerns = concernsOf(task).map(({ by, isSuperseded, text }) => ({
     label: isSuperseded ? 'earlier review' : by,
     text,
   }));
   return [
-    ...section('defects', 'defects', defectItems(defects, [])),
-    ...checkSections('criteria', criteria, uncovered),
+    ...section('defects', 'defects', defectItems(check, [])),
+    ...criteriaSection('criteria', check?.criteria),
+    ...uncoveredSection(check),
     ...section('concerns', 'concerns', concerns),
   ];
 }
 
 const itemOf = (text: string): GoalItem => ({ text });
 
-function defectItems(defects: readonly Defect[] | undefined, concerns: readonly Concern[]): readonly GoalItem[] {
-  return (defects ?? []).map(({ concerns: ids = [], evidence, summary }) => {
+/** The items with the serious ones first. Those with the same text become one item with all their labels. */
+function ranked(items: readonly GoalItem[]): readonly GoalItem[] {
+  const byText = new Map<string, GoalItem>();
+  for (const item of bySeverity(items)) {
+    const first = byText.get(item.text) ?? item;
+    byText.set(item.text, first.label === item.label ? first : { ...first, label: `${first.label}, ${item.label}` });
+  }
+  return [...byText.values()];
+}
+
+function defectItems(check: Findings, concerns: readonly Concern[]): readonly GoalItem[] {
+  const items = (check?.defects ?? []).map(({ concerns: ids = [], evidence, summary }) => {
     const authors = authorsOf(concerns.filter(({ id }) => ids.includes(id)));
-    return { text: authors === '' ? summary : `${summary} [also reported by ${authors}]`, evidence };
+    const severity = severityOf([summary], check?.severities);
+    return { text: authors === '' ? summary : `${summary} [also reported by ${authors}]`, evidence, severity };
   });
+  return ranked(items);
 }
 
 function authorsOf(concerns: readonly Concern[]): string {
   return [...new Set(concerns.map(({ by, task }) => `${task} (${by})`))].join(', ');
 }
 
-function checkSections(heading: string, criteria: Criteria = [], uncovered: readonly string[] = []): GoalSection[] {
-  const [verdicts, gaps] = [criteria.map(({ id, ...verdict }) => ({ label: id, ...verdict })), uncovered.map(itemOf)];
-  return [...section('criteria', heading, verdicts), ...section('uncovered', 'not covered by a criterion', gaps)];
+function criteriaSection(heading: string, criteria: Criteria = []): GoalSection[] {
+  return section(
+    'criteria',
+    heading,
+    criteria.map(({ id, ...verdict }) => ({ label: id, ...verdict })),
+  );
+}
+
+/** The findings that are only reported, except those with the summary of a defect or of an earlier finding. */
+function uncoveredSection(check: Findings): GoalSection[] {
+  const seen = new Set(check?.defects?.map(({ summary }) => summary));
+  const items = (check?.uncovered ?? [])
+    .filter((text) => !seen.has(findingName(text)) && seen.add(findingName(text)))
+    .map((text) => ({ text, severity: severityOf([text], check?.severities) }));
+  return section('uncovered', 'other findings', bySeverity(items));
 }
 
 function section(key: GoalSection['key'], heading: string, items: readonly GoalItem[] = []): GoalSection[] {

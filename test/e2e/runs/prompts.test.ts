@@ -13,6 +13,7 @@ const PLAN = {
 };
 const MET = [{ id: 'greets', status: 'met', evidence: 'It printed "hello Ada".' }];
 const DEFECT = { summary: 'A surname is lost', evidence: 'sh cli.sh Ada King', concerns: [], status: 'defect' };
+const CORNER = { summary: 'A backslash is lost', evidence: 'Tried with dash', status: 'outside-goal', severity: 'low' };
 const COMMENT = { file: 'cli.sh', line: 1, text: 'The name is not printed.' };
 const APPROVAL = { verdict: 'approve', summary: 'It does what was asked.', comments: [] };
 const REPAIR = { id: 'surname', title: 'Keep the surname', prompt: 'Print all arguments.' };
@@ -26,7 +27,7 @@ const TURNS = {
   reviewer: { answer: { verdict: 'request-changes', summary: 'It has no name.', comments: [COMMENT] } },
   'coder-after-review': coding('echo "hello $1"'),
   'reviewer-second-round': { answer: { ...APPROVAL, concerns: ['The script has no usage text.'] } },
-  tester: { answer: { criteria: MET, findings: [DEFECT] } },
+  tester: { answer: { criteria: MET, findings: [DEFECT, CORNER] } },
   'repair-planner': { answer: { summary: 'Only the first argument is used.', tasks: [REPAIR] } },
   'repair-coder': coding('echo "hello $*"'),
   'repair-reviewer': { answer: APPROVAL },

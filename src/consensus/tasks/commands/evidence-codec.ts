@@ -1,6 +1,8 @@
 /** The type checks of `codec.ts` for the types of `evidence.ts` and `goal.ts`. */
+
 import type * as goal from '../goal/goal.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
+import { type FindingSeverity, SEVERITIES } from '../goal/severity.ts';
 import type * as evidence from '../task/evidence.ts';
 import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
 import { list, natural, oneOf, positive, record, text, truth } from './shape.ts';
@@ -29,6 +31,7 @@ const check = record<goal.GoalCheck>(
   {
     defects: list(record<goal.Defect>({ summary: text, evidence: text }, { concerns: texts })),
     confirmedConcerns: list(texts),
+    severities: list(record<FindingSeverity>({ finding: text, severity: oneOf(...SEVERITIES) })),
   },
 );
 

@@ -18,6 +18,7 @@ import {
 } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
+import { SEVERITIES } from '../goal/severity.ts';
 import { normalisePattern } from '../machine/glob.ts';
 import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
 
@@ -66,6 +67,7 @@ const check = z.strictObject({
     z.strictObject({ summary: line, evidence: statement, concerns: z.array(name).exactOptional() }),
   ).exactOptional(),
   confirmedConcerns: z.array(z.array(name)).exactOptional(),
+  severities: z.array(z.strictObject({ finding: statement, severity: z.enum(SEVERITIES) })).exactOptional(),
 });
 
 export const pattern = z

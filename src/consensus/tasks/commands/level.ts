@@ -9,6 +9,7 @@ import {
   type GoalCheck,
   type RunGoal,
 } from '../goal/goal.ts';
+import { SEVERITY_LEVEL } from '../goal/severity.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
@@ -113,12 +114,19 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (usesLevel10Fields(command)) return AREA_LEVEL;
   if (usesLevel9Fields(command)) return COVERAGE_LEVEL;
   if (LEVELS[command.kind] === NAMED_AGENT_LEVEL || usesLevel8Fields(command)) return NAMED_AGENT_LEVEL;
   if (LEVELS[command.kind] === UNATTENDED_LEVEL || usesUnattendedFields(command)) return UNATTENDED_LEVEL;
   if (LEVELS[command.kind] === QUEUE_LEVEL) return QUEUE_LEVEL;
   if ('interrupt' in command || 'steering' in command || 'commentsUpTo' in command) return STEERING_LEVEL;
   return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
+}
+
+function usesLevel10Fields(command: TaskCommand): boolean {
+  const { check }: Partial<AgentResult> =
+    (command.kind === 'complete' || command.kind === 'fail' ? command.result : undefined) ?? {};
+  return check?.severities !== undefined;
 }
 
 function usesLevel9Fields(command: TaskCommand): boolean {
@@ -247,12 +255,11 @@ export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'un
   level: number,
   reported: T,
 ): T {
-  if (level >= DEFECT_LEVEL) return reported;
   if (level >= UNATTENDED_LEVEL) {
     const check = reported.result?.check;
     return check === undefined
       ? reported
-      : { ...reported, result: { ...reported.result, check: withoutDefects(check) } };
+      : { ...reported, result: { ...reported.result, check: checkAt(level, check) } };
   }
   const { concerns, ...result } = reported.result ?? {};
   if (level >= RUN_LEVEL) return concerns === undefined ? reported : { ...reported, result };
@@ -260,6 +267,13 @@ export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'un
   const { archived: _archived, checks: _checks, diffstat: _diffstat, ...known } = work ?? {};
   // Only optional fields are left out.
   return (work === undefined ? rest : { ...rest, work: known }) as T;
+}
+
+/** The check as all members at `level` understand it. */
+function checkAt(level: number, check: GoalCheck): GoalCheck {
+  if (level >= SEVERITY_LEVEL) return check;
+  const { severities: _severities, ...unrated } = check;
+  return level >= DEFECT_LEVEL ? unrated : withoutDefects(unrated);
 }
 
 /** Defects that cannot be repaired must still be reported. */

@@ -1,4 +1,5 @@
 /** What the log records about the goal of a run. It belongs to log level 7, unless it names a later level. */
+import type { FindingSeverity } from './severity.ts';
 
 /** First level at which a check has `defects` and `confirmedConcerns`. */
 export const DEFECT_LEVEL = 8;
@@ -92,6 +93,8 @@ export interface GoalCheck {
   readonly defects?: readonly Defect[];
   /** The other problems that the tester has reproduced, each as the ids of the concerns that describe it. */
   readonly confirmedConcerns?: readonly (readonly string[])[];
+  /** The severities of the problems above. Absent if the tester gave none, and below `SEVERITY_LEVEL`. */
+  readonly severities?: readonly FindingSeverity[];
 }
 
 /** A task as the planner of a running run may write it. Ids are bare. The id of an existing task replaces its work. */

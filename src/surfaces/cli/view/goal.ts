@@ -11,7 +11,7 @@ import { noColours, type TableOptions } from './table.ts';
 import { section } from './task-record.ts';
 import { wrapLines } from './wrap.ts';
 
-/** `problems`: without what is met or only informs. `first-problems`: also only the first items, and the start of their evidence. */
+/** `problems`: without what is met or only informs. `first-problems`: only the first remaining problems, and the start of their evidence. */
 export type GoalDetail = 'all' | 'problems' | 'first-problems';
 
 const MAX_FIRST_ITEMS = 2;
@@ -36,6 +36,7 @@ export function goalLines(
 
 function shownItems({ items, key }: GoalSection, detail: GoalDetail): readonly GoalItem[] {
   if (detail === 'all') return items;
+  if (key === 'repaired' && detail === 'first-problems') return [];
   const problems = key === 'assumptions' || key === 'changes' ? [] : items.filter(({ status }) => status !== 'met');
   if (detail === 'problems') return problems;
   const brief = problems.map((item) => ({ ...item, evidence: plainLines(item.evidence ?? '')[0] ?? '' }));

@@ -11,9 +11,11 @@ import {
   type Defect,
   type GoalCheck,
 } from '#consensus/tasks/goal/goal.ts';
+import { bySeverity, findingName, SEVERITIES } from '#consensus/tasks/goal/severity.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { type CompletedAttempt, type FailedAttempt, parked } from '../outcome.ts';
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
+import type { EarlierFinding } from './earlier-findings.ts';
 import type { RoleQuestion } from './port.ts';
 
 const texts = z.array(z.string().trim());
@@ -23,8 +25,13 @@ const finding = z.object({
   evidence: z.string().trim(),
   concerns: texts,
   status: z.enum(['defect', 'outside-goal', 'resolved']),
+  severity: z.enum(SEVERITIES).optional(),
 });
-const looseFinding = finding.extend({ evidence: finding.shape.evidence.nullish(), concerns: texts.nullish() });
+const looseFinding = finding.extend({
+  evidence: finding.shape.evidence.nullish(),
+  concerns: texts.readonly().nullish(),
+  severity: finding.shape.severity.catch(undefined).optional(),
+});
 
 type Finding = z.output<typeof looseFinding>;
 
@@ -64,6 +71,8 @@ interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
   readonly id: string;
   readonly criteria: readonly Criterion[];
   readonly concerns: readonly Concern[];
+  /** The findings that the check keeps unless the answer refers to them. */
+  readonly inherited?: readonly EarlierFinding[];
   /** Why no criterion can be met, no defect reproduced, and no concern resolved or confirmed. */
   readonly whyUnproven: string | undefined;
 }
@@ -74,7 +83,7 @@ interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
  */
 export function readCheck(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
-  { commit, concerns, criteria, id, whyUnproven, tree }: Asked,
+  { commit, concerns, criteria, id, inherited = [], whyUnproven, tree }: Asked,
 ): ReturnType<RoleQuestion['read']> {
   const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
   if (value === undefined && isTruncated(output)) return { errors: [NO_VERDICT_IN_END] };
@@ -99,13 +108,19 @@ export function readCheck(
     if (given.status === 'met' && whyUnproven !== undefined) return blocked(`"met" does not count: ${whyUnproven}`);
     return { ...criterion, ...given };
   };
+  const tried = whyUnproven === undefined ? data.findings : [];
+  const kept = inherited.filter((earlier) => !tried.some((one) => refersTo(one, earlier)));
   const outcome = outcomeOf({
     commit,
     tree,
     criteria: criteria.map(verdictOn).map((one) => ({ ...one, evidence: bounded(one.evidence) })),
-    ...sortFindings(data.findings, { concerns, whyUnproven }),
+    ...sortFindings(bySeverity([...data.findings, ...kept]), { concerns, whyUnproven }),
   });
   return errors.size > 0 && outcome.kind === 'failed' ? { errors: [...errors], fallback: outcome } : outcome;
+}
+
+function refersTo({ concerns, summary }: Finding, earlier: EarlierFinding): boolean {
+  return (summary !== '' && summary === earlier.summary) || earlier.concerns.some((id) => concerns?.includes(id));
 }
 
 const bounded = (text: string): string => shortened(text, MAX_STATEMENT_CHARS);
@@ -145,15 +160,25 @@ function sortFindings(
     if (ids.length > 0) confirmedConcerns.push(ids);
     else uncovered.push(`${summary}\n${evidence ?? ''}`.trim());
   }
+  const reported = keptItems(
+    uncovered.filter(Boolean),
+    MAX_EVIDENCE_ITEMS,
+    (omitted) => `${omitted.length} more findings were omitted`,
+  ).map(bounded);
+  const unrated = new Set(
+    [...defects.map(({ summary }) => summary), ...reported, ...confirmedConcerns.flat()].map(findingName),
+  );
+  const severities = findings.flatMap(({ concerns: ids, severity, summary }) =>
+    [findingName(shortened(summary, MAX_LINE_CHARS)), ...(ids ?? [])].flatMap((name) =>
+      severity !== undefined && unrated.delete(name) ? { finding: name, severity } : [],
+    ),
+  );
   return {
-    uncovered: keptItems(
-      uncovered.filter(Boolean),
-      MAX_EVIDENCE_ITEMS,
-      (omitted) => `${omitted.length} more findings were omitted`,
-    ).map(bounded),
+    uncovered: reported,
     resolvedConcerns: claim(having('resolved').flatMap((one) => one.concerns ?? [])),
     ...(defects.length > 0 && { defects }),
     ...(confirmedConcerns.length > 0 && { confirmedConcerns }),
+    ...(severities.length > 0 && { severities }),
   };
 }
 

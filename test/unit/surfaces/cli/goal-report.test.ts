@@ -127,8 +127,8 @@ test('the final report and "runs show" start with the goal, and show no failed c
       ...['goal: Greet', 'goal not met: 1 of 2 criteria met', '', 'criteria'],
       ...['  met    starts: It starts.', '           exit 0'],
       ...['  unmet  greets: It greets.', '           $ cli', '           <usage>', ''],
-      ...['not covered by a criterion', '  - Colours.', '', 'assumptions', '  - English.', ''],
-      ...['open concerns', '  - pack (coder): Slow.', '', 'changes to the plan', '  - replan: added connect', ''],
+      ...['other findings', '  - Colours.', '', 'open concerns', '  - pack (coder): Slow.', ''],
+      ...['assumptions', '  - English.', '', 'changes to the plan', '  - replan: added connect', ''],
     ]);
     expect(lines.join('\n')).toMatch(/^check +completed \(unmet\)/m);
     expect(lines.join('\n')).not.toMatch(/not verified|no change/);

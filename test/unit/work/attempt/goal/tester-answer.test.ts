@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { earlierFindings } from '#work/attempt/goal/earlier-findings.ts';
 import { CHECK_SCHEMA, readCheck } from '#work/attempt/goal/tester-answer.ts';
 import { keptAnswer } from '#work/executors/agent-result.ts';
 
@@ -140,4 +141,38 @@ test('the schema offers one list of findings, and suits strict structured output
       findings: { items: { additionalProperties: false, required: ['summary', 'evidence', 'concerns', 'status'] } },
     },
   });
+});
+
+const checkWith = (findings, asked = {}) =>
+  readCheck({ output: '', structured: { criteria: [{ ...MET, status: 'blocked' }], findings } }, { ...ASKED, ...asked })
+    .result.check;
+
+test('the limit of defects keeps the serious ones, and an unknown severity counts as none', () => {
+  const defect = (summary, severity) => ({ summary, severity, evidence: 'ran it', status: 'defect' });
+  const many = Array.from({ length: 20 }, (_, at) => defect(`d${at}`, 'major'));
+  const { defects, severities, uncovered } = checkWith([...many, defect('loses data', 'high')]);
+  expect([defects[0].summary, uncovered]).toEqual(['loses data', ['d19\nran it']]);
+  expect(severities).toEqual([{ finding: 'loses data', severity: 'high' }]);
+});
+
+const CORNER = { summary: 'Corner', evidence: 'ran it', status: 'outside-goal', severity: 'low' };
+const RESOLVED = { status: 'resolved', concerns: ['finding-1'] };
+
+test.each([
+  { why: 'stays if it is not mentioned', findings: [], uncovered: ['Corner\nran it'] },
+  { why: 'goes if it is resolved', findings: [RESOLVED], uncovered: [] },
+  { why: 'stays if nothing was executed', findings: [RESOLVED], whyUnproven: 'idle', uncovered: ['Corner\nran it'] },
+  { why: 'appears once if it is repeated', findings: [{ ...CORNER, evidence: 'again' }], uncovered: ['Corner\nagain'] },
+])('a finding of the earlier check $why', ({ findings, uncovered, whyUnproven }) => {
+  const inherited = earlierFindings([checkWith([CORNER])]);
+  expect(checkWith(findings, { inherited, whyUnproven }).uncovered).toEqual(uncovered);
+});
+
+test('a later check keeps confirmed concerns and severities', () => {
+  const first = checkWith([CORNER, { ...CORNER, summary: 'Slow', severity: 'high', concerns: ['x#1'] }]);
+  expect(first.severities).toEqual([
+    { finding: 'x#1', severity: 'high' },
+    { finding: 'Corner', severity: 'low' },
+  ]);
+  expect(checkWith([], { inherited: earlierFindings([first]) })).toEqual(first);
 });
