@@ -58,12 +58,14 @@ function readCriterion(item: YamlValue, ids: Set<string>, problems: Problem[]): 
   if (item.kind !== 'map' || !(item.entries.has('id') || item.entries.has('text'))) {
     return { id: '', text: readStatement(item, 'criteria', problems) ?? '' };
   }
-  entriesOf(item, { what: 'a criterion', keys: ['id', 'text', 'coveredBy'] }, problems);
+  entriesOf(item, { what: 'a criterion', keys: ['id', 'text', 'coveredBy', 'area'] }, problems);
   const [idEntry, textEntry] = [item.entries.get('id'), item.entries.get('text')];
   if (textEntry === undefined) reject(item, 'this criterion has no `text`; say what can be observed', problems);
   const text = (textEntry && readStatement(textEntry.value, 'text', problems)) ?? '';
   const coveredBy = readCoverage(item, problems).map((name) => name.text);
-  const criterion = { text, ...(coveredBy.length > 0 && { coveredBy }) };
+  const areaEntry = item.entries.get('area');
+  const area = areaEntry && types.NAME.read(areaEntry, problems, item.entries)?.trim();
+  const criterion = { text, ...(coveredBy.length > 0 && { coveredBy }), ...(area && { area }) };
   if (idEntry === undefined) return { id: '', ...criterion };
   const id = types.ID.read(idEntry, problems, item.entries);
   if (id === undefined) reject(idEntry.value, `\`id\` must be a name, got ${kindName(idEntry.value)}`, problems);
@@ -74,16 +76,24 @@ function readCriterion(item: YamlValue, ids: Set<string>, problems: Problem[]): 
 
 const CRITERIA: types.ValueType<
   readonly PlannedCriterion[],
-  readonly (string | { readonly id?: string; readonly text: string; readonly coveredBy?: readonly string[] })[]
+  readonly (
+    | string
+    | { readonly id?: string; readonly text: string; readonly coveredBy?: readonly string[]; readonly area?: string }
+  )[]
 > = {
-  ...types.list('strings, or maps with `id`, `text` and `coveredBy`', MAX_CRITERIA, {
+  ...types.list('strings, or maps with `id`, `text`, `coveredBy` and `area`', MAX_CRITERIA, {
     anyOf: [
       STATEMENT.schema,
       {
         type: 'object',
         required: ['text'],
         additionalProperties: false,
-        properties: { id: types.ID.schema, text: STATEMENT.schema, coveredBy: COVERED_BY.schema },
+        properties: {
+          id: types.ID.schema,
+          text: STATEMENT.schema,
+          coveredBy: COVERED_BY.schema,
+          area: types.NAME.schema,
+        },
       },
     ],
   }),
@@ -114,7 +124,7 @@ export const GOAL = {
   title: { type: types.LINE, description: 'A short name for the run in reports. Tasks do not inherit it.' },
   criteria: {
     type: CRITERIA,
-    description: `What a user can do once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on. A criterion goes to the tasks in its \`coveredBy\`, or else to all.`,
+    description: `What a user can do once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on. A criterion goes to the tasks in its \`coveredBy\`, or else to all. Each \`area\` has its own tester.`,
     page: 'reference/goal.md#the-goal-check',
     aliases: ['acceptance', 'acceptanceCriteria', 'successCriteria'],
     isFreeText: true,

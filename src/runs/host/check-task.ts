@@ -1,11 +1,17 @@
-/** The task with which a run checks its goal. */
+/** The tasks with which a run checks its goal. */
 
 import { invariant } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { oneLine } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { areasOf } from '#consensus/tasks/goal/areas.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { checkRounds } from '#consensus/tasks/goal/round.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { unusedId } from '#consensus/tasks/task/task-id.ts';
 import { admitTasks } from '#definitions/task-file/admit.ts';
 import { overlay } from '#definitions/task-file/checks.ts';
 import { pickFields, STEP_KEYS, type TaskDefaults } from '#definitions/task-file/fields.ts';
@@ -16,6 +22,8 @@ import { isAncestor } from '#work/git/place.ts';
 import type { RunSettings } from '../record/settings.ts';
 
 const TITLE = 'Check the goal';
+/** The longest part of an area's name in a task id, which has at most 64 characters. */
+const MAX_AREA_CHARS_IN_ID = 40;
 
 export interface CheckedRun {
   readonly run: RunJson;
@@ -38,6 +46,33 @@ export async function planCheck(id: string, { planned, run, settings }: CheckedR
   const [spec] = inWorktrees(admitted, { ...place, ...merging?.effective }).tasks;
   invariant(spec !== undefined, 'one task was admitted');
   return { ...spec, role: { ...run.plannedGoal?.tester, name: 'tester' } };
+}
+
+/**
+ * The tasks of the next round: `check` alone, or one copy of it for each of several areas. Their ids are `check-AREA`,
+ * then `check-2-AREA` and so on.
+ */
+export function planRound(check: TaskSpec, goal: RunGoal | undefined, tasks: readonly TaskJson[]): readonly TaskSpec[] {
+  const areas = areasOf(goal?.criteria);
+  if (areas.length < 2) return [check];
+  const round = checkRounds(tasks).length + 1;
+  const testers: TaskSpec[] = [];
+  for (const area of areas) {
+    const words = area
+      .toLowerCase()
+      .slice(0, MAX_AREA_CHARS_IN_ID)
+      .match(/[a-z0-9]+/g) ?? ['area'];
+    const id = unusedId(['check', ...(round === 1 ? [] : [round]), ...words].join('-'), [...tasks, ...testers]);
+    testers.push(asTester(check, { area, id, round }));
+  }
+  return testers;
+}
+
+/** The task `check` for one tester of a round. */
+export function asTester(check: TaskSpec, { area, id, round }: Pick<TaskJson, 'area' | 'id' | 'round'>): TaskSpec {
+  if (area === undefined) return check;
+  const role = { ...check.role, name: 'tester', ...present({ area, round }) } as const;
+  return { ...check, id, title: `${TITLE}: ${oneLine(area)}`, role };
 }
 
 /**

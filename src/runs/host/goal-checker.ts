@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { latestCheck } from '#consensus/tasks/goal/round.ts';
+import { checkRounds } from '#consensus/tasks/goal/round.ts';
 import { dueCheck } from '#consensus/tasks/goal/status.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
@@ -10,6 +10,7 @@ import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
+import { asTester, planRound } from './check-task.ts';
 import type { Workplace } from './port.ts';
 
 /** The log of one run, and the clone in which its check is planned. `client` is scoped to the run. */
@@ -42,18 +43,12 @@ export async function startDueCheck(
   const run = await store.run();
   const due = dueCheck(run.goal, tasks);
   if (due === undefined) return;
-  const id = unusedId('check', tasks);
-  const sent =
-    due.kind === 'repeat'
-      ? client.execute({ kind: 'retry', taskId: due.taskId }, LONG_TIMEOUT)
-      : client.execute(
-          {
-            kind: 'submit',
-            key: `goal/${id}`,
-            tasks: [await planCheck(id, { planned: await planOf(store, planned), run, settings })],
-          },
-          LONG_TIMEOUT,
-        );
+  const addRound = async (): Promise<unknown> => {
+    const check = await planCheck(unusedId('check', tasks), { planned: await planOf(store, planned), run, settings });
+    const testers = planRound(check, run.plannedGoal, tasks);
+    return client.execute({ kind: 'submit', key: `goal/${testers[0]?.id}`, tasks: testers }, LONG_TIMEOUT);
+  };
+  const sent = due.kind === 'repeat' ? client.execute({ kind: 'retry', taskId: due.taskId }, LONG_TIMEOUT) : addRound();
   // A user may have been faster, or have cancelled the run.
   await sent.catch(ifCode('WRONG_STATE', 'DUPLICATE_TASK'));
 }
@@ -68,14 +63,24 @@ export async function renewCheck(
   updateResult: (others: readonly TaskJson[]) => Promise<unknown>,
 ): Promise<void> {
   const tasks = goal?.tester === undefined ? [] : await store.tasks();
-  const check = latestCheck(tasks);
-  if (check === undefined || check.state === 'completed' || check.state === 'cancelled') return;
-  await updateResult(tasks.filter((other) => other !== check));
-  const task = {
-    ...(await planCheck(check.id, { planned: await planOf(store, planned), run: await store.run(), settings })),
-    dependsOn: check.dependsOn,
-  };
-  if (isDeepStrictEqual(task, await store.spec(check.id))) return;
-  // The check may just have been completed.
-  await client.execute({ kind: 'revise', task }, LONG_TIMEOUT).catch(ifCode('WRONG_STATE'));
+  const round = checkRounds(tasks).at(-1) ?? [];
+  if (round.every(hasEnded)) return;
+  await updateResult(tasks.filter((other) => !round.some(({ id }) => id === other.id)));
+  // A tester that has started during the update may have queued the others again.
+  for (const tester of checkRounds(await store.tasks()).at(-1) ?? []) {
+    if (hasEnded(tester)) continue;
+    const check = await planCheck(tester.id, {
+      planned: await planOf(store, planned),
+      run: await store.run(),
+      settings,
+    });
+    const task = { ...asTester(check, tester), dependsOn: tester.dependsOn };
+    if (isDeepStrictEqual(task, await store.spec(tester.id))) continue;
+    // The tester may just have been completed.
+    await client.execute({ kind: 'revise', task }, LONG_TIMEOUT).catch(ifCode('WRONG_STATE'));
+  }
+}
+
+function hasEnded({ state }: TaskJson): boolean {
+  return state === 'completed' || state === 'cancelled';
 }

@@ -1,6 +1,7 @@
 /** Reads the answer to a goal: a plan that says what success is, questions, or why there is no plan. */
 import * as z from 'zod';
 import { present } from '#base/values/present.ts';
+import { areasOf } from '#consensus/tasks/goal/areas.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
 import {
   ANSWER_VALUES,
@@ -37,7 +38,10 @@ export function goalSchema({
 }): JsonSchema {
   const properties = {
     title: STRING,
-    criteria: { type: 'array', items: objectSchema({ id: STRING, text: STRING, coveredBy: STRINGS }) },
+    criteria: {
+      type: 'array',
+      items: objectSchema({ id: STRING, text: STRING, coveredBy: STRINGS, area: STRING }, ['id', 'text', 'coveredBy']),
+    },
     assumptions: STRINGS,
     tasks: tasksSchema(agents),
     ...(mayAsk && { questions: STRINGS }),
@@ -56,6 +60,7 @@ const criterionShape = {
   id,
   text,
   coveredBy: listOf(id).min(1, 'is empty; a task must achieve the criterion').nullish(),
+  area: optionalText,
 };
 const answerShape = {
   tasks: z.unknown().optional(),
@@ -101,6 +106,15 @@ export function readGoalAnswer(
   return 'errors' in answer ? answer : checkPlan({ ...data, tasks: answer.tasks }, commandIds);
 }
 
+/** The error for a plan with more areas than agents. A revision may keep as many as the user's file has. */
+export function areaErrors(
+  { criteria }: GoalSummary,
+  { agents, earlier }: { readonly agents: number; readonly earlier: GoalSummary | undefined },
+): readonly string[] {
+  const [count, limit] = [areasOf(criteria).length, Math.max(agents, areasOf(earlier?.criteria).length)];
+  return count > limit ? [`the criteria have ${count} areas; use at most ${limit}, because each needs an agent`] : [];
+}
+
 function checkPlan(
   { assumptions, criteria, noPlanReason, tasks, title }: z.output<typeof answerSchema> & Pick<AnsweredPlan, 'tasks'>,
   commandIds: readonly string[],
@@ -114,7 +128,11 @@ function checkPlan(
   if (errors.length > 0) return { errors };
   const summary = present({
     title: title ?? undefined,
-    criteria: criteria?.map(({ coveredBy, ...criterion }) => ({ ...criterion, ...(coveredBy && { coveredBy }) })),
+    criteria: criteria?.map(({ area, coveredBy, ...criterion }) => ({
+      ...criterion,
+      ...(coveredBy && { coveredBy }),
+      ...(area && { area }),
+    })),
     assumptions: assumptions ?? undefined,
   });
   return { plan: { ...summary, tasks } };

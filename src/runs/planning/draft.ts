@@ -48,7 +48,7 @@ import { loadProjectFile } from '../config/project-file.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
-import { goalSchema, readGoalAnswer } from './answer.ts';
+import { areaErrors, goalSchema, readGoalAnswer } from './answer.ts';
 import { checkLocalSettings, removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
@@ -343,7 +343,10 @@ async function consult(
     const answer = readGoalAnswer(result, { commandIds, mayAsk });
     if (!('plan' in answer)) return answer;
     const { tasks, ...summary } = answer.plan;
-    const errors = assignmentErrors(tasks, offer, (id) => earlierTasks.find((task) => task.id === id)?.agent);
+    const errors = [
+      ...assignmentErrors(tasks, offer, (id) => earlierTasks.find((task) => task.id === id)?.agent),
+      ...areaErrors(summary, { agents, earlier: settings.runGoal }),
+    ];
     if (errors.length > 0) return { errors };
     const changed = withTasks(withKeys(start.text, present({ goal: clarified?.goal, ...summary })), tasks, model);
     const checked = validate(planning, changed.text);

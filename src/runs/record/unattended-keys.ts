@@ -2,7 +2,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
 import { ACP_LEVEL, goalAt, hasCoverage, namesAcpAgent } from '#consensus/tasks/commands/level.ts';
-import { COVERAGE_LEVEL, type RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { areasOf } from '#consensus/tasks/goal/areas.ts';
+import { AREA_LEVEL, COVERAGE_LEVEL, type RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
@@ -86,19 +87,28 @@ export async function checkUnattendedKeys(
 }
 
 /**
- * Returns the goal in a form that the swarm supports: without `coveredBy` while it has an older member. A run works
- * without that key, so dropping it causes only a warning.
+ * Returns the goal in a form that the swarm supports: without the keys that an older member lacks. A run works
+ * without them, so dropping one causes only a warning.
  */
 export async function supportedGoal(
   log: Log,
   goal: RunGoal,
   { waitMs = RAISE_MS, warn }: { readonly waitMs?: number; warn(text: string): void },
 ): Promise<RunGoal> {
-  if (!hasCoverage(goal)) return goal;
-  const level = await settledLevel(log, { waitMs, wanted: COVERAGE_LEVEL });
-  if (level < COVERAGE_LEVEL) {
-    const cause = `\`coveredBy\` requires log level ${COVERAGE_LEVEL}, and the swarm is at level ${level}`;
-    warn(`every task gets all criteria, because ${cause}`);
+  const used = [
+    { key: 'coveredBy', from: COVERAGE_LEVEL, isUsed: hasCoverage(goal), effect: 'every task gets all criteria' },
+    {
+      key: 'area',
+      from: AREA_LEVEL,
+      isUsed: areasOf(goal.criteria).length > 0,
+      effect: 'one tester checks all criteria',
+    },
+  ].filter(({ isUsed }) => isUsed);
+  if (used.length === 0) return goal;
+  const level = await settledLevel(log, { waitMs, wanted: Math.max(...used.map(({ from }) => from)) });
+  for (const { effect, from, key } of used) {
+    if (level < from)
+      warn(`${effect}, because \`${key}\` requires log level ${from}, and the swarm is at level ${level}`);
   }
   return goalAt(level, goal);
 }

@@ -88,10 +88,10 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly goal?: string;
   /** A short name for the run. */
   readonly title?: string;
-  /** What can be observed once the goal is reached; at most 50. The default ids are `c1`, `c2` and so on. */
+  /** What can be observed once the goal is reached; at most 50. The default ids are `c1`, `c2` and so on. Each `area` has its own tester. */
   readonly criteria?: readonly (
     | string
-    | { readonly id?: string; readonly text: string; readonly coveredBy?: readonly string[] }
+    | { readonly id?: string; readonly text: string; readonly coveredBy?: readonly string[]; readonly area?: string }
   )[];
   /** What the plan takes for granted, for the report. */
   readonly assumptions?: readonly string[];

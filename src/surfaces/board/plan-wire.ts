@@ -12,7 +12,7 @@
  * An invalid task file is refused with `Refused.problems`.
  */
 
-import type { Criterion } from '#consensus/tasks/goal/goal.ts';
+import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import type { PlannedTask } from '#runs/planning/planned-task.ts';
 import type { Refused } from './wire.ts';
 
@@ -54,7 +54,7 @@ interface EditedPlan {
 export interface DraftedPlan extends Required<EditedPlan> {
   readonly goal: string;
   readonly title?: string;
-  readonly criteria?: readonly Criterion[];
+  readonly criteria?: readonly PlannedCriterion[];
   readonly assumptions?: readonly string[];
   /** Null if the file names none and no client is installed. */
   readonly executor: string | null;

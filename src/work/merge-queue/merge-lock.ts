@@ -23,17 +23,22 @@ export class MergeLock {
   }
 
   /**
-   * Waits for the lock and acquires it. It is held until `release` is called or the task's lease ends.
+   * Waits for the lock, or for another with the name `path`, and acquires it. It is held until `release` is called or the
+   * task's lease ends. `onWait` is called if another task holds it.
    *
    * @throws SwarmError STALE_FENCE; the reason of `signal`.
    */
-  async take(signal: AbortSignal): Promise<{ release(): Promise<void> }> {
+  async take(
+    signal: AbortSignal,
+    { onWait, path = MERGE }: { readonly path?: string; onWait?(): Promise<void> } = {},
+  ): Promise<{ release(): Promise<void> }> {
     const { reservations, swarm } = this.#options;
-    const isFree = async (): Promise<boolean> => !(await reservations()).some(({ paths }) => paths.includes(MERGE));
+    const isFree = async (): Promise<boolean> => !(await reservations()).some(({ paths }) => paths.includes(path));
     for (;;) {
+      if (onWait !== undefined && !(await isFree())) await onWait();
       await waitUntil(isFree, signal);
       try {
-        const id = await swarm.reserve([MERGE], 'exclusive');
+        const id = await swarm.reserve([path], 'exclusive');
         return { release: () => swarm.release(id) };
       } catch (error) {
         // RESERVED means that another task acquired the lock first.

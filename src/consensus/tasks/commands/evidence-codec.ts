@@ -12,11 +12,17 @@ const choice = { agent: text, executor: text, model: text };
 const agentChoice = record<goal.AgentChoice>({}, choice);
 
 export const runGoal = record<goal.RunGoal>(
-  { criteria: list(record<goal.PlannedCriterion>({ id: text, text }, { coveredBy: texts })), assumptions: texts },
+  {
+    criteria: list(record<goal.PlannedCriterion>({ id: text, text }, { coveredBy: texts, area: text })),
+    assumptions: texts,
+  },
   { text, title: text, tester: agentChoice, planner: agentChoice },
 );
 
-export const taskRole = record<goal.TaskRole>({ name: oneOf(...ROLES) }, { ...choice, subject: text });
+export const taskRole = record<goal.TaskRole>(
+  { name: oneOf(...ROLES) },
+  { ...choice, subject: text, area: text, round: positive },
+);
 
 const check = record<goal.GoalCheck>(
   {

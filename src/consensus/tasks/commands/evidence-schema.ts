@@ -42,7 +42,12 @@ const agentChoice = z.strictObject({
 
 export const reviewSpec = agentChoice.extend({ when: z.enum(REVIEW_CONDITIONS).exactOptional() });
 
-export const taskRole = agentChoice.extend({ name: z.enum(ROLES), subject: name.exactOptional() });
+export const taskRole = agentChoice.extend({
+  name: z.enum(ROLES),
+  subject: name.exactOptional(),
+  area: name.exactOptional(),
+  round: z.int().positive().exactOptional(),
+});
 
 const criterion = z.strictObject({ id: name, text: z.string().min(1).max(MAX_STATEMENT_CHARS) });
 
@@ -50,7 +55,9 @@ export const runGoal = z.strictObject({
   text: z.string().min(1).max(MAX_GOAL_CHARS).exactOptional(),
   title: line.exactOptional(),
   criteria: z
-    .array(criterion.extend({ coveredBy: z.array(name).max(MAX_DEPENDENCIES).exactOptional() }))
+    .array(
+      criterion.extend({ coveredBy: z.array(name).max(MAX_DEPENDENCIES).exactOptional(), area: name.exactOptional() }),
+    )
     .max(MAX_CRITERIA),
   assumptions: z.array(statement).max(MAX_CRITERIA),
   tester: agentChoice.exactOptional(),

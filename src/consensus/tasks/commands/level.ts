@@ -1,6 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
+import { areasOf } from '../goal/areas.ts';
 import {
   type AgentChoice,
   AREA_LEVEL,
@@ -124,9 +125,17 @@ export function levelOf(command: TaskCommand): number {
 }
 
 function usesLevel10Fields(command: TaskCommand): boolean {
+  if (namesArea(command)) return true;
   const { check }: Partial<AgentResult> =
     (command.kind === 'complete' || command.kind === 'fail' ? command.result : undefined) ?? {};
   return check?.severities !== undefined;
+}
+
+function namesArea(command: TaskCommand): boolean {
+  const isOfArea = ({ role }: TaskSpec): boolean => (role?.area ?? role?.round) !== undefined;
+  if (command.kind === 'submit') return command.tasks.some(isOfArea);
+  if (command.kind === 'revise') return isOfArea(command.task);
+  return command.kind === 'start-run' && areasOf(command.plan.goal?.criteria).length > 0;
 }
 
 function usesLevel9Fields(command: TaskCommand): boolean {
@@ -161,7 +170,9 @@ export function hasCoverage(goal: RunGoal | undefined): boolean {
 
 /** The goal as all members at `level` understand it. */
 export function goalAt(level: number, goal: RunGoal): RunGoal {
-  return level >= COVERAGE_LEVEL ? goal : { ...goal, criteria: goal.criteria.map(({ id, text }) => ({ id, text })) };
+  if (level >= AREA_LEVEL) return goal;
+  const criteria = goal.criteria.map(({ area: _area, ...criterion }) => criterion);
+  return { ...goal, criteria: level >= COVERAGE_LEVEL ? criteria : criteria.map(({ id, text }) => ({ id, text })) };
 }
 
 function usesLevel8Fields(command: TaskCommand): boolean {

@@ -9,11 +9,12 @@ import * as runs from '../run/run-lifecycle.ts';
 import { finishTask } from '../task/lease.ts';
 import * as tasks from '../task/lifecycle.ts';
 import type { TaskRecord } from '../task/task.ts';
+import { shareOf } from './areas.ts';
 import type { RunGoal } from './goal.ts';
 import { proposalErrors, subjectOf } from './proposal.ts';
 import { dismiss, endReferral, referIfDue } from './referral.ts';
 import { startRepairIfDue } from './repair.ts';
-import { isCheck } from './round.ts';
+import { hasArea, isCheck, roundOf } from './round.ts';
 import { countNotMet } from './status.ts';
 
 export function complete(change: Change, command: CommandOf<'complete'>): TaskResult<'complete'> {
@@ -25,9 +26,11 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   const { claimNext: _next, ...report } = command;
   const { fence, result, taskId } = command;
   const { proposed = [] } = result ?? {};
+  const all = tasksOfRun(state, held.record.runId ?? '');
+  const share = shareOf(held.record, roundOf(held.record, all), goal);
   const [error] = isCheck(held.record)
-    ? [countNotMet(goal, result?.check) === 0 ? undefined : 'not every criterion was reported as met']
-    : proposalErrors(proposed, { planner: held.record, tasks: tasksOfRun(state, held.record.runId ?? '') });
+    ? [countNotMet(share, result?.check) === 0 ? undefined : 'not every criterion was reported as met']
+    : proposalErrors(proposed, { planner: held.record, tasks: all });
   if (error !== undefined) {
     // The run may have changed since the worker validated the answer.
     fail(change, { ...report, kind: 'fail', next: 'retry', reason: clip(error, MAX_LINE_CHARS) });
@@ -35,7 +38,8 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   }
   const completed = tasks.complete(change, report);
   const record = state.tasks.get(taskId);
-  if (record?.phase.state !== 'completed') return completed;
+  // `advanceRounds` continues for one of several testers, here and after a failure.
+  if (record?.phase.state !== 'completed' || hasArea(record)) return completed;
   if (isCheck(record)) startRepairIfDue(change, record);
   else endReferral(change, record, proposed);
   return completed;
@@ -45,7 +49,7 @@ export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fa
   const held = findHeld(change.state, command);
   const failed = tasks.fail(change, command);
   const record = change.state.tasks.get(command.taskId);
-  if (!held.ok || record === undefined || goalOf(change, record) === undefined) return failed;
+  if (!held.ok || record === undefined || hasArea(record) || goalOf(change, record) === undefined) return failed;
   if (record.spec.role?.name !== 'planner') referIfDue(change, record, command);
   // The user decides on the subject, and should not have to decide on its planner too.
   else if (record.phase.state !== 'queued') dismiss(change, record, `the planner failed: ${command.reason}`);

@@ -21,6 +21,8 @@ export interface Criterion {
 export interface PlannedCriterion extends Criterion {
   /** The ids of the tasks that make it true, without their run. Absent: it concerns every task. */
   readonly coveredBy?: readonly string[];
+  /** The name of a group of criteria that has its own tester. Default: the first area that a criterion names. */
+  readonly area?: string;
 }
 
 /** Chooses the agent of a role. An empty object selects the defaults. */
@@ -58,6 +60,10 @@ export interface TaskRole extends AgentChoice {
   readonly name: (typeof ROLES)[number];
   /** The bare id of the check or failed task that waits for the planner's answer. Only a planner has one. */
   readonly subject?: string;
+  /** The area that a tester checks. Absent if it is the only tester of its round, as is `round`. */
+  readonly area?: string;
+  /** The number of the tester's round in its run, from 1. */
+  readonly round?: number;
 }
 
 export const CRITERION_STATUSES = ['met', 'unmet', 'blocked'] as const;
@@ -125,7 +131,7 @@ export interface GoalJson {
     readonly status: CriterionVerdict['status'] | 'unchecked';
   })[];
   readonly assumptions: readonly string[];
-  /** The latest check that gave verdicts, with the bare id of its task; null if none has. That of an abandoned repair does not count. */
+  /** The latest check that gave verdicts, with the bare id of one of its testers; null if none has. That of an abandoned repair does not count. */
   readonly check: (Omit<GoalCheck, 'criteria'> & { readonly task: string }) | null;
   /** How often unmet criteria went to the planner. */
   readonly rounds: number;

@@ -27,8 +27,8 @@ import { verdictOf } from './verdict.ts';
 
 const MAX_LISTED_IDS = 5;
 
-/** Adds a task for the planner if `record`, whose attempt has just ended with `failure`, is entitled to one. */
-export function referIfDue(change: Change, record: TaskRecord, failure: CommandOf<'fail'>): void {
+/** Adds a task for the planner if `record`, which has just stopped, is entitled to one. A check needs no `failure`. */
+export function referIfDue(change: Change, record: TaskRecord, failure?: CommandOf<'fail'>): void {
   const { state } = change;
   const { phase, reason } = record;
   const run = state.runs.get(record.runId ?? '');
@@ -39,7 +39,7 @@ export function referIfDue(change: Change, record: TaskRecord, failure: CommandO
   const tasks = tasksOfRun(state, run.id);
   // A repair of defects that breaks a criterion is abandoned instead.
   if (isCheck(record) && state.queues.get(run.id)?.fallback !== undefined) return;
-  if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : needsOtherPlan(record, failure))) return;
+  if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : failure && needsOtherPlan(record, failure))) return;
   refer(change, record, { planner: goal.planner, reason, state: phase.state });
 }
 

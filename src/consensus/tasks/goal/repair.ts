@@ -16,7 +16,7 @@ import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { isGoalOpen } from './goal.ts';
 import { dismiss, refer } from './referral.ts';
-import { isCheck, latestCheck, roundOf } from './round.ts';
+import { hasArea, isCheck, latestCheck, roundOf } from './round.ts';
 import { verdictOf } from './verdict.ts';
 
 type Repairing = QueueRecord & Required<Pick<QueueRecord, 'fallback'>>;
@@ -82,7 +82,8 @@ function abandon(change: Change, id: string, reason: string): void {
   const record = change.state.tasks.get(id);
   if (record === undefined) return;
   const { last, phase, spec } = record;
-  if (spec.role !== undefined && phase.state === 'completed') return;
+  // The report of a single area must not outlast its round.
+  if (spec.role !== undefined && phase.state === 'completed' && !hasArea(record)) return;
   if (spec.role !== undefined) return dismiss(change, { ...record, abandoned: true }, reason);
   const unmerged = last?.work === undefined ? last : { ...last, work: { ...last.work, merged: false } };
   const abandoned = { ...record, abandoned: true, last: unmerged } as const;

@@ -11,9 +11,23 @@ export function isCheck(task: AnyTask): boolean {
   return ('spec' in task ? task.spec.role?.name : task.role) === 'tester';
 }
 
+/** Whether the task is one of several testers of a round. */
+export function hasArea(task: TaskRecord | undefined): boolean {
+  return task?.spec.role?.area !== undefined;
+}
+
+const roundNumberOf = (task: AnyTask) => ('spec' in task ? task.spec.role?.round : task.round);
+const stateOf = (task: AnyTask) => ('spec' in task ? task.phase.state : task.state);
+
 /** The rounds among the tasks of one run, oldest first. */
 export function checkRounds<Task extends AnyTask>(tasks: readonly Task[]): readonly CheckRound<Task>[] {
-  return tasks.filter(isCheck).map((tester) => [tester]);
+  const rounds = new Map<number | string, CheckRound<Task>>();
+  for (const tester of tasks.filter(isCheck)) {
+    const key = roundNumberOf(tester) ?? tester.id;
+    const earlier = rounds.get(key);
+    rounds.set(key, earlier === undefined ? [tester] : [...earlier, tester]);
+  }
+  return [...rounds.values()];
 }
 
 /** The round to which `tester` belongs. `tasks` are those of its run. */
@@ -21,9 +35,13 @@ export function roundOf(tester: TaskRecord, tasks: readonly TaskRecord[]): Check
   return checkRounds(tasks).find((round) => round.some(({ id }) => id === tester.id)) ?? [tester];
 }
 
-/** The tester whose state is that of the round. The planner and the user decide on the round through its task. */
+/**
+ * The tester whose state is that of the round: one that is not completed, or else the last to end. The planner and the user
+ * decide on the round through its task.
+ */
 export function representativeOf<Task extends AnyTask>(round: CheckRound<Task>): Task {
-  return round[0];
+  const last = round.reduce((one, other) => ((other.changedIndex ?? 0) > (one.changedIndex ?? 0) ? other : one));
+  return round.find((tester) => stateOf(tester) !== 'completed') ?? last;
 }
 
 /** The representative of the latest round; undefined before the first. */

@@ -1,6 +1,9 @@
 /** Combines the reports of a round's testers into one verdict. */
-import type { TaskRecord } from '../task/task.ts';
-import type { GoalCheck, RunGoal } from './goal.ts';
+
+import { isSettled, type TaskRecord } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
+import { shareOf } from './areas.ts';
+import type { CriterionVerdict, Defect, GoalCheck, RunGoal } from './goal.ts';
 import { type CheckRound, checkRounds } from './round.ts';
 
 /** The report of the tester's latest attempt; undefined if that ended without one. */
@@ -8,9 +11,63 @@ export function reportOf({ last }: TaskRecord): GoalCheck | undefined {
   return last?.result?.check;
 }
 
-/** What a round has found; undefined while it is open. */
-export function verdictOf(round: CheckRound, _goal: RunGoal): GoalCheck | undefined {
-  return reportOf(round[0]);
+/** The commits on which the testers have reported. */
+export function commitsOf(round: CheckRound): ReadonlySet<string> {
+  return new Set(round.flatMap((tester) => reportOf(tester)?.commit ?? []));
+}
+
+/** What a round has found. Undefined until all its testers have ended, and unless their reports are on one commit. */
+export function verdictOf(round: CheckRound, goal: RunGoal): GoalCheck | undefined {
+  const reports = round.flatMap((tester) => reportOf(tester) ?? []);
+  const [first] = reports;
+  if (first === undefined || round.length === 1) return first;
+  if (!round.every(hasEnded) || commitsOf(round).size > 1) return undefined;
+  const criteria = round.flatMap((tester) => verdictsBy(tester, round, goal));
+  return { commit: first.commit, tree: first.tree, criteria, ...mergeFindings(reports) };
+}
+
+/** Whether a tester has reported or failed. One with a dependency has, and waits for the planner. */
+function hasEnded({ last, phase, spec }: TaskRecord): boolean {
+  return last !== undefined && last.outcome !== 'cancelled' && (isSettled(phase.state) || spec.dependsOn.length > 0);
+}
+
+/** A tester's verdicts on its own criteria. They are `blocked` if it has failed, so that the other areas still count. */
+function verdictsBy(tester: TaskRecord, round: CheckRound, goal: RunGoal): readonly CriterionVerdict[] {
+  const { criteria } = shareOf(tester, round, goal);
+  const foreign = goal.criteria.filter((one) => !criteria.includes(one));
+  const given = reportOf(tester)?.criteria.filter(({ id }) => !foreign.some((one) => one.id === id));
+  const evidence = `its tester, task ${bareId(tester.id)}, ended without a verdict`;
+  return given ?? criteria.map(({ id, text }) => ({ id, text, status: 'blocked', evidence }));
+}
+
+/** The findings of all reports, each once. A concern counts as a defect, else as confirmed, else as resolved. */
+function mergeFindings(reports: readonly GoalCheck[]): Omit<GoalCheck, 'commit' | 'criteria' | 'tree'> {
+  const defects = mergeDefects(reports.flatMap((report) => report.defects ?? []));
+  const claimed = new Set(defects.flatMap(({ concerns = [] }) => concerns));
+  const claim = (ids: readonly string[]) => ids.filter((id) => !claimed.has(id) && claimed.add(id));
+  const confirmedConcerns = reports
+    .flatMap((report) => report.confirmedConcerns ?? [])
+    .map(claim)
+    .filter((ids) => ids.length > 0);
+  const severities = reports.flatMap((report) => report.severities ?? []);
+  return {
+    uncovered: [...new Set(reports.flatMap((report) => report.uncovered))],
+    resolvedConcerns: claim(reports.flatMap((report) => report.resolvedConcerns)),
+    ...(defects.length > 0 && { defects }),
+    ...(confirmedConcerns.length > 0 && { confirmedConcerns }),
+    ...(severities.length > 0 && { severities }),
+  };
+}
+
+/** Merges defects with equal summaries, and keeps the evidence of each. */
+function mergeDefects(defects: readonly Defect[]): readonly Defect[] {
+  return defects.flatMap((defect, at) => {
+    if (defects.findIndex(({ summary }) => summary === defect.summary) < at) return [];
+    const equal = defects.filter(({ summary }) => summary === defect.summary);
+    const evidence = [...new Set(equal.map((one) => one.evidence))].join('\n');
+    const concerns = [...new Set(equal.flatMap((one) => one.concerns ?? []))];
+    return { ...defect, evidence, ...(concerns.length > 0 && { concerns }) };
+  });
 }
 
 /** The latest round that has a verdict, except on a repair that is no longer in the result. */

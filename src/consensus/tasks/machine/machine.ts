@@ -7,6 +7,7 @@ import { isKnownAt, raiseLevel } from '../commands/level.ts';
 import type { TaskResult } from '../commands/result.ts';
 import { approve, cancel, complete, fail, revise, startRun } from '../goal/commands.ts';
 import { endFinishedRepairs } from '../goal/repair.ts';
+import { advanceRounds } from '../goal/round-progress.ts';
 import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
 import { awaitedMachine } from '../queue/machines.ts';
 import { decideLanding, decideMerge, recordMerge, rejectMerge } from '../queue/merge-decision.ts';
@@ -390,6 +391,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   const handle = HANDLERS[command.kind] as (change: Change, command: TaskCommand) => TaskResult;
   const resolved = resolveTasks(change.state, command);
   const result = 'ok' in resolved ? resolved : handle(change, resolved);
+  advanceRounds(change, command);
   endFinishedRepairs(change);
   grantCapacity(change);
   updateRepairTurns(change);

@@ -201,7 +201,7 @@ function queueAgain(change: Change, { taskId, pausedUntil }: CommandOf<'retry'>)
 }
 
 /** The fields with which usage so far no longer counts against the task's budget. */
-function freshBudget({ reviewSpending: spending, usage }: TaskRecord): Partial<TaskRecord> {
+export function freshBudget({ reviewSpending: spending, usage }: TaskRecord): Partial<TaskRecord> {
   return present({ usageBefore: usage, reviewSpending: spending && { ...spending, before: spending.total } });
 }
 

@@ -31,7 +31,12 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
     runId,
     title: spec.title,
     source: spec.source ?? null,
-    ...present({ role: spec.role?.name, abandoned: abandonedOf(record) }),
+    ...present({
+      role: spec.role?.name,
+      area: spec.role?.area,
+      round: spec.role?.round,
+      abandoned: abandonedOf(record),
+    }),
     state: phase.state,
     phase: workPhaseOf(record),
     agent: lease?.holder ?? last?.agent ?? null,

@@ -169,6 +169,10 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly source: string | null;
   /** Present if the run has added it to check its goal or to revise its plan. */
   readonly role?: TaskRole['name'];
+  /** The area that it checks. Present only for one of several testers, as is `round`. */
+  readonly area?: string;
+  /** The number of the goal check to which this tester belongs, from 1. */
+  readonly round?: number;
   /** Present if it belongs to a repair of defects that has failed. Its work is not in the result, but stays on `branch`. */
   readonly abandoned?: true;
   readonly state: TaskState;

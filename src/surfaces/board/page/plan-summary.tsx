@@ -13,7 +13,10 @@ export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
   const landing = into === null ? 'stays on its branch until you land it' : `lands on ${visible(into)}`;
   return (
     <>
-      <GoalList heading="criteria" items={criteria.map(({ id, text }) => ({ label: id, text }))} />
+      <GoalList
+        heading="criteria"
+        items={criteria.map(({ area, id, text }) => ({ label: area ? `${id} (${area})` : id, text }))}
+      />
       <GoalList heading="assumptions" items={assumptions.map((text) => ({ text }))} />
       <dl class="evidence">
         {choices.map(({ reason, value, what }) => (

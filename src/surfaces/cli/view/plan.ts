@@ -53,7 +53,7 @@ function summaryLines({ assumptions = [], criteria = [], title }: GoalPlan): rea
     ...(title === undefined ? [] : settingLines([['title', title]])),
     ...list(
       'criteria',
-      criteria.map(({ id, text }) => `${id}: ${text}`),
+      criteria.map(({ area, id, text }) => `${id}${area === undefined ? '' : ` (${area})`}: ${text}`),
     ),
     ...list('assumptions', assumptions),
   ];

@@ -34,11 +34,20 @@ const INDENT = 2;
 /** Prints the whole prompt and output. */
 const SHOW_ALL = 'raft-manager review --json';
 
-/** `runGoal` gives the criteria of a check that has no verdicts. */
+/** `runGoal` gives the criteria of a check that has no verdicts, and the verdict of a round with several testers. */
 type ReviewedTask = TaskDetail & { readonly runGoal?: GoalJson | undefined };
 
+/** A tester with the findings of all areas, because the decision applies to all of them. */
+function withVerdictOfRound(task: ReviewedTask): ReviewedTask {
+  const { area, id, result, runGoal } = task;
+  if (area === undefined || runGoal?.check?.task !== bareId(id)) return task;
+  const criteria = runGoal.criteria.flatMap(({ status, ...one }) => (status === 'unchecked' ? [] : { ...one, status }));
+  return { ...task, result: { status: 'done', summary: '', ...result, check: { ...runGoal.check, criteria } } };
+}
+
 /** The task and why it needs review. `remaining`: the number of tasks after this one. */
-export function headerLines(task: ReviewedTask, remaining: number, options: TableOptions = {}): readonly string[] {
+export function headerLines(reviewed: ReviewedTask, remaining: number, options: TableOptions = {}): readonly string[] {
+  const task = withVerdictOfRound(reviewed);
   const { columns = Number.POSITIVE_INFINITY, paint = noColours } = options;
   const prose = (heading: string, lines: readonly string[]) => wrapLines(section(heading, lines), columns);
   const { code, commit, id, prompt, run, runId, source, title } = task;

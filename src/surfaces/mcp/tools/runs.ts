@@ -24,7 +24,12 @@ const inlineTasks = z.array(taskInput.omit({ timeoutMs: true })).min(1);
 /** A plain string is accepted as in a task file, but some clients reject arguments with two advertised types. */
 const criterion = z.preprocess(
   (value) => (typeof value === 'string' ? { text: value } : value),
-  z.strictObject({ id: z.string().exactOptional(), text: z.string(), coveredBy: z.array(z.string()).exactOptional() }),
+  z.strictObject({
+    id: z.string().exactOptional(),
+    text: z.string(),
+    coveredBy: z.array(z.string()).exactOptional(),
+    area: z.string().exactOptional(),
+  }),
 );
 
 const statusInput = z.strictObject({

@@ -26,7 +26,7 @@ import { OUTDATED_TESTS } from './planner-facts.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { defectText } from './tester-answer.ts';
 
-/** The longest block that the planner's message quotes. */
+/** The longest block that the planner's message quotes. The defects of each area get as much. */
 const MAX_BLOCK_CHARS = 48 * 1024;
 
 const MAX_EARLIER_PROMPT_CHARS = 1024;
@@ -57,7 +57,8 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
   const tasks = readTasks();
   const subject = subjectOf({ planner, tasks }) ?? planner;
   const name = bareId(subject.id);
-  const check = verdictOf(roundOf(subject, tasks), goal);
+  const round = roundOf(subject, tasks);
+  const check = verdictOf(round, goal);
   const work = tasks.filter(({ spec }) => spec.role === undefined);
   const criteria = verdictsIn(goal, check).map(({ evidence, id, status, text }) =>
     status === 'unchecked'
@@ -80,7 +81,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
     opening[purpose],
     ...block('goal', [goal.text ?? '']),
     ...block('criteria', criteria),
-    ...block('defects', check?.defects?.map(defectText) ?? []),
+    ...block('defects', check?.defects?.map(defectText) ?? [], round.length * MAX_BLOCK_CHARS),
     ...block('findings that no criterion covers', purpose === 'defects' ? [] : (check?.uncovered ?? [])),
     ...block('assumptions of the plan', goal.assumptions).map((text) => `${ASSUMPTIONS_NOTICE}\n${text}`),
     ...resultComments(work.map(toJson)),
@@ -96,10 +97,9 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
       'concerns',
       openConcerns(work.map(toJson), { check: check ?? null }).map(({ task, text }) => `${task}: ${text}`),
     ),
-    ...block(
-      'what the user has said since',
-      messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : [])),
-    ),
+    ...block('what the user has said since', [
+      ...new Set(messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : []))),
+    ]),
     ...block('command that must pass after each task', [planner.spec.worktree?.verify ?? '']),
     OUTDATED_TESTS,
     `The merged work is checked out in ${asPath(checkout)}. Use no absolute paths: this checkout will be gone. A coder receives the goal, the criteria and its own prompt, but not the findings above.`,
@@ -107,9 +107,9 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
   ].join('\n\n');
 }
 
-function block(label: string, paragraphs: readonly string[]): readonly string[] {
+function block(label: string, paragraphs: readonly string[], maxChars = MAX_BLOCK_CHARS): readonly string[] {
   const text = paragraphs.join('\n\n').trim();
-  return text === '' ? [] : [asBlock(label, text, { maxChars: MAX_BLOCK_CHARS })];
+  return text === '' ? [] : [asBlock(label, text, { maxChars })];
 }
 
 function describe(task: TaskRecord, planner: TaskRecord): string {

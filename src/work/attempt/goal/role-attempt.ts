@@ -40,6 +40,7 @@ import type { RoleQuestion, RoleSetting } from './port.ts';
 import { replanQuestion } from './replanner.ts';
 import { RoleCheckout } from './role-checkout.ts';
 import { testerQuestion } from './tester.ts';
+import { prepareInTurn } from './tester-turns.ts';
 
 /** How often the agent may answer: once, and then with two corrections. */
 const MAX_ANSWERS = 3;
@@ -85,11 +86,11 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
   const { path } = checkout.worktree;
   let sandbox: AttemptSandbox | undefined;
   try {
-    const failed = await checkout.prepare();
+    const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
+    const failed = await prepareInTurn(checkout, { ...attempt, tasks });
     if (failed !== undefined) return failed;
     sandbox = await openSandbox({ ...options, ...agent }, record.spec, path);
     const conversation = { ...attempt, agent, checkout, commit, sandbox: sandbox?.policy };
-    const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
     const question = await questionOf(conversation, { checkout: path, goal, record, tasks });
     return await ask(conversation, {
       ...question,

@@ -3,9 +3,8 @@
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
-import { type Concern, concernsOfRun } from '#consensus/tasks/goal/concerns.ts';
+import type { Concern } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
-import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { hasShell } from '../../executors/denials.ts';
@@ -17,6 +16,7 @@ import { resultComments } from '../reviewer/user-comments.ts';
 import { type EarlierFinding, earlierFindings } from './earlier-findings.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { CHECK_SCHEMA, defectText, readCheck } from './tester-answer.ts';
+import { type TesterShare, testerShare } from './tester-share.ts';
 
 interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> {
   /** The random id in the marker of the verdict; see `markerOf`. */
@@ -59,16 +59,15 @@ const FIELDS = `Your answer has two fields:
  * program is believed.
  */
 export function testerQuestion(setting: TesterSetting): RoleQuestion {
-  const { agent, goal, id, sandbox } = setting;
-  const concerns = concernsOfRun(setting.tasks().map(toJson));
+  const { agent, id, sandbox } = setting;
+  const share = testerShare(setting);
   const isModel = !isPlainProgram(agent.executor.name) && agent.executor.name !== 'program';
-  const earlier = latestReportedRound(setting.tasks(), goal)?.flatMap((one) => reportOf(one) ?? []) ?? [];
   // A program repeats all of its cases, so each of its answers is complete.
-  const inherited = isModel ? earlierFindings(earlier) : [];
+  const inherited = isModel ? earlierFindings(share.earlier) : [];
   const commands = new Map<string, 'started' | 'failed' | 'passed'>();
   return {
     rules: [...RULES, ...(sandbox === undefined ? [] : sandboxRules(sandbox, 'tester'))],
-    message: testerMessage(setting, { concerns, earlier, inherited }),
+    message: testerMessage(setting, { ...share, inherited }),
     schema: CHECK_SCHEMA,
     textFormat: verdictFormat(id),
     variables: { RAFT_REVIEW_ID: id },
@@ -88,16 +87,13 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
           ? 'no command was executed on the unchanged result'
           : `tracked files were changed during the check, which must be repeated on the restored files: ${asData(modified.slice(0, MAX_EVIDENCE_ITEMS))}`;
       const whyUnproven = isModel && !hasExecuted ? cause : undefined;
-      return readCheck(answer, { ...setting, concerns, criteria: goal.criteria, inherited, whyUnproven });
+      return readCheck(answer, { ...setting, ...share, inherited, whyUnproven });
     },
   };
 }
 
-/** The problems that were reported before a tester starts. */
-interface KnownProblems {
-  readonly concerns: readonly Concern[];
-  /** The previous reports on this tester's criteria. */
-  readonly earlier: readonly GoalCheck[];
+/** A tester's share, with the findings that it takes over from the previous reports. */
+interface KnownProblems extends TesterShare {
   readonly inherited: readonly EarlierFinding[];
 }
 
@@ -146,7 +142,8 @@ function testerMessage(setting: TesterSetting, known: KnownProblems): string {
     base &&
       `Its base is commit ${base}, so \`git diff\` against that shows the change. To compare with the earlier behavior, extract the base under $TMPDIR with \`git archive\`.`,
     goal.text && asBlock('goal', goal.text),
-    asBlock('criteria', listed(goal.criteria)),
+    asBlock('criteria', listed(known.criteria)),
+    ...known.briefing,
     goal.assumptions.length > 0 &&
       `${ASSUMPTIONS_NOTICE}\n${asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`)}`,
     ...resultComments(setting.tasks().map(toJson)),

@@ -62,7 +62,7 @@ export class MemberFaults implements MachineFaults {
       const [effort, failure] = [new Effort(), this.agentFailure()];
       if (failure !== undefined)
         return effort.judge(outcomeOfRound(await effort.observe('agent', async () => failure)));
-      if (record.spec.role?.name === 'tester') return checkGoal(world, commit);
+      if (record.spec.role?.name === 'tester') return checkGoal(world, record, commit);
       const ids = Array.from({ length: countUnmet(world, commit) }, (_, at) => `${FIX}-${fence}-${at}`);
       const proposed = ids.map((id) => ({ id, title: id, prompt: 'work', dependsOn: [] }));
       return { kind: 'completed', result: { status: 'done', summary: '', proposed } };

@@ -13,7 +13,14 @@ const REQUIRED_EVENTS = [
   ...['dead host', 'dead member', 'machine returns', 'stand-in', 'second stand-in', 'take-run STALE_FENCE'],
   ...['host launches a host', 'deliver launches a host', 'renew-run STALE_FENCE'],
   ...['user interrupts', 'user stops', 'user resumes', 'user resumes elsewhere'],
-  ...['result reconciled', 'fail ok', 'landed by host', 'landed by returned', 'left to the user'],
+  ...[
+    'further round of areas',
+    'result reconciled',
+    'fail ok',
+    'landed by host',
+    'landed by returned',
+    'left to the user',
+  ],
 ];
 
 describe('once the faults of a night stop, the run lands or waits for a decision of its user', () => {
@@ -94,9 +101,11 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-test.each(ROWS)('every property holds when $why', async ({ event, script }) => {
+const CASES = ROWS.flatMap((row) => [1, 3].map((areas) => ({ ...row, areas })));
+
+test.each(CASES)('with $areas testers, every property holds when $why', async ({ areas, event, script }) => {
   const incidents = script.map(([at, kind]) => ({ at, kind, durationMs: LONG_MS }));
-  const plan = { healthy: 'alpha', night: { focus: [], incidents, rate: 0 }, starter: 'beta', unmetCriteria: 0 };
+  const plan = { areas, healthy: 'alpha', night: { focus: [], incidents, rate: 0 }, starter: 'beta', unmetCriteria: 0 };
   const { counts, failure } = await simulateMachines({ seed: 1, isNight: true, plan });
   expect(failure, `${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
   expect([...counts.keys()]).toContain(event);

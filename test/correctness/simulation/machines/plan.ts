@@ -146,6 +146,7 @@ export function nightOf(chance: Chance): MachinesPlan {
       rate: chance.pick([0.02, 0.04, 0.1]),
       focus: chance.some(HOST_STEPS, 0.2),
     },
+    areas: chance.pick([1, 2, 3]),
   };
 }
 

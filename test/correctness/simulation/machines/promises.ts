@@ -7,7 +7,7 @@ import { MAX_LOSSES } from '#base/limits/tasks.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { HostSite, Landing } from '../hosts/host-process.ts';
-import { countUnmet, GOAL_CHECK } from '../merge-queue/goal.ts';
+import { countUnmet, wasShownToWork } from '../merge-queue/goal.ts';
 import { MAIN_VERIFY, QUEUE } from '../merge-queue/plan.ts';
 import type { SharedLog } from '../merge-queue/shared-log.ts';
 import type { World } from '../merge-queue/world.ts';
@@ -61,7 +61,7 @@ export class Promises {
     if (!repository.hasPassed(MAIN_VERIFY, to)) {
       throw new Violation('What lands is what was verified', `${to} lands without passing ${MAIN_VERIFY}`);
     }
-    if (!repository.hasPassed(GOAL_CHECK, to)) {
+    if (!wasShownToWork(this.#world, to)) {
       const message = `${to} lands on ${site.name} without a check, and with ${countUnmet(this.#world, to)} unmet criteria`;
       throw new Violation('The goal was shown to work', message);
     }
@@ -93,7 +93,7 @@ export class Promises {
     if (hasResult(home) && into === undefined)
       throw new Violation('One truth', `${head} has landed, but the run says: ${error}`);
     if (hasResult(home)) return;
-    const isCurrent = repository.contains(head, home.git.clone.target) && repository.hasPassed(GOAL_CHECK, head);
+    const isCurrent = repository.contains(head, home.git.clone.target) && wasShownToWork(this.#world, head);
     if (isCurrent || (!this.#hasMovedLate && run?.plan.sharing?.standsInFor === undefined)) {
       throw new Violation('Liveness', `nothing keeps ${head} from landing on ${home.name}, but the run says: ${error}`);
     }

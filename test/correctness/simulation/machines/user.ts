@@ -9,7 +9,7 @@ import type { PlannedRun } from '#runs/prepare/plan.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import type { HostProcess } from '../hosts/host-process.ts';
 import { PLAIN_TASK, resumedRun, runSettings, TARGET } from '../hosts/planned-run.ts';
-import { GOAL } from '../merge-queue/goal.ts';
+import { goalOf } from '../merge-queue/goal.ts';
 import { LEASE_MS, MAIN_VERIFY, QUEUE } from '../merge-queue/plan.ts';
 import type { SharedLog } from '../merge-queue/shared-log.ts';
 import type { World } from '../merge-queue/world.ts';
@@ -166,6 +166,6 @@ export class User {
       dependsOn,
       worktree,
     }));
-    return { key: QUEUE, name: QUEUE, base, into: TARGET, goal: GOAL, settings, tasks, changed: [] };
+    return { key: QUEUE, name: QUEUE, base, into: TARGET, goal: goalOf(world), settings, tasks, changed: [] };
   }
 }

@@ -2,9 +2,10 @@
 
 import { MAX_GOAL_ROUNDS } from '#base/limits/tasks.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
+import { latestCheck } from '#consensus/tasks/goal/round.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { Violation } from '../violation.ts';
-import { countUnmet } from './goal.ts';
+import { countUnmet, wasShownToWork } from './goal.ts';
 import { QUEUE } from './plan.ts';
 import type { SharedLog } from './shared-log.ts';
 import type { World } from './world.ts';
@@ -44,7 +45,7 @@ export class GoalChecks {
       { kind: 'decide-landing', queue: QUEUE, fence: machine.appliedIndex + 1, into: 'main', to: ledger.head },
     ]);
     if (ok) return this.#checkMayLand(ledger.head);
-    if (this.#tasks.findLast(({ spec }) => spec.role?.name === 'tester')?.phase.state !== 'cancelled') {
+    if (latestCheck(this.#tasks)?.phase.state !== 'cancelled') {
       throw new Violation(
         'Liveness',
         `the run ends without landing, and its goal is ${machine.describeRuns(QUEUE)[0]?.goal?.status}`,
@@ -63,8 +64,11 @@ export class GoalChecks {
           ({ taskId }) => taskId !== undefined && this.#log.machine.tasks.get(taskId)?.spec.source !== LANDING_SOURCE,
         );
     const isAccepted = this.#accepted !== undefined && workIn(this.#accepted).length === workIn(commit).length;
-    if (countUnmet(this.#world, commit) === 0 || isAccepted) return;
-    throw new Violation('An open goal does not land', `${commit} lands with unmet criteria`);
+    if (wasShownToWork(this.#world, commit) || isAccepted) return;
+    throw new Violation(
+      'An open goal does not land',
+      `${commit} lands unchecked, with ${countUnmet(this.#world, commit)} unmet criteria`,
+    );
   }
 
   checkRounds(): void {
@@ -72,7 +76,13 @@ export class GoalChecks {
     const subjects = this.#tasks.flatMap(({ spec }) => spec.role?.subject ?? []);
     const others = subjects.filter((subject) => !checks.some(({ id }) => bareId(id) === subject));
     const rounds = subjects.length - others.length;
-    const answers = checks.flatMap(({ notes }) => notes).filter(({ isAnswer }) => isAnswer).length;
+    const answers = new Set(
+      checks.flatMap(({ notes }) => notes.flatMap(({ index, isAnswer }) => (isAnswer ? index : []))),
+    ).size;
+    const open = checks.filter(({ phase }) => phase.state !== 'completed' && phase.state !== 'cancelled');
+    if (open.length > 1 && open.some(({ phase }) => phase.state === 'parked' || phase.state === 'failed')) {
+      throw new Violation('One truth', `the user is asked while these testers are open: ${open.map(({ id }) => id)}`);
+    }
     if (rounds > MAX_GOAL_ROUNDS + answers || new Set(others).size < others.length) {
       throw new Violation('Replanning ends', `the planner was called for ${subjects}`);
     }

@@ -10,6 +10,7 @@ const EVENTS = [
   'last round',
   'task replanned',
   'role lost',
+  'further round of areas',
   'host replaced',
 ];
 
@@ -21,7 +22,7 @@ test.each([0, 1, 2])(
     const first = SEED + part * SEEDS_PER_PART;
     for (let seed = first; seed < first + SEEDS_PER_PART; seed++) {
       const plan = { hasRun: true, hasRepairTurns: true, unmetCriteria: seed % 6, faultsUntil: 150_000 } as const;
-      const { counts, failure } = await simulateQueue({ seed, plan });
+      const { counts, failure } = await simulateQueue({ seed, plan: { ...plan, areas: part + 1 } });
       expect(failure, `seed ${seed}: ${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
       for (const name of counts.keys()) seen.add(name);
     }

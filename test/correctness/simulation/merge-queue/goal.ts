@@ -9,15 +9,20 @@ import { type PlannedTask, TARGET_TEST } from './plan.ts';
 import type { Host, World } from './world.ts';
 
 export const FIX = 'goal-fix';
-/** The name under which the repository records the commits in which a tester has found the goal met. */
-export const GOAL_CHECK = 'goal';
 
-export const GOAL: RunGoal = {
-  criteria: Array.from({ length: 6 }, (_, at) => ({ id: `c${at}`, text: 'holds' })),
-  assumptions: [],
-  tester: {},
-  planner: {},
-};
+export function goalOf({ plan: { areas } }: World): RunGoal {
+  const criteria = Array.from({ length: 6 }, (_, at) => ({
+    id: `c${at}`,
+    text: 'holds',
+    ...(areas !== undefined && { area: `part${at % areas}` }),
+  }));
+  return { criteria, assumptions: [], tester: {}, planner: {} };
+}
+
+/** Whether testers have found every criterion met in `commit` itself. */
+export function wasShownToWork(world: World, commit: string): boolean {
+  return goalOf(world).criteria.every(({ id }) => world.repository.hasPassed(id, commit));
+}
 
 /** Each task of the planner meets one more criterion, and each commit of the user breaks one. */
 export function countUnmet({ plan, repository }: World, commit: string): number {
@@ -56,19 +61,21 @@ export async function roleAttempt(world: World, host: Host, attempt: RoleAttempt
     const proposed = ids.map((id) => ({ id, title: id, prompt: 'work', dependsOn: id === fix ? [] : [fix] }));
     return { kind: 'completed', result: { ...done, proposed } };
   }
-  const { result, ...outcome } = checkGoal(world, commit);
+  const { result, ...outcome } = checkGoal(world, attempt.record, commit);
   return outcome.kind === 'failed' && chance.happens(0.1) ? { kind: 'completed', result } : { ...outcome, result };
 }
 
-/** The outcome of a tester that has tried every criterion on `commit`. */
-export function checkGoal(world: World, commit: string) {
-  const unmet = countUnmet(world, commit);
-  const criteria = GOAL.criteria.map(
-    (one, at) => ({ ...one, status: at < unmet ? 'unmet' : 'met', evidence: '' }) as const,
-  );
+/** The outcome of a tester that has tried the criteria of its area on `commit`. */
+export function checkGoal(world: World, { spec: { role } }: TaskRecord, commit: string) {
+  const criteria = goalOf(world).criteria.flatMap(({ area, id, text }, at) => {
+    const verdict = { id, text, status: at < countUnmet(world, commit) ? 'unmet' : 'met', evidence: '' } as const;
+    return (role?.area ?? area) === area ? [verdict] : [];
+  });
+  const unmet = criteria.filter(({ status }) => status === 'unmet').length;
+  if ((role?.round ?? 0) > 1) world.note('tester', 'further round of areas');
   const check = { commit, tree: commit, criteria, uncovered: [], resolvedConcerns: [] };
   const result = { status: 'done', summary: '', check } as const;
   if (unmet > 0) return { kind: 'failed', next: 'park', code: 'GOAL_UNMET', reason: `${unmet} unmet`, result } as const;
-  world.repository.markPassed(GOAL_CHECK, commit);
+  for (const { id } of criteria) world.repository.markPassed(id, commit);
   return { kind: 'completed', result } as const;
 }

@@ -59,6 +59,8 @@ export interface QueuePlan {
   readonly hasChecks?: true;
   /** The run has a goal, and its planned tasks leave this many criteria unmet. */
   readonly unmetCriteria?: number;
+  /** The number of areas into which the criteria of the goal are divided. Default: they have none. */
+  readonly areas?: number;
   /** Of each worker. */
   readonly capacities: readonly number[];
   /** Tests of `MAIN_VERIFY` that fail on the base. */

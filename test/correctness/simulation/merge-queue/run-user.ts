@@ -13,7 +13,7 @@ import { HostProcess, type HostSite } from '../hosts/host-process.ts';
 import { clientOptionsOf } from '../hosts/log-link.ts';
 import { continuedRun, runSettings, TARGET } from '../hosts/planned-run.ts';
 import { Violation } from '../violation.ts';
-import { GOAL } from './goal.ts';
+import { goalOf } from './goal.ts';
 import type { GoalChecks } from './goal-checks.ts';
 import { LEASE_MS, OUTAGE_LIMIT_MS, QUEUE } from './plan.ts';
 import type { SharedLog } from './shared-log.ts';
@@ -68,7 +68,7 @@ export class RunUser {
       worktrees: {},
       outageLimitMs: { given: OUTAGE_LIMIT_MS },
     });
-    const place = { base: world.repository.base, into: TARGET, ...present({ goal: goal && GOAL }) };
+    const place = { base: world.repository.base, into: TARGET, ...present({ goal: goal && goalOf(world) }) };
     this.#attend({ key: QUEUE, name: QUEUE, settings, tasks, changed: [], ...place });
   }
 

@@ -49,6 +49,17 @@ test('`coveredBy` is left out with a warning unless the log reaches level 9', as
   expect(warnings).toEqual([expect.stringContaining('`coveredBy` requires log level 9')]);
 });
 
+test('`area` is left out with a warning unless the log reaches level 10', async () => {
+  const criterion = { id: 'c', text: 'It works.', coveredBy: ['a'] };
+  const goal = { criteria: [{ ...criterion, area: 'cli' }], assumptions: [] };
+  const warnings: string[] = [];
+  const warn = (text: string) => warnings.push(text);
+  expect(levelOf({ kind: 'start-run', plan: { goal } } as never)).toBe(10);
+  expect(await supportedGoal(logAt(9, 10), goal, { warn })).toEqual(goal);
+  expect((await supportedGoal(logAt(9), goal, { waitMs: 0, warn })).criteria).toEqual([criterion]);
+  expect(warnings).toEqual([expect.stringContaining('one tester checks all criteria')]);
+});
+
 test('level 6 accepts a reviewer for every task', async () => {
   await expect(checkUnattendedKeys(logAt(6), [{ review: {} }])).resolves.toBeUndefined();
 });

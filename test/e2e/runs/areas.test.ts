@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { eventually } from '../../support/process/harness.ts';
+import { GoalProject } from '../../support/runs/goal.ts';
+
+const CRITERIA = [
+  { id: 'library', text: 'library.txt exists.', area: 'Core API' },
+  { id: 'connect', text: 'connect.txt exists.', area: 'wiring' },
+];
+
+/** A project whose testers run `script`, and then look for the file that their criterion names. */
+function withAreas(script: string, keys: object = {}): GoalProject {
+  const goal = new GoalProject();
+  const tester = goal.project.write(
+    'area.sh',
+    `here='${goal.project.folder}'
+    id=$(sed -n 's/^- \\(.*\\): .*txt exists.$/\\1/p' "$1")
+    ${script}
+    [ -e "$id.txt" ] && status=met || status=unmet
+    printf 'VERDICT %s: {"criteria": [{"id": "%s", "status": "%s", "evidence": "ran ls"}]}' "$RAFT_REVIEW_ID" "$id" $status`,
+  );
+  goal.writePlan({ agents: 2, criteria: CRITERIA, tester: { executor: `exec: bash ${tester} {promptFile}` }, ...keys });
+  return goal;
+}
+
+test('the testers of all areas work at once on one commit, and again after the repair', async () => {
+  const meet = `slots="$here/slots-$(git rev-parse HEAD)"; echo $RAFT_SLOT >> "$slots"
+    until [ $(sort -u "$slots" | wc -l) = 2 ]; do sleep 0.05; done`;
+  const goal = withAreas(meet, { setup: 'true' });
+  const { exitCode, stderr, stdout } = await goal.command('run', goal.file);
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect((await goal.show()).tasks.map(({ id }) => id)).toEqual([
+    ...['library', 'check-core-api', 'check-wiring'],
+    ...['replan', 'connect', 'check-2-core-api', 'check-2-wiring'],
+  ]);
+  expect(goal.filesOnMain()).toContain('connect.txt');
+});
+
+test('testers that share a database take turns, and the user decides once for all areas', async () => {
+  const useDatabase = `echo start >> "$here/turns"
+    until [ -e "$here/go" ]; do sleep 0.05; done
+    echo end >> "$here/turns"`;
+  const goal = withAreas(useDatabase, { env: { DATABASE_URL: 'shared' }, planner: false });
+  const running = goal.command('run', goal.file);
+  await eventually('the first tester', () => goal.project.read('turns') !== '');
+  await eventually('a waiting tester', async () =>
+    (await goal.show()).tasks.some(({ reason }) => /its turn/.test(reason)),
+  );
+  goal.project.write('go', '');
+  expect((await running).exitCode).not.toBe(0);
+  expect(goal.project.read('turns')).toBe('start\nend\nstart\nend\n');
+  const { stdout } = await goal.command('review');
+  expect(stdout).toMatch(/library.txt exists.*connect.txt exists/s);
+  expect(stdout.match(/review approve \S+/g)).toEqual([expect.stringMatching(/check-wiring$/)]);
+  expect((await goal.command('review', 'approve', 'check-wiring')).exitCode).toBe(0);
+  await eventually('the landing', () => goal.filesOnMain().includes('library.txt'));
+});
