@@ -71,13 +71,14 @@ export function goalHeadline(goal: GoalJson | undefined): string | undefined {
     return `goal not checked since a later change${check === null ? '' : `: an earlier result met ${met}`}`;
   }
   if (isInRepair) return `goal in repair: the last check met ${met}, and found ${counted(defects, 'defect')}`;
-  return {
+  const headline = {
     met: `goal met: ${met}${defects === 0 ? '' : `, but with ${counted(defects, 'defect')}`}`,
     unmet: `goal not met: ${met} met`,
     unchecked: `goal not checked${check === null ? '' : `: an earlier result met ${met}`}`,
     accepted: `goal accepted by ${acceptedBy}: ${check === null ? 'not checked' : `${met} met in the last check`}`,
     off: 'goal not checked: the tester is off',
   }[status];
+  return goal.lacksSpecification && check !== null ? `${headline}; the specification was not checked` : headline;
 }
 
 /** The tasks whose work is part of the result, and whose agents have received a message or an answer from a user. */

@@ -1,7 +1,9 @@
 /** Logs and transcripts keep some facts only as text. Each reader must understand its writer, and released data. */
+
 import { expect, test } from 'vitest';
 import { heldBackReason } from '#base/errors/reasons.ts';
 import { asBlock, hasBlock } from '#base/values/quote.ts';
+import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { baseFailureNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
 import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
@@ -114,6 +116,11 @@ test.each([
 
 test.each(Object.values(REPORT))('a claimant is told how to "%s"', (request) => {
   expect(withMarkers(`${request}.`)).toMatch(/\n- "[A-Z]+/);
+});
+
+test('a goal that is only the start of its specification', () => {
+  const released = 'a\n\n[This is the start of a longer specification. Each task contains the parts that concern it.]';
+  expect([excerptOf('a'), excerptOf(''), released, 'a'].map(isExcerpt)).toEqual([true, true, true, false]);
 });
 
 test('a quoted block', () => {

@@ -26,6 +26,9 @@ export const MAX_WORK_CHARS = 256 * KIB;
 /** The goal of a plan, which each of its tasks stores. */
 export const MAX_GOAL_CHARS = 16_000;
 
+/** The specification of a run: the largest file that `plan` reads, with room for the user's answers and revisions. */
+export const MAX_SPECIFICATION_CHARS = 288 * KIB;
+
 /** The attachments of one task or goal, as quoted in a prompt: some 25,000 tokens. */
 export const MAX_ATTACHMENT_BYTES = 100 * KIB;
 

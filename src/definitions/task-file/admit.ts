@@ -55,7 +55,7 @@ type RunFields = Fields<Exclude<keyof typeof FILE_ONLY, '$schema' | 'tasks'>>;
 
 export interface TaskFile extends RunFields {
   readonly tasks: readonly TaskSpec[];
-  /** Absent without `criteria`, `assumptions` and `title`. */
+  /** Absent without `criteria`, `assumptions`, `title` and `specification`. */
   readonly runGoal?: RunGoal;
   /** What applies to tasks without their own values: the keys of the file, combined with `sources`. */
   readonly defaults: TaskDefaults;

@@ -13,7 +13,7 @@ const USES = new Map<string, TypedText['use']>([
     namesOf(keys).flatMap((name) => (keys[name]?.isFreeText ? [[name, 'other'] as const] : [])),
   ),
   ...(['run', 'setup', 'verify'] satisfies KeyName[]).map((name) => [name, 'command'] as const),
-  ...(['prompt', 'goal', 'acceptance', 'criteria', 'assumptions'] satisfies KeyName[]).map(
+  ...(['prompt', 'goal', 'specification', 'acceptance', 'criteria', 'assumptions'] satisfies KeyName[]).map(
     (name) => [name, 'prompt'] as const,
   ),
 ]);

@@ -1,7 +1,7 @@
 /** Declares the top-level keys that say when the goal of a run is reached, and who checks that. */
 
 import { MAX_TASK_FILE_PROBLEMS } from '#base/limits/task-files.ts';
-import { MAX_CRITERIA, MAX_DEPENDENCIES, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { MAX_CRITERIA, MAX_DEPENDENCIES, MAX_SPECIFICATION_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import type { AgentChoice, PlannedCriterion, TaskRole } from '#consensus/tasks/goal/goal.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import * as agentTypes from './agent-value-types.ts';
@@ -122,6 +122,14 @@ export function roleKeys(role: TaskRole['name']): Keys {
 
 export const GOAL = {
   title: { type: types.LINE, description: 'A short name for the run in reports. Tasks do not inherit it.' },
+  specification: {
+    type: types.text(MAX_SPECIFICATION_CHARS),
+    description:
+      'The requirements in full. Every agent receives them with the `goal`, and a part that was not built counts as an unmet criterion.',
+    page: 'reference/goal.md#specifications',
+    aliases: ['spec'],
+    isFreeText: true,
+  },
   criteria: {
     type: CRITERIA,
     description: `What a user can do once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on. A criterion goes to the tasks in its \`coveredBy\`, or else to all. Each \`area\` has its own tester.`,

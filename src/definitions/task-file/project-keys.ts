@@ -6,7 +6,7 @@ import { quoted } from './problems.ts';
 export const PROJECT_FILE_NAME = 'raft-manager.yaml';
 
 /** They describe one run. */
-export const PLAN_KEYS = ['goal', 'title', 'criteria', 'assumptions'] as const;
+export const PLAN_KEYS = ['goal', 'specification', 'title', 'criteria', 'assumptions'] as const;
 
 export type ProjectKey = Exclude<FileKey, '$schema' | 'tasks' | (typeof PLAN_KEYS)[number]>;
 export type ProjectKeys = Fields<ProjectKey>;

@@ -50,7 +50,7 @@ export function readMap<Name extends KeyName>(
   problems: Problem[],
 ): { readonly entries: YamlEntries; readonly fields: Fields<Name> } | undefined {
   const explain = (key: string): string | undefined => {
-    if ([...MERGE_KEYS, 'assumptions', 'tester', 'planner'].some((name) => name === key)) {
+    if ([...MERGE_KEYS, 'assumptions', 'specification', 'tester', 'planner'].some((name) => name === key)) {
       return `\`${key}\` applies to the whole result, not to one task; set it at the top level, beside \`tasks\``;
     }
     if (key === 'agent') {

@@ -12,22 +12,32 @@ export function lostCriteria(
   return criteria.filter(({ text }) => !edited?.criteria.some((kept) => kept.text === text)).map(({ id }) => id);
 }
 
+/** Whether `edited` lacks any of the specification. Text that is added at its start or end loses nothing. */
+export function losesSpecification({ specification = '' }: RunGoal, edited?: RunGoal): boolean {
+  return !(edited?.specification ?? '').includes(specification);
+}
+
 /** The last of `layers` that is set decides, and `true` keeps the agent of an earlier one. Undefined: turned off. */
 export function effectiveAgent(...layers: readonly (AgentChoice | boolean | undefined)[]): AgentChoice | undefined {
   if (layers.findLast((layer) => layer !== undefined) === false) return undefined;
   return layers.findLast((layer) => typeof layer === 'object') ?? {};
 }
 
-/** Undefined without criteria, assumptions and title. The option `tester` wins over `file`, and that over `project`. */
+/** Undefined without criteria, assumptions, title and specification. The option `tester` wins over `file`, and that over `project`. */
 export function runGoalOf(
   file: Fields<keyof typeof GOAL | 'goal'>,
   { project, tester }: Fields<'tester'> & { readonly project?: Fields<'planner' | 'tester'> | undefined },
 ): RunGoal | undefined {
-  const { assumptions = [], criteria = [], goal: text, title } = file;
-  if (criteria.length + assumptions.length === 0 && title === undefined) return undefined;
+  const { assumptions = [], criteria = [], goal: text, specification, title } = file;
+  if (criteria.length + assumptions.length === 0 && (title ?? specification) === undefined) return undefined;
   const agents = {
     tester: effectiveAgent(project?.tester, file.tester, tester),
     planner: effectiveAgent(project?.planner, file.planner),
   };
-  return { ...present({ text, title }), criteria, assumptions, ...(criteria.length > 0 && present(agents)) };
+  return {
+    ...present({ text, specification, title }),
+    criteria,
+    assumptions,
+    ...(criteria.length > 0 && present(agents)),
+  };
 }

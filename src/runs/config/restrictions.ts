@@ -15,7 +15,7 @@ import {
   type ProjectKey,
   type ProjectKeys,
 } from '#definitions/task-file/project-keys.ts';
-import { effectiveAgent, lostCriteria } from '#definitions/task-file/run-goal.ts';
+import { effectiveAgent, losesSpecification, lostCriteria } from '#definitions/task-file/run-goal.ts';
 import type { RunSettings } from '../record/settings.ts';
 
 type Rules = { readonly [Key in ProjectKey]?: boolean };
@@ -108,7 +108,7 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
  * Checks that a goal keeps the user's criteria, tester and planner. `saved` is the stored goal of a run that is resumed
  * with `goal`.
  *
- * @throws SwarmError BAD_INPUT if `goal` loses a checked criterion, has another tester or planner than the run or the
+ * @throws SwarmError BAD_INPUT if `goal` loses a checked requirement, has another tester or planner than the run or the
  *   user's settings, or names a program for one.
  */
 export function checkGoalWithin({ project, tester }: RunSettings['besides'], goal?: RunGoal, saved?: RunGoal): void {
@@ -117,7 +117,8 @@ export function checkGoalWithin({ project, tester }: RunSettings['besides'], goa
       'BAD_INPUT',
       `the task file ${change}, which only the user may do; undo that, or ask the user to use the command line`,
     );
-  if (saved?.tester && lostCriteria(saved, goal).length > 0) throw refusal('removes or rewords `criteria` of the run');
+  const weakened = saved?.tester && weakenedKey(saved, goal);
+  if (weakened) throw refusal(`removes or rewords ${quoted(weakened)} of the run`);
   if (!goal?.criteria.length) return;
   const settings = { tester: [project?.tester, tester], planner: [project?.planner] };
   // The planner counts only if the goal has one. Otherwise the user decides about unmet criteria.
@@ -127,6 +128,12 @@ export function checkGoalWithin({ project, tester }: RunSettings['besides'], goa
     if (layers.some((layer) => layer !== undefined)) throw refusal(`overrides the user's \`${role}\``);
     if (isCustomExecutor(goal[role]?.executor ?? '')) throw refusal(`names a program as \`${role}\``);
   }
+}
+
+/** The key from which `goal` has lost a requirement of `saved`, if there is one. */
+function weakenedKey(saved: RunGoal, goal: RunGoal | undefined): string | undefined {
+  if (lostCriteria(saved, goal).length > 0) return 'criteria';
+  return losesSpecification(saved, goal) ? 'specification' : undefined;
 }
 
 /**

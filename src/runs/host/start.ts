@@ -15,6 +15,7 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
 import { supportedGoal } from '../record/unattended-keys.ts';
 import type { Admission, HostClient, Workplace } from './port.ts';
+import { withSupportedSpecification } from './specification.ts';
 
 /** Review decisions by bare task id, and the name of the user who made them. */
 export interface UserDecisions {
@@ -82,9 +83,10 @@ export async function recordStart(client: HostClient, run: PlannedRun, options: 
   const { admission, budget, warn } = options;
   const limits = limitsAtStart(run, budget);
   const paused = present({ paused: whyStartsPaused(run) });
-  const goal = present({ goal: run.goal && (await supportedGoal(client, run.goal, { warn })) });
+  const passed = await withSupportedSpecification(client, run, { warn });
+  const goal = present({ goal: passed.goal && (await supportedGoal(client, passed.goal, { warn })) });
   const command = takeCommand(run, admission) ?? {
-    ...startCommand({ ...run, ...goal }, admission),
+    ...startCommand({ ...passed, ...goal }, admission),
     ...limits,
     ...paused,
   };

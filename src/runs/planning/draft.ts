@@ -8,6 +8,7 @@ import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
 import { whenAborted } from '#base/time/abortable-wait.ts';
 import { present } from '#base/values/present.ts';
 import { listText } from '#base/values/text.ts';
+import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
@@ -57,7 +58,7 @@ import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from '
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
 import { projectChoice, readPlan, summaryOf } from './read-plan.ts';
-import { checkedText, type Objective, readObjective, withReplies } from './specification.ts';
+import { checkedText, type Objective, readObjective, withReplies, withRevision } from './specification.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
 
@@ -137,7 +138,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   if (current === undefined) for (const note of [...notes, ...(await plannerNotices(agent))]) warn(note);
   const start = current ?? (await newDraft(planning, { ...objective, client, directory, repository }));
   const draft = await withPlanningCheckout({ commit: base, repository, root, signal, warn }, (checkout) =>
-    consult(planning, { agent, checkout, client, directory, start }),
+    consult(planning, { agent, checkout, client, directory, objective, start: withRevision(start, revise?.text) }),
   );
   const text = await withRoles(draft.text, planning, { agent, client, current, repository });
   signal.throwIfAborted();
@@ -271,7 +272,7 @@ async function newDraft(
   }
   const choices = [client, ...commands];
   const text = emptyPlan({ ...planning, name: planning.out, goal, directory, choices });
-  return { text, choices, ...present({ specification }) };
+  return { text: withKeys(text, present({ specification })), choices };
 }
 
 /** Replaces the commands that the request names. An empty one means none. */
@@ -293,13 +294,14 @@ interface Consulted {
   readonly checkout: Worktree;
   readonly client: DetectedSetting;
   readonly directory: string | undefined;
+  readonly objective: Objective;
   /** The plan to fill or revise. */
   readonly start: PlanDraft;
 }
 
 async function consult(
   planning: Planning,
-  { agent, checkout, client, directory, start }: Consulted,
+  { agent, checkout, client, directory, objective, start }: Consulted,
 ): Promise<PlanDraft> {
   const cwd = enterDirectory(checkout, directory);
   const { environment, onEvent, out, revise, signal, timeoutMs = PLANNER_TIMEOUT_MS, warn } = planning;
@@ -313,7 +315,7 @@ async function consult(
   const planner = agent.executor.name as ExecutorName;
   if (planner === 'claude-code') await checkLocalSettings(checkout, cwd);
   const confinement = await plannerConfinement(settings, { ...planning, ...agent, ...checkout.place });
-  const request = start.specification ?? goal;
+  const request = wholeGoal({ specification: objective.specification, text: goal }) ?? '';
   const earlierTasks = plannedTasks(start.text);
   const commandIds = earlierTasks.flatMap(({ id, run }) => (run === undefined ? [] : id));
   const { agentFile, agents = settings.agents ?? DEFAULT_INSTANCES, ...waivers } = planning.runOptions ?? {};
@@ -330,7 +332,6 @@ async function consult(
     agents: offer.paragraphs,
     agentCount: agents,
     verifyMs: await lastVerifyTime(checkout.place, { directory, verify }),
-    isShared: start.specification === undefined,
     checkout: checkout.path,
     directory,
     setup,
@@ -348,7 +349,7 @@ async function consult(
       ...areaErrors(summary, { agents, earlier: settings.runGoal }),
     ];
     if (errors.length > 0) return { errors };
-    const changed = withTasks(withKeys(start.text, present({ goal: clarified?.goal, ...summary })), tasks, model);
+    const changed = withTasks(withKeys(start.text, present({ ...clarified, ...summary })), tasks, model);
     const checked = validate(planning, changed.text);
     return 'errors' in checked ? checked : { plan: changed };
   };
@@ -356,7 +357,7 @@ async function consult(
     mayAsk = false;
     const replies = await askUser(planning, questions);
     clarified = withReplies(request, replies);
-    return repliesMessage(replies, { isShared: clarified.specification === undefined });
+    return repliesMessage(replies);
   };
   const format = {
     rules: PLANNING_RULES,
@@ -373,7 +374,7 @@ async function consult(
   for (const { id, keys } of changed.dropped)
     warn(`the revision removed task ${id}, and with it your ${keys.join(', ')}`);
   const usage = totalOf(start.usage, used);
-  return { ...start, text: changed.text, planner, ...present({ specification: clarified?.specification, usage }) };
+  return { ...start, text: changed.text, planner, ...present({ usage }) };
 }
 
 /** The trusted agents that tasks with these settings can name. */

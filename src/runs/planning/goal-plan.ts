@@ -35,8 +35,9 @@ export interface GoalRequest extends PlanningKeys {
   /** The time limit for all calls of the planner together. Default: 30 minutes. */
   readonly timeoutMs?: Millis;
   /**
-   * Changes the tasks and the `GoalSummary` of `plan` as `text` says. Its other keys and comments stay, so only `planner`,
-   * `executor` and `model` (for the planner), `worktrees`, `out`, `timeoutMs`, `signal` and `onEvent` apply besides.
+   * Changes the tasks and the `GoalSummary` of `plan` as `text` says, and appends `text` to its specification. Its other
+   * keys and comments stay, so only `planner`, `executor` and `model` (for the planner), `worktrees`, `out`,
+   * `timeoutMs`, `signal` and `onEvent` apply besides.
    */
   readonly revise?: { readonly plan: PlanDraft; readonly text: string };
   readonly signal?: AbortSignal;
@@ -90,7 +91,7 @@ export interface GoalPlan extends GoalSummary {
   readonly into?: string;
   /** The result is pushed and opened as a pull request, with `into` as its base. */
   readonly pr?: boolean;
-  /** The whole request, if it is too long to be the goal. A revision needs it. */
+  /** The whole request if `goal` is only its start, and the revisions. Every agent receives it with the goal. */
   readonly specification?: string;
   /** The usage of the planner, including earlier revisions. Absent if its executor reports none. */
   readonly usage?: Usage;

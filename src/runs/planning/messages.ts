@@ -19,8 +19,6 @@ export const PLANNING_RULES: readonly string[] = [
 export interface PlanningBrief {
   /** The user's whole request. */
   readonly request: string;
-  /** Whether the agents receive `request` as their goal. */
-  readonly isShared: boolean;
   /** The top of the planner's checkout. */
   readonly checkout: string;
   /** The directory of the repository in which the tasks work. Undefined: the top. */
@@ -73,22 +71,17 @@ export const TEXT_FORMAT = 'Give your answer as one JSON object in your final me
 
 const MAY_ASK = `If a wrong guess would waste the work, and the repository does not settle it, you may first ask the user, once: answer with the key "questions", a list of up to ${MAX_QUESTIONS} short strings, and an empty list of tasks. Most goals need no question.`;
 const ASSUME = 'Choose the likeliest answer to any open question, and list it in "assumptions".';
-const NOT_SHARED =
-  'The goal is too long for the agents to receive, and its file may be missing from their worktrees. Copy every requirement into the prompt of the task that it concerns.';
 
 /** The first message of a conversation. */
 export function planningMessage(brief: PlanningBrief): string {
-  const { abilities, checkout, directory, isShared, mayAsk, planner, removed, request, revision, setup, verify } =
-    brief;
+  const { abilities, checkout, directory, mayAsk, planner, removed, request, revision, setup, verify } = brief;
   return [
     revision === undefined ? 'Plan the tasks that achieve this goal.' : 'Revise the plan for this goal.',
     // A program may parse this line.
     isPlainProgram(planner) ? `goal: ${asData(request)}` : asBlock('goal', request),
     `The repository is checked out in ${asPath(checkout)}, at the commit from which the tasks start. Each task gets its own agent and worktree, with the merged work of its dependencies. Use no absolute paths: this checkout will be gone.`,
     ...(directory === undefined ? [] : [`The tasks work in the directory ${asPath(directory)} of the repository.`]),
-    isShared
-      ? 'An agent receives the whole goal, the assumptions, its criteria, its own task, the titles of the other tasks and the summaries of its dependencies. A file that the goal came from may be missing from its worktree.'
-      : NOT_SHARED,
+    'An agent receives the whole goal, the assumptions, its criteria, its own task, the titles of the other tasks and the summaries of its dependencies. A file that the goal came from may be missing from its worktree.',
     abilities,
     ...brief.runtimes,
     ...(setup === undefined ? [] : [`This command prepares each worktree: ${asData(setup)}`]),
@@ -147,11 +140,10 @@ export interface UserReply {
 }
 
 /** The message that continues the conversation with the user's answers to the planner's questions. */
-export function repliesMessage(replies: readonly UserReply[], { isShared }: Pick<PlanningBrief, 'isShared'>): string {
+export function repliesMessage(replies: readonly UserReply[]): string {
   return [
     `answers: ${asData(replies)}`,
     `The user's answers are now part of the goal; an empty one leaves the choice to you. Answer with the plan, and ask nothing more. ${ASSUME}`,
-    ...(isShared ? [] : [NOT_SHARED]),
   ].join('\n\n');
 }
 

@@ -70,6 +70,7 @@ export function emptyPlan(settings: PlanSettings): string {
 function headerLines({ executor, name, projectKeys = {} }: PlanSettings): readonly string[] {
   return [
     `Edit this plan as you like. To run it from a file: raft-manager run ${shellWord(name.startsWith('-') ? `./${name}` : name)}`,
+    'To leave out a part, remove it from "goal" and "specification" too, or the tester has it built.',
     ...(Object.keys(projectKeys).length > 0 ? [`${PROJECT_FILE_NAME} supplies the other settings.`] : []),
     ...((executor ?? projectKeys.executor) === undefined
       ? ['The run uses the installed client; "executor:" or --executor chooses another.']

@@ -1,6 +1,7 @@
 /** Validates the text of a plan, and describes it. */
 
 import { present } from '#base/values/present.ts';
+import { isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
@@ -24,7 +25,7 @@ import type { AgentAssignment } from './planned-task.ts';
  * @throws SwarmError BAD_INPUT as `parseTaskFile`; HOOK_DENIED if the project file is not allowed.
  */
 export async function readPlan(
-  { choices: earlier = [], planner, specification, text, usage }: PlanDraft,
+  { choices: earlier = [], planner, specification: stored, text, usage }: PlanDraft,
   name: string,
   { cwd, environment, warn }: Pick<RunContext, 'cwd' | 'environment' | 'warn'>,
 ): Promise<GoalPlan> {
@@ -40,6 +41,8 @@ export async function readPlan(
     };
   const client = executor === undefined ? await detectClient(environment) : choiceOf('client', executor);
   const assignments = await assignmentsIn(file, executorOf(client) ?? '', { cwd, environment, warn });
+  // A plan that a program has stored with release 0.6.0 has its specification beside its text.
+  const specification = runGoal?.specification ?? (isExcerpt(defaults.goal) ? stored : undefined);
   return {
     goal: defaults.goal ?? '',
     ...summaryOf(runGoal),

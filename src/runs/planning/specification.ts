@@ -1,13 +1,16 @@
-/** Reads what the user asks for: a goal, a specification file, or both. */
+/** Reads and records what the user asks for: a goal, a specification file, or both. */
+
 import { createReadStream } from 'node:fs';
 import { resolve } from 'node:path';
 import { addAbortSignal } from 'node:stream';
 import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
-import { clip, shortened } from '#base/values/text.ts';
+import { shortened } from '#base/values/text.ts';
+import { excerptOf } from '#consensus/tasks/goal/specification.ts';
 import { decode } from '#integrations/import/source.ts';
-import type { GoalRequest } from './goal-plan.ts';
+import type { GoalRequest, PlanDraft } from './goal-plan.ts';
 import type { UserReply } from './messages.ts';
+import { withKeys } from './plan-file.ts';
 
 /** The size limit of a specification: about 64,000 tokens, which leaves most of a model's context for the repository. */
 export const MAX_SPECIFICATION_BYTES = 256 * 1024;
@@ -16,7 +19,7 @@ export const MAX_SPECIFICATION_BYTES = 256 * 1024;
 const EXCERPT_CHARS = 2_000;
 
 export interface Objective {
-  /** What the agents receive. */
+  /** The request, or an excerpt if it is too long to be stored in each task. */
   readonly goal: string;
   /** The whole request, if `goal` is only its start. */
   readonly specification?: string;
@@ -47,11 +50,18 @@ export function withReplies(request: string, replies: readonly UserReply[]): Obj
   return objectiveOf(request, answered.join(''));
 }
 
+/** Appends a revision, if any, to the specification of a plan, so that the tester does not demand what it takes out. */
+export function withRevision(plan: PlanDraft, revision: string | undefined): PlanDraft {
+  if (revision === undefined) return plan;
+  const notice = 'The user then asked for this change to the plan, which overrides the text above';
+  const specification = `${plan.specification ?? ''}\n\n${notice}: ${revision}`.trim();
+  return { ...plan, text: withKeys(plan.text, { specification }) };
+}
+
 function objectiveOf(request: string, answers = ''): Objective {
   const whole = `${request}${answers}`;
   if (whole.length <= MAX_GOAL_CHARS) return { goal: whole };
-  const notice = '[This is the start of a longer specification. Each task contains the parts that concern it.]';
-  const goal = `${clip(request, EXCERPT_CHARS).trimEnd()}\n\n${notice}${answers}`;
+  const goal = `${excerptOf(request, EXCERPT_CHARS)}${answers}`;
   return { goal: shortened(goal, MAX_GOAL_CHARS), specification: whole };
 }
 

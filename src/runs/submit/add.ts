@@ -154,6 +154,9 @@ function ignoredKeyWarnings(admitted: TaskFile, target: SubmitTarget): readonly 
       : [`results will not be merged into ${into}; only "run" does that`]),
     ...(executor === undefined ? [] : ['`executor` is ignored: added tasks go to the existing workers']),
     ...(runGoal?.criteria.length ? ['the `criteria` of this file will not be checked; only "run" does that'] : []),
+    ...(runGoal?.specification
+      ? ['the tasks will not receive the `specification` of this file; only "run" passes it on']
+      : []),
     ...[...START_KEYS, 'notify' as const]
       .filter((key) => admitted[key] && (key !== 'remote' || target.run !== undefined))
       .map((key) => `\`${key}\` is ignored: it applies only when "run" starts a new run`),

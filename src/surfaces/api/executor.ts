@@ -66,6 +66,7 @@ function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   };
   const extras = present({
     goal,
+    specification: execution.specification,
     criteria,
     assumptions,
     otherTasks,

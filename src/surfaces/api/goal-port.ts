@@ -28,7 +28,8 @@ export interface PlanGoalOptions extends ProjectOptions, SandboxSpec {
   readonly tester?: boolean;
   /**
    * An earlier plan, whose `text` may have been edited. The first argument then says how to change its tasks, title, criteria
-   * and assumptions. Its other keys stay, so the options that are written to the file, and `from`, are rejected.
+   * and assumptions, and is appended to its `specification`. Its other keys stay, so the options that are written to the
+   * file, and `from`, are rejected.
    */
   readonly revise?: GoalPlan;
   /** Saves the task file under this path, which is checked before the planner starts. Default: no file is written. */

@@ -50,6 +50,7 @@ export interface RunPlanOptions
       | 'env'
       | 'envFrom'
       | 'planner'
+      | 'specification'
       | 'tasks'
       | 'timeout'
       | 'title'

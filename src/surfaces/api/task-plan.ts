@@ -86,6 +86,8 @@ export interface PlanTask extends WorkspaceKeys {
 export interface TaskPlan extends WorkspaceKeys {
   /** What the tasks achieve together, in at most 16,000 characters. Every agent receives it. */
   readonly goal?: string;
+  /** The requirements in full, if they are too long for `goal`. Every agent receives both. */
+  readonly specification?: string;
   /** A short name for the run. */
   readonly title?: string;
   /** What can be observed once the goal is reached; at most 50. The default ids are `c1`, `c2` and so on. Each `area` has its own tester. */

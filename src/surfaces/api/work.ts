@@ -215,7 +215,7 @@ async function record(worker: Worker, claim: ClaimedTask, end: WorkEnd, lost: Ab
 function assignmentOf(claim: ClaimedTask, worker: Worker): Omit<Assignment, 'signal'> {
   const { fence, task, taskId } = claim;
   const { assumptions, attempts: attempt, criteria, dependencies, goal, notes, otherTasks, prompt, run, title } = task;
-  const plan = present({ goal, criteria, assumptions, otherTasks, dependencies });
+  const plan = present({ goal, specification: task.specification, criteria, assumptions, otherTasks, dependencies });
   const asked = { title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan };
   const note = (text: string): Promise<void> => worker.note(claim, text);
   return { taskId, ...asked, worker: worker.name, fence, attempt, notes, note };

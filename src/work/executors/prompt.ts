@@ -6,6 +6,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, splitBlocks, withEscapes } from '#base/values/quote.ts';
 import { asData, asPath, withoutMiddle } from '#base/values/text.ts';
+import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { sandboxRules } from '../sandbox/policy.ts';
 import { hasShell } from './denials.ts';
 import type { Execution } from './port.ts';
@@ -182,7 +183,8 @@ export function goalText(label: string, goal: string, { isProgram }: Pick<Reader
 
 /** The plan around the task and the style of commits, each as a labelled line after the notices that explain them. */
 function backgroundLines(execution: Execution, reader: Reader): readonly string[] {
-  const { assumptions, criteria, dependencies, goal, otherTasks, worktree } = execution;
+  const { assumptions, criteria, dependencies, goal: text, otherTasks, specification, worktree } = execution;
+  const goal = wholeGoal({ specification, text });
   const parts = present({
     assumptions,
     'recent-subjects': worktree?.recentSubjects?.length ? worktree.recentSubjects : undefined,

@@ -16,7 +16,7 @@ export const runGoal = record<goal.RunGoal>(
     criteria: list(record<goal.PlannedCriterion>({ id: text, text }, { coveredBy: texts, area: text })),
     assumptions: texts,
   },
-  { text, title: text, tester: agentChoice, planner: agentChoice },
+  { text, specification: text, title: text, tester: agentChoice, planner: agentChoice },
 );
 
 export const taskRole = record<goal.TaskRole>(

@@ -12,6 +12,7 @@ import {
   MAX_NOTE_CHARS,
   MAX_PATTERN_CHARS,
   MAX_REVIEW_COMMENT_CHARS,
+  MAX_SPECIFICATION_CHARS,
   MAX_STATEMENT_CHARS,
   MAX_TASK_FILES,
   MAX_WORK_CHARS,
@@ -53,6 +54,7 @@ const criterion = z.strictObject({ id: name, text: z.string().min(1).max(MAX_STA
 
 export const runGoal = z.strictObject({
   text: z.string().min(1).max(MAX_GOAL_CHARS).exactOptional(),
+  specification: z.string().min(1).max(MAX_SPECIFICATION_CHARS).exactOptional(),
   title: line.exactOptional(),
   criteria: z
     .array(

@@ -11,6 +11,7 @@ import {
   type RunGoal,
 } from '../goal/goal.ts';
 import { SEVERITY_LEVEL } from '../goal/severity.ts';
+import { withoutSpecification } from '../goal/specification.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
@@ -126,6 +127,7 @@ export function levelOf(command: TaskCommand): number {
 
 function usesLevel10Fields(command: TaskCommand): boolean {
   if (namesArea(command)) return true;
+  if (command.kind === 'start-run' && command.plan.goal?.specification !== undefined) return true;
   const { check }: Partial<AgentResult> =
     (command.kind === 'complete' || command.kind === 'fail' ? command.result : undefined) ?? {};
   return check?.severities !== undefined;
@@ -172,7 +174,10 @@ export function hasCoverage(goal: RunGoal | undefined): boolean {
 export function goalAt(level: number, goal: RunGoal): RunGoal {
   if (level >= AREA_LEVEL) return goal;
   const criteria = goal.criteria.map(({ area: _area, ...criterion }) => criterion);
-  return { ...goal, criteria: level >= COVERAGE_LEVEL ? criteria : criteria.map(({ id, text }) => ({ id, text })) };
+  return {
+    ...withoutSpecification(goal),
+    criteria: level >= COVERAGE_LEVEL ? criteria : criteria.map(({ id, text }) => ({ id, text })),
+  };
 }
 
 function usesLevel8Fields(command: TaskCommand): boolean {

@@ -38,6 +38,8 @@ export interface AgentChoice {
 export interface RunGoal {
   /** The goal in the user's words. */
   readonly text?: string;
+  /** The requirements in full, which apply together with `text`. Absent below `SPECIFICATION_LEVEL`. */
+  readonly specification?: string;
   /** One short line. */
   readonly title?: string;
   /** What the tester tries on the result. Without criteria, neither the tester nor the planner is called. */
@@ -141,6 +143,8 @@ export interface GoalJson {
   readonly isInRepair?: true;
   /** Present if a later run has changed the result, as with a revert. `status` describes the result before that. */
   readonly isOutdated?: true;
+  /** Present if `text` is only the start of a specification that the run lacks. `status` says nothing about the rest. */
+  readonly lacksSpecification?: true;
 }
 
 /** Whether the goal keeps the result from landing unasked, and the run from succeeding. */

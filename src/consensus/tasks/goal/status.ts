@@ -1,10 +1,12 @@
 /** How far the goal of a run was shown to work, and whether it needs a check. Derived from the run's tasks. */
+
 import { isFinal } from '../run/completion.ts';
 import { waitsForPerson } from '../task/decision.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
 import { type GoalCheck, type GoalJson, isGoalOpen, LANDING_SOURCE, type RunGoal } from './goal.ts';
 import { checkRounds, isCheck, latestCheck, representativeOf } from './round.ts';
+import { isExcerpt } from './specification.ts';
 import { latestReportedRound, verdictOf } from './verdict.ts';
 
 /** The most rounds in a row without new work. A target that moves during each of them could keep a run going forever. */
@@ -51,6 +53,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     check: round && check ? { task: bareId(representativeOf(round).id), ...withoutVerdicts(check) } : null,
     rounds: roundsIn(tasks),
     acceptedBy: isOff ? null : (acceptedBy ?? null),
+    ...(goal.specification === undefined && isExcerpt(goal.text) && { lacksSpecification: true }),
   };
 }
 

@@ -43,6 +43,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
   const goal = runId === undefined ? undefined : runs.get(runId)?.plan.goal;
   return present({
     goal: spec.goal,
+    specification: goal?.specification,
     criteria: within(MAX_TOTAL_CHARS, goal?.criteria.filter((one) => concernsTask(one, task, machine)).map(textOf)),
     assumptions: within(MAX_TOTAL_CHARS, goal?.assumptions),
     otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),

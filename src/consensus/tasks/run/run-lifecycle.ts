@@ -257,10 +257,10 @@ function forgetEndedRuns(change: Change, latest: string): void {
     .filter(({ phase }) => hasEnded(phase))
     .sort((a, b) => b.changedIndex - a.changedIndex);
   const total = { runs: 0, tasks: 0, chars: 0 };
-  for (const { follow, id } of newestFirst) {
+  for (const { follow, id, plan } of newestFirst) {
     total.runs += 1;
     total.tasks += index.ofRun(id).ids.size;
-    total.chars += index.ofRun(id).chars;
+    total.chars += index.ofRun(id).chars + (plan.goal?.specification?.length ?? 0);
     const fits =
       total.runs <= MAX_ENDED_RUNS && total.tasks <= MAX_ENDED_RUN_TASKS && total.chars <= MAX_ENDED_RUN_CHARS;
     if (!fits && id !== latest && follow?.status.state !== 'following') forgetRun(change, id);

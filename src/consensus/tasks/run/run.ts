@@ -3,6 +3,7 @@
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
+import { withoutSpecification } from '../goal/specification.ts';
 import { toGoalJson } from '../goal/status.ts';
 import type { MachineState } from '../machine/state.ts';
 import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
@@ -44,7 +45,7 @@ export interface RunJson {
   readonly state: RunState;
   /** An outage that it waits out, or why its host has stopped it. Absent otherwise. */
   readonly reason?: string;
-  /** Absent if its plan has no criteria, assumptions or title. */
+  /** Absent if its plan has no criteria, assumptions, title or specification. */
   readonly goal?: GoalJson;
   readonly counts: StateCounts;
   /** `counts` without the tasks of the tester and the planner. Absent if it has none of those. */
@@ -196,8 +197,13 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     fence: run.fence,
     settledIndex: hasEnded(run.phase) ? run.changedIndex : settledIndexOf(tasks),
     settings: plan.settings,
-    ...present({ plannedGoal: plan.goal }),
+    ...present({ plannedGoal: plannedGoalOf(run) }),
   };
+}
+
+/** The goal for a further start. An ended run omits its specification, because the list of all runs must fit into one frame. */
+function plannedGoalOf({ phase, plan: { goal } }: RunRecord): RunGoal | undefined {
+  return goal !== undefined && hasEnded(phase) ? withoutSpecification(goal) : goal;
 }
 
 function ownReverts(tasks: readonly TaskRecord[]): readonly RevertedTask[] | undefined {

@@ -4,6 +4,8 @@ import type { BareId } from '#base/values/ids.ts';
 export interface PlanContext {
   /** What the plan achieves as a whole. Absent if it states no goal. */
   readonly goal?: string;
+  /** The requirements of its run in full, which apply together with `goal`. Absent if the plan has none. */
+  readonly specification?: string;
   /** The criteria of its run's goal that concern this task. Absent if there are none, as are `assumptions`. */
   readonly criteria?: readonly string[];
   /** What the plan takes for granted. */

@@ -102,6 +102,7 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
     });
     printResult(options, { ...record, ...opened }, () => [
       `${taskId} claimed with fence ${fence}: ${plain(record.title)}`,
+      ...section('specification', plainLines(record.specification ?? '')),
       ...workLines(record),
       ...section('worktree (change files only here)', plainLines(worktree?.path ?? '')),
       ...section('working directory (setup and verify run here)', plainLines(worktree?.cwd ?? '')),

@@ -236,7 +236,12 @@ function workOf(task: TaskDetail, fence: number) {
     attempt: attempts,
     notes: shownNotes,
     timeoutMs,
-    ...present({ agentName: task.agentName, goal: task.goal, dependencies: task.dependencies }),
+    ...present({
+      agentName: task.agentName,
+      goal: task.goal,
+      specification: task.specification,
+      dependencies: task.dependencies,
+    }),
   };
 }
 
@@ -245,7 +250,15 @@ function textOf(task: TaskDetail, fence: number): string {
   const { assumptions, attempts, criteria, dependencies, goal, id, notes, otherTasks, prompt, run, title } = task;
   const authored = notes.map(({ agent, text }) => ({ by: agent, text }));
   const shown = authored.length === 0 ? undefined : authored;
-  const plan = { agentName: task.agentName, goal, criteria, assumptions, otherTasks, dependencies };
+  const plan = {
+    agentName: task.agentName,
+    goal,
+    specification: task.specification,
+    criteria,
+    assumptions,
+    otherTasks,
+    dependencies,
+  };
   const work = present({ title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan, notes: shown });
   return `claimed ${id} with fence ${fence}, attempt ${attempts}. ${WHEN_FINISHED} Task: ${asData(work)}`;
 }

@@ -9,6 +9,7 @@ import type { ProposedTask } from '#consensus/tasks/goal/goal.ts';
 import { isReplaceable, proposalErrors, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
+import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { verdictsIn } from '#consensus/tasks/goal/status.ts';
 import { verdictOf } from '#consensus/tasks/goal/verdict.ts';
 import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
@@ -26,7 +27,7 @@ import { OUTDATED_TESTS } from './planner-facts.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { defectText } from './tester-answer.ts';
 
-/** The longest block that the planner's message quotes. The defects of each area get as much. */
+/** The longest block that the planner's message quotes, except the goal. The defects of each area get as much. */
 const MAX_BLOCK_CHARS = 48 * 1024;
 
 const MAX_EARLIER_PROMPT_CHARS = 1024;
@@ -79,7 +80,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
   };
   return [
     opening[purpose],
-    ...block('goal', [goal.text ?? '']),
+    ...block('goal', [wholeGoal(goal) ?? ''], Number.POSITIVE_INFINITY),
     ...block('criteria', criteria),
     ...block('defects', check?.defects?.map(defectText) ?? [], round.length * MAX_BLOCK_CHARS),
     ...block('findings that no criterion covers', purpose === 'defects' ? [] : (check?.uncovered ?? [])),

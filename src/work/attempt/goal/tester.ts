@@ -5,6 +5,7 @@ import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import type { Concern } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
+import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { hasShell } from '../../executors/denials.ts';
@@ -134,6 +135,7 @@ function testerMessage(setting: TesterSetting, known: KnownProblems): string {
   const untried = known.concerns.filter(({ id }) => !known.inherited.some(({ concerns }) => concerns.includes(id)));
   const { checkout, goal, record, restored } = setting;
   const { base, directory, setup, verify } = record.spec.worktree ?? {};
+  const goalText = wholeGoal(goal);
   const listed = (items: readonly Pick<Concern, 'id' | 'isSuperseded' | 'text'>[]) =>
     items.map(({ id, isSuperseded, text }) => `- ${id}: ${isSuperseded ? SUPERSEDED : ''}${text}`).join('\n');
   return [
@@ -141,7 +143,7 @@ function testerMessage(setting: TesterSetting, known: KnownProblems): string {
     directory && `Commands run in its directory ${asPath(directory)}.`,
     base &&
       `Its base is commit ${base}, so \`git diff\` against that shows the change. To compare with the earlier behavior, extract the base under $TMPDIR with \`git archive\`.`,
-    goal.text && asBlock('goal', goal.text),
+    goalText && asBlock('goal', goalText),
     asBlock('criteria', listed(known.criteria)),
     ...known.briefing,
     goal.assumptions.length > 0 &&

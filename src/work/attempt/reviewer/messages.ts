@@ -3,6 +3,7 @@
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
+import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -45,6 +46,7 @@ export interface ReviewBrief {
     | 'otherTasks'
     | 'prompt'
     | 'run'
+    | 'specification'
     | 'title'
   >;
   readonly diff: DiffExcerpt;
@@ -61,11 +63,12 @@ export interface ReviewBrief {
 /** Builds the one message that a reviewer receives: the task, the checks, the diff and the rules for the verdict. */
 export function reviewMessage(brief: ReviewBrief): string {
   const { diff, paths, restored, task } = brief;
+  const goal = wholeGoal({ specification: task.specification, text: task.goal });
   const restoredNote = `These files configure agents, so the checkout has the user's versions. The task's changes to them are in the diff: ${asData(restored.slice(0, MAX_LISTED_PATHS))}`;
   const omittedNote = `The diffs of ${diff.omittedCount} of the changed files are too long for this message. Before you decide, read them in ${asPath(paths.diff)}, which is not part of the change. They start with: ${asData(diff.omitted)}`;
   return [
     // These are the same for all reviews of a run, so they come first, for the prompt cache.
-    ...(task.goal === undefined ? [] : [goalText('goal-of-all-tasks', task.goal, brief)]),
+    ...(goal === undefined ? [] : [goalText('goal-of-all-tasks', goal, brief)]),
     ...(task.assumptions === undefined ? [] : [`${ASSUMPTIONS_NOTICE}\nassumptions: ${asData(task.assumptions)}`]),
     `Review the following change before it is merged. ${asPath(paths.checkout)} is a checkout with the change applied.`,
     ...(task.otherTasks === undefined ? [] : [OTHER_TASKS_NOTICE]),

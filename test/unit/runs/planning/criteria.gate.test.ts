@@ -47,7 +47,9 @@ test("the criteria reach the run, and survive revisions with the user's edits", 
   const text = plan.text.replace('id: costs', 'id: costs  # mine').replace('assumptions:', '  - It is red.\n$&');
   const revise = (answer: object) =>
     draftPlan({ ...bench.request([answer]), revise: { plan: { ...plan, text }, text: 'Less' } }, bench.context());
-  expect((await revise({ tasks })).text).toBe(text);
+  const unchanged = await revise({ tasks });
+  expect(unchanged.specification).toMatch(/overrides the text above: Less$/);
+  expect(unchanged.text.replace(/^specification: .*\n/m, '')).toBe(text);
   expect(bench.read('prompt-1')).toMatch(/^criteria: .*It is red/m);
   const revised = await revise({ ...covered('price'), assumptions: [] });
   expect([revised.title, revised.criteria, revised.assumptions]).toEqual(['Roses', [COVERED], undefined]);

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFile
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import { checkPlanPath, savePlan } from '#runs/planning/save.ts';
 import { MAX_SPECIFICATION_BYTES, readObjective } from '#runs/planning/specification.ts';
@@ -120,7 +121,7 @@ test("in a subdirectory, the project's planner plans a long specification, and r
   const plan = await draftPlan({ ...request, from: 'SPEC.md', verify: '', setup: 'true || node' }, context);
   expect(bench.read('prompt-1')).toMatch(/goal outdates is allowed.*runtimes are installed.*\{"node":"v\d+\./s);
   expect(bench.read('cwd')).toMatch(/\.worktrees\/.*\/web\n$/);
-  expect(bench.read('prompt-1')).toMatch(/like a florist.*The end\..*Copy every requirement/s);
+  expect(bench.read('prompt-1')).toMatch(/like a florist.*The end\..*receives the whole goal/s);
   expect(plan.text).toMatch(/^goal: \|-\n {2}# Roses\n.*longer specification.*\ndirectory: web\n/ms);
 
   const text = plan.text.replace('Set it.', 'Set it in cents.').replace('id: cart', 'id: cart\n    verify: make cart');
@@ -129,6 +130,10 @@ test("in a subdirectory, the project's planner plans a long specification, and r
   expect(bench.read('prompt-1')).toMatch(/The end\..*Set it in cents.*revision: "Only the cart"/s);
   expect(revised.tasks).toMatchObject([{ id: 'cart', verify: 'make cart', dependsOn: [] }]);
   expect(revised.choices).toEqual(plan.choices);
+  expect(revised.goal).toBe(plan.goal);
+  expect(parseTaskFile('plan.yaml', revised.text).runGoal?.specification).toMatch(
+    /^# Roses.*The end\..*overrides.*Only the cart$/s,
+  );
 });
 
 describe('the planner is not called for', () => {

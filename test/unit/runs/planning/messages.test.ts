@@ -3,7 +3,6 @@ import { planningMessage } from '#runs/planning/messages.ts';
 
 const MESSAGE = planningMessage({
   request: 'Parse dates.',
-  isShared: true,
   checkout: '/checkout',
   directory: undefined,
   setup: undefined,

@@ -1,0 +1,36 @@
+/** The specification of a run: the text that belongs to its goal, but that the log stores once instead of in each task. */
+import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
+import type { RunGoal } from './goal.ts';
+
+/** First level at which a goal has a `specification`, and a check has verdicts on parts that were not built. */
+export const SPECIFICATION_LEVEL = 10;
+
+const EXCERPT_NOTICE = '\n\n[This is the start of a longer specification.]';
+/** The notice in a stored goal. Plans of release 0.6.0 have a second sentence in it. */
+const STORED_NOTICE = /^\[This is the start of a longer specification\..*\]$/m;
+
+/** The first `maxChars` of `text`, with a notice that there is more. */
+export function excerptOf(text: string, maxChars = MAX_GOAL_CHARS - EXCERPT_NOTICE.length): string {
+  return `${clip(text, maxChars).trimEnd()}${EXCERPT_NOTICE}`.trimStart();
+}
+
+/** Whether the text of a goal has the notice of `excerptOf`. */
+export function isExcerpt(text = ''): boolean {
+  return STORED_NOTICE.test(text);
+}
+
+/** The goal as an agent reads it: its text and then its specification. An excerpt that adds nothing is left out. */
+export function wholeGoal({
+  specification,
+  text,
+}: { readonly [Key in 'specification' | 'text']?: string | undefined }): string | undefined {
+  if (text === undefined || specification === undefined) return text ?? specification;
+  const isRepeated = isExcerpt(text) && text.split(STORED_NOTICE).every((part) => specification.includes(part.trim()));
+  return isRepeated ? specification : `${text}\n\n${specification}`;
+}
+
+/** The goal without its specification. Its text becomes an excerpt, which shows that something is missing. */
+export function withoutSpecification({ specification, ...goal }: RunGoal): RunGoal {
+  return specification === undefined || isExcerpt(goal.text) ? goal : { ...goal, text: excerptOf(goal.text ?? '') };
+}
