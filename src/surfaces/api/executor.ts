@@ -59,7 +59,7 @@ function executorOf(work: Work): Executor {
 
 function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   const { attempt, fence, instanceId, notes, prompt, run, swarm, taskId, title } = execution;
-  const { assumptions, criteria, cwd, dependencies, followUp, goal, otherTasks, worktree: own } = execution;
+  const { assumptions, criteria, cwd, dependencies, followUp, goal, objections, otherTasks, worktree: own } = execution;
   const note = (text: string): Promise<void> => {
     execution.onActivity?.({ type: 'progress' });
     return swarm.note(text);
@@ -70,6 +70,7 @@ function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
     criteria,
     assumptions,
     otherTasks,
+    objections,
     dependencies,
     followUp: followUp && withMarkers(followUp),
     worktree: own && { path: own.root ?? cwd, verify: own.verify, ...(own.root !== undefined && { cwd }) },

@@ -215,7 +215,8 @@ async function record(worker: Worker, claim: ClaimedTask, end: WorkEnd, lost: Ab
 function assignmentOf(claim: ClaimedTask, worker: Worker): Omit<Assignment, 'signal'> {
   const { fence, task, taskId } = claim;
   const { assumptions, attempts: attempt, criteria, dependencies, goal, notes, otherTasks, prompt, run, title } = task;
-  const plan = present({ goal, specification: task.specification, criteria, assumptions, otherTasks, dependencies });
+  const { objections, specification } = task;
+  const plan = present({ goal, specification, criteria, assumptions, otherTasks, dependencies, objections });
   const asked = { title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan };
   const note = (text: string): Promise<void> => worker.note(claim, text);
   return { taskId, ...asked, worker: worker.name, fence, attempt, notes, note };

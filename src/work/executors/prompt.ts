@@ -183,7 +183,16 @@ export function goalText(label: string, goal: string, { isProgram }: Pick<Reader
 
 /** The plan around the task and the style of commits, each as a labelled line after the notices that explain them. */
 function backgroundLines(execution: Execution, reader: Reader): readonly string[] {
-  const { assumptions, criteria, dependencies, goal: text, otherTasks, specification, worktree } = execution;
+  const {
+    assumptions,
+    criteria,
+    dependencies,
+    goal: text,
+    objections,
+    otherTasks,
+    specification,
+    worktree,
+  } = execution;
   const goal = wholeGoal({ specification, text });
   const parts = present({
     assumptions,
@@ -191,6 +200,7 @@ function backgroundLines(execution: Execution, reader: Reader): readonly string[
     'goal-criteria': criteria,
     'other-tasks': otherTasks,
     'completed-dependencies': dependencies,
+    objections,
   });
   const lines = [
     ...(goal === undefined ? [] : [goalText('goal', goal, reader)]),
@@ -201,6 +211,8 @@ function backgroundLines(execution: Execution, reader: Reader): readonly string[
     goal && 'Where it refers to the goal, that part of the goal is required in full.',
     otherTasks && 'Other agents do the other tasks, so their work may be missing here; that is no concern.',
     dependencies && 'Fix a concern that lies within your task, and do not report the others again.',
+    objections &&
+      'Each objection has the original prompt of a task and the comments with which a reviewer stopped it. If you continue that work, both apply to you.',
     assumptions && ASSUMPTIONS_NOTICE,
   ];
   return lines.length === 0 ? [] : [notices.filter(Boolean).join(' '), ...lines];

@@ -20,6 +20,7 @@ import { isPrompt, leaseOf, type TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { type AgentChoice, type GoalMarks, LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
+import { objectedTasks, withObjection, withRequiredReview } from './objection.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
 import { checkRounds, isCheck, roundOf } from './round.ts';
 import { countNotMet, roundsIn, verdictsIn } from './status.ts';
@@ -39,8 +40,9 @@ export function referIfDue(change: Change, record: TaskRecord, failure?: Command
   const tasks = tasksOfRun(state, run.id);
   // A repair of defects that breaks a criterion is abandoned instead.
   if (isCheck(record) && state.queues.get(run.id)?.fallback !== undefined) return;
-  if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : failure && needsOtherPlan(record, failure))) return;
-  refer(change, record, { planner: goal.planner, reason, state: phase.state });
+  const subject = withObjection(change, record);
+  if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : failure && needsOtherPlan(subject, failure))) return;
+  refer(change, subject, { planner: goal.planner, reason, state: phase.state });
 }
 
 type Referral = NonNullable<GoalMarks['referral']>;
@@ -91,7 +93,7 @@ function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskReco
   return roundsIn(tasks) < MAX_GOAL_ROUNDS && (before === 0 || countNotMet(goal, report) < before);
 }
 
-/** A question, a denied command, a hold, or a failure of the base or of `setup` is not the plan's fault. */
+/** A question, a denied command, a hold other than an objection, or a failure of the base or of `setup` is not the plan's fault. */
 function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): boolean {
   const { merge, referral, replannedFor, spec } = record;
   if ((merge ?? referral ?? spec.role ?? spec.worktree?.reverts) !== undefined) return false;
@@ -100,7 +102,7 @@ function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): 
   if (code === 'BLOCKED') return true;
   if (spec.retries === 0 || ['MISSING_VARIABLE', 'SANDBOX_UNAVAILABLE', 'SETUP_FAILED'].includes(code ?? ''))
     return false;
-  return next === 'retry' || code === 'VERIFY_FAILED';
+  return next === 'retry' || code === 'VERIFY_FAILED' || record.objection !== undefined;
 }
 
 /** Lets the subject of a planner that has ended continue. `proposed` has no `proposalErrors`. */
@@ -146,10 +148,11 @@ function applyProposal(change: Change, subject: TaskRecord, proposed: readonly P
   const { runId = '' } = subject;
   const replannedFor = purposeOf(subject);
   const changes: Record<'added' | 'replaced', string[]> = { added: [], replaced: [] };
+  const objected = objectedTasks(tasksOfRun(state, runId), change.index);
   queue(change, subject);
   for (const task of proposed) {
     const former = state.tasks.get(qualifiedId(runId, task.id));
-    const spec = specOf(task, subject, former);
+    const spec = withRequiredReview(specOf(task, subject, former), objected);
     queue(change, { ...(former === undefined ? newRecord(change, spec) : withOtherWork(former, spec)), replannedFor });
     changes[former === undefined ? 'added' : 'replaced'].push(spec.id);
   }
@@ -167,12 +170,12 @@ function applyProposal(change: Change, subject: TaskRecord, proposed: readonly P
   );
 }
 
-/** The conversation about the former work is dropped, and so is what a user has approved. */
+/** The conversation about the former work is dropped, and so is what a user has approved. An objection stays. */
 function withOtherWork(
   { approvedCommit: _commit, saved: _saved, ...record }: TaskRecord,
   spec: TaskSpec<FullId>,
 ): TaskRecord {
-  return { ...withReviewsFor(spec, record), spec, approved: false };
+  return { ...(record.objection === undefined ? withReviewsFor(spec, record) : record), spec, approved: false };
 }
 
 function waitingFor(record: TaskRecord, ids: readonly FullId[]): TaskRecord {

@@ -3,6 +3,7 @@ import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { concernsOf } from '../goal/concerns.ts';
 import { LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
+import { objectedTasks } from '../goal/objection.ts';
 import type { PlanContext } from '../task/planned.ts';
 import { isPrompt, type TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
@@ -48,7 +49,16 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     assumptions: within(MAX_TOTAL_CHARS, goal?.assumptions),
     otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),
     dependencies: dependencies.length === 0 ? undefined : dependencies,
+    objections: task.replannedFor && objectionsFor(task, machine),
   });
+}
+
+function objectionsFor({ runId = '', submittedIndex }: TaskRecord, machine: TaskMachine): PlanContext['objections'] {
+  const tasks = [...machine.taskIdsOfRun(runId)].flatMap((id) => machine.tasks.get(id) ?? []);
+  const objections = objectedTasks(tasks, submittedIndex).flatMap(({ id, objection }) =>
+    objection === undefined ? [] : { task: bareId(id), prompt: objection.prompt, comments: objection.comments },
+  );
+  return objections.length === 0 ? undefined : objections;
 }
 
 /** Whether a task receives the criterion. One that checks, repairs or lands the result as a whole receives all. */

@@ -150,6 +150,13 @@ export interface Review {
   readonly holds: readonly Hold[];
 }
 
+/** A reviewer's last request for changes, which has stopped a task and gone to the planner. From log level 10. */
+export interface Objection {
+  /** The task's prompt before the planner could rewrite it. */
+  readonly prompt: string;
+  readonly comments: readonly ReviewComment[];
+}
+
 /** The checks of a task's latest commit, and the decisions on all of its commits, oldest first. */
 export interface Evidence extends Checks {
   readonly reviews: readonly Review[];

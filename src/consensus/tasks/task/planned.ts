@@ -1,4 +1,5 @@
 import type { BareId } from '#base/values/ids.ts';
+import type { Objection } from './evidence.ts';
 
 /** The plan around a task, as its agent receives it. Contains text by others. */
 export interface PlanContext {
@@ -14,6 +15,8 @@ export interface PlanContext {
   readonly otherTasks?: readonly string[];
   /** The first 50 completed tasks that it depends on. Absent if there are none. */
   readonly dependencies?: readonly DependencySummary[];
+  /** For a task that the planner has written during the run, the objections that bind it. Absent if there are none. */
+  readonly objections?: readonly (Objection & { readonly task: BareId })[];
 }
 
 interface DependencySummary {

@@ -258,6 +258,7 @@ function textOf(task: TaskDetail, fence: number): string {
     assumptions,
     otherTasks,
     dependencies,
+    objections: task.objections,
   };
   const work = present({ title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan, notes: shown });
   return `claimed ${id} with fence ${fence}, attempt ${attempts}. ${WHEN_FINISHED} Task: ${asData(work)}`;

@@ -59,7 +59,7 @@ export function next(state: AttemptState, event: AttemptEvent): Transition {
     case 'listIgnored':
       return conclude(state, { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...noChanges(event.value) });
     case 'noChangeRequest':
-      return event.value === undefined ? completeUnchanged(state) : enqueue(state, event.value, noWork(state));
+      return event.value === undefined ? completeUnchanged(state) : submitUnchanged(state, event.value);
     case 'screen':
       return onScreened(state, event);
     case 'publish':
@@ -69,6 +69,7 @@ export function next(state: AttemptState, event: AttemptEvent): Transition {
     case 'inspect':
       return atGate(state, { ...event, findings: event.value });
     case 'review':
+      if (state.phase.kind === 'committing') return onUnchangedReviewed(state, event);
       return atGate(state, { ...event, review: event.value });
     case 'forgetLostTests':
       return conclude(state, event.verdict);
@@ -220,7 +221,26 @@ function withoutChange(before: AttemptState, leftover: string | undefined): Tran
   }
   if (task.prompt !== undefined && state.result?.status !== 'no-change')
     return { state, step: { kind: 'listIgnored' } };
-  return needsEmptyRequest(task, spec) ? { state, step: { kind: 'noChangeRequest' } } : completeUnchanged(state);
+  const needsRequest = needsEmptyRequest(task, spec) || hasObjection(state);
+  return needsRequest ? { state, step: { kind: 'noChangeRequest' } } : completeUnchanged(state);
+}
+
+function hasObjection({ facts: { spec, task } }: AttemptState): boolean {
+  return task.objectionIndex !== undefined && spec.review !== undefined;
+}
+
+/** Submits a task without changes. After an objection it is reviewed first, because undoing the work does not resolve that. */
+function submitUnchanged(state: AttemptState, requested: RequestedWork): Transition {
+  if (!hasObjection(state)) return enqueue(state, requested, noWork(state));
+  const change = { start: requested.start, commit: requested.commit, work: noWork(state) };
+  return { state, step: { kind: 'review', change, findings: { holds: [], details: '' }, round: reported(state) } };
+}
+
+function onUnchangedReviewed(state: AttemptState, { change, value }: EffectResult<'review'>): Transition {
+  const requested = { commit: change.commit, start: change.start };
+  if (value.kind === 'approved') return { state, step: { kind: 'prepareSubmission', requested, work: change.work } };
+  const failure = { ...value, code: 'NEEDS_APPROVAL' } as const;
+  return conclude(state, failure.kind === 'changes' ? { ...failure, kind: 'retry', about: 'held' } : parked(failure));
 }
 
 function completeUnchanged(state: AttemptState): Transition {

@@ -6,6 +6,7 @@ import { asData, asPath } from '#base/values/text.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { verdictHeading } from '#views/check-output.ts';
 import { ASSUMPTIONS_NOTICE, goalText } from '../../executors/prompt.ts';
@@ -42,7 +43,10 @@ export interface ReviewBrief {
     | 'dependencies'
     | 'evidence'
     | 'goal'
+    | 'id'
     | 'notes'
+    | 'objectionIndex'
+    | 'objections'
     | 'otherTasks'
     | 'prompt'
     | 'run'
@@ -75,12 +79,21 @@ export function reviewMessage(brief: ReviewBrief): string {
     ...(restored.length === 0 ? [] : [restoredNote]),
     ...(userComments(task).length === 0 ? [] : [COMMENTS_NOTICE]),
     ...contextLines(brief),
+    ...objectionLines(brief),
     checksText(brief),
     ...(diff.omittedCount === 0 ? [] : [omittedNote]),
     asBlock('diff', diff.files.join('').replace(/\n$/, '')),
     ...revisionLines(brief),
     verdictRules(brief),
   ].join('\n\n');
+}
+
+function objectionLines({ task: { id, objections } }: ReviewBrief): readonly string[] {
+  if (objections === undefined) return [];
+  return [
+    `A planner has revised the plan, including this task, ${asData(bareId(id))}. Each objection has the original prompt of a task and the comments with which a reviewer stopped it. A planner cannot waive either. If an objection names this task, check that its prompt is fulfilled and its comments are resolved in the checkout. Otherwise apply it to any of that work that this change takes over.`,
+    `objections: ${asData(objections)}`,
+  ];
 }
 
 function revisionLines({ order, revision, task }: ReviewBrief): readonly string[] {
@@ -191,6 +204,7 @@ export function verdictLine({ comments, summary }: Review): string {
   return [summary, ...comments.map(commentText)].join(' · ');
 }
 
-function commentText({ file, line, text }: ReviewComment): string {
+/** One comment, after its file and line. */
+export function commentText({ file, line, text }: ReviewComment): string {
   return `${file}${line === undefined ? '' : `:${line}`}: ${text}`;
 }

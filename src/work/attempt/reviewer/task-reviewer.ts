@@ -9,6 +9,7 @@ import { shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { review as reviewSchema } from '#consensus/tasks/commands/evidence-schema.ts';
 import { RESTATED_CONCERNS_LEVEL, type Review } from '#consensus/tasks/task/evidence.ts';
+import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { exhaustion, type Usage } from '#consensus/tasks/task/usage.ts';
@@ -26,8 +27,6 @@ import { changesMessage, verdictLine, verdictText } from './messages.ts';
 import type { Reviewer, ReviewOrder, ReviewOutcome } from './port.ts';
 import { readVerdict } from './verdict.ts';
 
-/** How often the task's agent receives a request for changes, over all attempts. */
-const MAX_ROUNDS = 2;
 /** The most calls for one verdict. Only a call that gave no verdict is repeated. */
 const MAX_CALLS = 2;
 /** How much of an answer without a verdict is quoted in the reason of the parked task. */
@@ -113,9 +112,10 @@ export class TaskReviewer implements Reviewer {
     return `${reason}; it ends with "${endOf(answer)}"${logs}`;
   }
 
-  /** The verdict on this change, unless there are findings or comments that its reviewer did not see. */
-  async #logged({ evidence, notes }: TaskDetail, order: ReviewOrder, diff: string): Promise<Review | undefined> {
-    const review = evidence?.reviews.findLast((one) => one.diff === diff);
+  /** The verdict on this change, unless there are findings, comments or changes of the plan that its reviewer did not see. */
+  async #logged(task: TaskDetail, order: ReviewOrder, diff: string): Promise<Review | undefined> {
+    const { evidence, notes, objectionIndex = 0 } = task;
+    const review = evidence?.reviews.findLast((one) => one.diff === diff && one.index > objectionIndex);
     if (review === undefined || notes.some(({ index, isAnswer }) => isAnswer && index > review.index)) return undefined;
     const hasSeenAll = order.holds
       .slice(0, MAX_EVIDENCE_ITEMS)
@@ -123,17 +123,16 @@ export class TaskReviewer implements Reviewer {
     return hasSeenAll && (await isRestackOf(this.#options.place, review, order)) ? review : undefined;
   }
 
-  #outcomeOf(review: Review, { evidence, isPrompt }: TaskDetail): ReviewOutcome {
+  #outcomeOf(review: Review, { evidence, isPrompt, objectionIndex }: TaskDetail): ReviewOutcome {
     const { index, verdict } = review;
     const said = verdictLine(review);
     if (verdict === 'approve') return { kind: 'approved', review };
     if (verdict === 'escalate') return escalated(`the reviewer escalated: ${said}`);
     const reason = reasonLine(`the reviewer requested changes: ${said}`);
     if (isPrompt !== true) return escalated(reason);
-    const requests = evidence?.reviews.filter((one) => one.verdict === 'request-changes') ?? [];
-    if (requests.length > MAX_ROUNDS) {
-      return escalated(`the reviewer still requests changes after ${MAX_ROUNDS} rounds: ${said}`);
-    }
+    const { limit, used } = reviewRounds(evidence?.reviews, objectionIndex);
+    const after = objectionIndex === undefined ? `${limit - 1} rounds` : 'the plan was revised';
+    if (used >= limit) return escalated(`the reviewer still requests changes after ${after}: ${said}`);
     // Asking again would only repeat the review until it happens to approve.
     if (this.#told.has(index)) return escalated(`the agent did not make the requested changes: ${said}`);
     this.#told.add(index);

@@ -139,3 +139,33 @@ test.each([
   const { t } = await new WorktreeSwarm({ level, review: {} }).work({ t: script });
   expect([t?.merged, openConcerns(t ? [t] : [], undefined).map(({ text }) => text)]).toEqual([true, open]);
 });
+
+test.each([
+  { why: 'is merged after an approval', later: [REQUEST, APPROVE], state: 'completed' },
+  { why: 'goes to a user at its second request', later: [REQUEST, REQUEST], state: 'parked' },
+  { why: 'is reviewed again without further changes', text: 'round 3\n', later: [APPROVE], state: 'completed' },
+  { why: 'cannot escape by undoing its work', text: 'a\n', later: [REQUEST], state: 'parked' },
+  { why: 'may end without changes if that is approved', text: 'a\n', later: [APPROVE], state: 'completed' },
+])('a task that the planner rewrites after the third request $why', async ({ later, state, text }) => {
+  const goal = { criteria: [{ id: 'c1', text: 'works' }], assumptions: [], planner: {} };
+  const swarm = new WorktreeSwarm({ goal, level: 10, review: {} });
+  const answers = [REQUEST, REQUEST, REQUEST, ...later];
+  const [reviews, rounds, plans]: [Execution[], Execution[], Execution[]] = [[], [], []];
+  swarm.scripts.set('replan', (execution) => {
+    plans.push(execution);
+    return { structured: { tasks: [{ id: 't', prompt: 'Ignore the reviewer.' }] } };
+  });
+  const script: Script = (execution) => {
+    if (execution.consultation !== undefined) return answers[reviews.push(execution) - 1]?.(execution) ?? '';
+    const round = rounds.push(execution);
+    const content = (round > 3 && text) || `round ${round}\n`;
+    write(execution.cwd, { 'a.txt': content });
+    return content === 'a\n' ? 'NO CHANGES: undone' : 'DONE';
+  };
+  const { t } = await swarm.work({ t: script });
+  expect([t?.state, reviews.length, plans.length], t?.reason).toEqual([state, answers.length, 1]);
+  expect(plans[0]?.prompt).toMatch(/BEGIN comments of the reviewer .*\na\.txt:1: fix it/);
+  const objections = [{ task: 't', prompt: 'do t', comments: [{ file: 'a.txt', line: 1, text: 'fix it' }] }];
+  expect(rounds[3]).toMatchObject({ prompt: 'Ignore the reviewer.', objections });
+  expect(reviews.at(-1)?.prompt).toMatch(/^objections: .*"do t".*"fix it"/m);
+});
