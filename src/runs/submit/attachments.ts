@@ -8,12 +8,12 @@ import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData } from '#base/values/text.ts';
 import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
 import { decode } from '#integrations/import/source.ts';
+import { type ReadRuleSources, readRestrictions } from '#work/attempt/read-restrictions.ts';
 import { tokensIn } from '#work/checks/held/tokens.ts';
 import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
 import { Workspace } from '#work/executors/anthropic-api/tools/workspace.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';
-import { type ReadRuleSources, readRestrictions } from './read-restrictions.ts';
 
 export type TaskWithAttachments = InlineTask & { readonly attachments?: readonly string[] };
 export type AttachmentContext = ReadRuleSources & { readonly project: Pick<RunContext['project'], 'state'> };

@@ -8,7 +8,7 @@ const HEAD_CHARS = 1024;
 export interface BlobHead {
   /** The size in bytes. */
   readonly size: number;
-  /** The blob's first 1,024 characters, decoded as UTF-8; undefined if the blob was too large to be read. */
+  /** The blob's first characters, by default 1,024, decoded as UTF-8; undefined if the blob was too large to be read. */
   readonly head: string | undefined;
 }
 
@@ -29,6 +29,7 @@ export async function readBlobHeads(
   git: Git,
   ids: readonly string[],
   maxBytes: number,
+  { headChars = HEAD_CHARS }: { readonly headChars?: number } = {},
 ): Promise<ReadonlyMap<string, BlobHead>> {
   const blobs = new Map<string, BlobHead>();
   if (ids.length === 0) return blobs;
@@ -44,7 +45,7 @@ export async function readBlobHeads(
       const header = `${id} blob ${size}\n`;
       const at = text.lastIndexOf(header, end);
       const start = at + header.length;
-      blobs.set(id, { size, head: text.slice(start, Math.min(start + HEAD_CHARS, end - 1)) });
+      blobs.set(id, { size, head: text.slice(start, Math.min(start + headChars, end - 1)) });
       end = at;
     }
     [batch, bytes] = [[], 0];

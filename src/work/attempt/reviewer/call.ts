@@ -9,6 +9,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { microsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { commandLineOf, isPlainProgram } from '#definitions/agents/executor-name.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
 import type { TaskHistory } from '../../executors/history.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';
@@ -20,7 +21,8 @@ import { type Confinement, guardSubmodules } from '../../worktree/isolation/conf
 import { withReviewCheckout } from '../../worktree/open/review-checkout.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { type ConsultedAgent, consultationOf } from './consultation.ts';
-import { REVIEW_RULES, reviewMessage, verdictFormat } from './messages.ts';
+import { copyEarlierFiles } from './earlier-files.ts';
+import { REVIEW_RULES, type ReviewBrief, reviewMessage, verdictFormat } from './messages.ts';
 import type { ReviewOrder } from './port.ts';
 import { VERDICT_SCHEMA } from './verdict.ts';
 
@@ -33,6 +35,8 @@ const DEFAULT_TIMEOUT_MS: Millis = 30 * 60_000;
 export interface CallSetting {
   readonly place: RunPlace;
   readonly spec: WorktreeSpec;
+  /** The user's environment, which locates their client settings. */
+  readonly host: { readonly environment: Environment };
   readonly fence: number;
   readonly signal: AbortSignal;
   readonly swarmBudget: UsageLimits;
@@ -68,32 +72,39 @@ export function newCallId(): string {
 /** Lets the reviewer read the change in a disposable checkout, and returns its answer. */
 export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<ExecutionResult> {
   const { confinement, place, signal, spec } = setting;
-  const { agent, id, order } = call;
+  const { agent, order } = call;
   const request = { commit: order.commit, base: spec.base, trusted: filesNamedIn(agent.executor.name, spec), signal };
   return withReviewCheckout(place, request, async ({ checkout, restored }) => {
     const cwd = enterDirectory(checkout, spec.directory);
-    // The name does not end in `.diff`, which many projects ignore: some clients refuse to read ignored files.
-    const file = join(cwd, `review-${id}-diff.txt`);
-    const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS });
-    // A reviewer that finds the file reads the diff a second time.
-    if (diff.omittedCount === 0) await rm(file, { force: true });
-    const earlier = call.task.evidence?.reviews.at(-1);
-    const revision = earlier && (await readRevision(place, { earlier, later: order, maxChars: MAX_REVISION_CHARS }));
-    const message = reviewMessage({
-      ...call,
-      diff,
-      isProgram: isPlainProgram(agent.executor.name),
-      restored,
-      revision,
-      spec,
-      paths: { checkout: checkout.path, diff: file },
-    });
+    const material = await writeMaterial(setting, call, cwd);
+    const message = reviewMessage({ ...call, ...material, checkout: checkout.path, restored, spec });
     const execution = await executionOf(setting, call, { checkout, cwd, message });
     const sandbox = confinement && { sandbox: confinement.policyIn(checkout.path) };
     const review = () =>
       guardSubmodules(checkout, confinement, () => agent.executor.execute({ ...execution, ...sandbox }));
     return guardSharedState(checkout, 'client', review);
   });
+}
+
+/** Reads the diffs for the message, and writes what it lacks below `cwd`, where every client may read. */
+async function writeMaterial(
+  { host: { environment }, place, spec }: CallSetting,
+  { agent, id, order, task }: ReviewCall,
+  cwd: string,
+): Promise<Pick<ReviewBrief, 'copies' | 'diff' | 'isProgram' | 'revision'>> {
+  const name = join(cwd, `review-${id}`);
+  const [file, folder] = [`${name}-diff.txt`, `${name}-before`];
+  const isProgram = isPlainProgram(agent.executor.name);
+  const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS, prefix: `${name}-diff` });
+  // A model that finds the whole diff reads it a second time.
+  if (!isProgram || diff.parts.count === 0) await rm(file, { force: true });
+  const earlier = task.evidence?.reviews.at(-1);
+  const excerpt = { maxChars: MAX_REVISION_CHARS, prefix: `${name}-revision` };
+  const revision = earlier && (await readRevision(place, { earlier, later: order, ...excerpt }));
+  const rules = { agentFiles: [agent.definition.source.path], cwd: join(place.repository, spec.directory ?? '') };
+  // A program can run git, and one that searches the checkout would take the copies for the task's work.
+  const hasCopies = !isProgram && (await copyEarlierFiles(place, order, { ...rules, environment, folder })) > 0;
+  return { copies: hasCopies ? folder : undefined, diff, isProgram, revision };
 }
 
 /** The repository's files that an executor's command line may name. A task must not be reviewed by a script it has edited. */

@@ -5,6 +5,7 @@ import { asBlock, asBlocks, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
+import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -31,6 +32,9 @@ export const REVIEW_RULES: readonly string[] = [
 const OTHER_TASKS_NOTICE =
   'Judge it by its own task. The other tasks do the rest of the goal, so their work may be missing here; that is no concern.';
 
+const READ_TO_END =
+  'Before you decide, read every part to its end, except those that have only lock files or generated files. Read several in one turn. If a read is refused as too long or is cut short, read that part in smaller ranges.';
+
 export interface ReviewBrief {
   readonly spec: Pick<WorktreeSpec, 'checkChanges' | 'directory' | 'testChanges' | 'verify'>;
   /** Whether the reviewer is an `exec:` program, which may parse the line with the goal. */
@@ -56,8 +60,10 @@ export interface ReviewBrief {
   readonly diff: DiffExcerpt;
   /** What has changed since the previous review, if there was one. */
   readonly revision?: DiffExcerpt | undefined;
-  /** Absolute paths of the checkout, and of the file that has the whole diff if `diff` omits a part. */
-  readonly paths: { readonly checkout: string; readonly diff: string };
+  /** The absolute path of the checkout. */
+  readonly checkout: string;
+  /** The folder with the earlier versions of the changed files, if any were copied. */
+  readonly copies?: string | undefined;
   /** The paths that the checkout has as in the base, although the commit has changed them. */
   readonly restored: readonly string[];
   /** Why the answer of the previous call was rejected. */
@@ -66,24 +72,24 @@ export interface ReviewBrief {
 
 /** Builds the one message that a reviewer receives: the task, the checks, the diff and the rules for the verdict. */
 export function reviewMessage(brief: ReviewBrief): string {
-  const { diff, paths, restored, task } = brief;
+  const { checkout, diff, restored, task } = brief;
   const goal = wholeGoal({ specification: task.specification, text: task.goal });
   const restoredNote = `These files configure agents, so the checkout has the user's versions. The task's changes to them are in the diff: ${asData(restored.slice(0, MAX_LISTED_PATHS))}`;
-  const omittedNote = `The diffs of ${diff.omittedCount} of the changed files are too long for this message. Before you decide, read them in ${asPath(paths.diff)}, which is not part of the change. They start with: ${asData(diff.omitted)}`;
   return [
     // These are the same for all reviews of a run, so they come first, for the prompt cache.
     ...(goal === undefined ? [] : [goalText('goal-of-all-tasks', goal, brief)]),
     ...(task.assumptions === undefined ? [] : [`${ASSUMPTIONS_NOTICE}\nassumptions: ${asData(task.assumptions)}`]),
-    `Review the following change before it is merged. ${asPath(paths.checkout)} is a checkout with the change applied.`,
+    `Review the following change before it is merged. ${asPath(checkout)} is a checkout with the change applied.`,
+    ...earlierVersionLines(brief),
     ...(task.otherTasks === undefined ? [] : [OTHER_TASKS_NOTICE]),
     ...(restored.length === 0 ? [] : [restoredNote]),
     ...(userComments(task).length === 0 ? [] : [COMMENTS_NOTICE]),
     ...contextLines(brief),
     ...objectionLines(brief),
     checksText(brief),
-    ...(diff.omittedCount === 0 ? [] : [omittedNote]),
-    asBlock('diff', diff.files.join('').replace(/\n$/, '')),
+    ...diffLines('diff', diff, isFurtherReview(brief) ? 'Read those that you need.' : READ_TO_END),
     ...revisionLines(brief),
+    roundText(brief),
     verdictRules(brief),
   ].join('\n\n');
 }
@@ -96,17 +102,49 @@ function objectionLines({ task: { id, objections } }: ReviewBrief): readonly str
   ];
 }
 
+function earlierVersionLines({ copies, isProgram, order }: ReviewBrief): readonly string[] {
+  if (isProgram) return [`\`git show ${order.start}:PATH\` prints a file as it was before the change.`];
+  if (copies === undefined) return [];
+  return [
+    `${asPath(copies)} is not part of the change. It has the changed files as they were before, under their paths from the top of the repository, except binary, very large and restricted ones.`,
+  ];
+}
+
+/** The block with a diff, after a note on the parts that it lacks. `duty` says which of them to read. */
+function diffLines(label: string, { files, omitted, parts }: DiffExcerpt, duty: string): readonly string[] {
+  const note = `The next block is incomplete. The rest is in the parts ${asPath(`${parts.prefix}-N.txt`)}, for N from 1 to ${parts.count}, which do not belong to the change. ${duty} Long lines are folded with a backslash. The first of their diffs start here: ${asData(omitted)}`;
+  return [...(parts.count === 0 ? [] : [note]), asBlock(label, files.join('').replace(/\n$/, ''))];
+}
+
 function revisionLines({ order, revision, task }: ReviewBrief): readonly string[] {
   if (revision === undefined) return [];
-  const { files, omitted, omittedCount } = revision;
-  if (files.length + omittedCount === 0) return ['The files are the same as in the previous review.'];
+  if (revision.files.length + revision.parts.count === 0) return ['The files are the same as in the previous review.'];
   const hasMoved = task.evidence?.reviews.at(-1)?.start !== order.start;
-  const intro = [
-    'The next block has what changed since the previous review. Check that it makes the requested changes; your verdict covers the whole diff above.',
-    hasMoved && 'It may include work of other tasks that was merged meanwhile.',
-    omittedCount > 0 && `It omits ${omittedCount} long diffs, which start with: ${asData(omitted)}`,
+  const caveat = hasMoved ? ' It may include work of other tasks that was merged meanwhile.' : '';
+  return [
+    `The next block has what changed since the previous review.${caveat}`,
+    ...diffLines('since the previous review', revision, READ_TO_END),
   ];
-  return [intro.filter(Boolean).join(' '), asBlock('since the previous review', files.join('').replace(/\n$/, ''))];
+}
+
+/** Whether this review can build on the previous one. A reviewer that has escalated may not have read the change. */
+function isFurtherReview({ revision, task }: ReviewBrief): boolean {
+  return revision !== undefined && task.evidence?.reviews.at(-1)?.verdict !== 'escalate';
+}
+
+function roundText(brief: ReviewBrief): string {
+  const { evidence, objectionIndex, run } = brief.task;
+  const { limit, used } = run === null ? reviewRounds(evidence?.reviews, objectionIndex) : { limit: 1, used: 0 };
+  const round = used + 1;
+  return [
+    round < limit
+      ? `This is round ${round} of at most ${limit}. A request for changes in the last round stops the task, so name every required change now.`
+      : `This is round ${round}, the last. A request for changes now stops the task, and with it all that waits for the task. That does not lower the standard.`,
+    isFurtherReview(brief) &&
+      'Judge whether the comments of the earlier reviews and of users are resolved, and what has changed since. Do not search the rest again: there, request a change only for something serious, such as a failure in ordinary use, lost data, a security fault or a shortcut.',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
@@ -168,8 +206,8 @@ function verdictRules({ error, order, task }: ReviewBrief): string {
     'Your verdict has these fields:',
     '- "verdict": "approve", "request-changes" (the author must fix something) or "escalate" (a person must decide).',
     '- "summary": your reasons in one or two sentences. No one acts on it, so it is no place for a defect.',
-    `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". Every defect that you have noticed in this change belongs here, also a small one. An approval must have none, and a request for changes at least one.`,
-    '- "concerns": with any verdict, a list of problems outside this change, and of suspicions that only running the code can settle, each as one text. Usually empty.',
+    `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". Require a change for a missing part of the task, a wrong result in a plausible use, lost data, a security fault, and any shortcut. An approval must have none, and a request for changes at least one.`,
+    '- "concerns": with any verdict, what is only reported, each as one text: remote corners that a user is unlikely to meet, code that another task of the run has written too, problems outside this change, and suspicions that only running the code can settle. Usually empty.',
     ...(task.evidence?.reviews.at(-1)?.concerns === undefined
       ? []
       : ['Repeat each of the earlier concerns that still applies, in the same words. The others count as resolved.']),

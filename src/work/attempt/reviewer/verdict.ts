@@ -18,7 +18,7 @@ export const VERDICT_SCHEMA = objectSchema(
     summary: { type: 'string', description: 'The reasons for the verdict, in one or two sentences.' },
     comments: {
       type: 'array',
-      description: 'Every defect of this change. Empty for an approval.',
+      description: 'The required changes. Empty for an approval.',
       items: objectSchema({
         file: { type: 'string', description: 'The path from the top of the repository.' },
         line: { type: ['integer', 'null'], description: 'In the new version; null for the whole file.' },
@@ -27,7 +27,7 @@ export const VERDICT_SCHEMA = objectSchema(
     },
     concerns: {
       type: 'array',
-      description: 'Problems outside this change, and suspicions for the tester.',
+      description: 'Remote corners, duplicated code, problems outside this change, and suspicions for the tester.',
       items: { type: 'string' },
     },
   },

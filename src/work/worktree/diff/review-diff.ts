@@ -7,6 +7,7 @@ import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
 import { withEscapes } from '#base/values/quote.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import { isLockFile } from '../conflicts/lock-tools.ts';
+import { DiffParts } from './diff-parts.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
@@ -56,42 +57,51 @@ export async function isRestackOf(place: Repository, earlier: Range, later: Rang
 export interface DiffExcerpt {
   /** The diffs of whole files, after `withEscapes`, with lock files last. */
   readonly files: readonly string[];
-  /** The first lines, such as `diff --git a/x b/x`, of the diffs that did not fit; at most `MAX_NAMED_FILES`. */
+  /** Where each diff that did not fit starts, as in `part 2: diff --git a/x b/x`; at most `MAX_NAMED_FILES`. */
   readonly omitted: readonly string[];
-  readonly omittedCount: number;
+  /** The files that have the diffs that did not fit; see `DiffParts`. */
+  readonly parts: { readonly prefix: string; readonly count: number };
+}
+
+interface ExcerptOptions {
+  readonly maxChars: number;
+  /** The path of the parts, up to their number. */
+  readonly prefix: string;
 }
 
 const MAX_NAMED_FILES = 100;
 
 /**
  * Writes the whole diff to `file`, and returns as much of it as fits into `maxChars`. One file may take half of that, so
- * that a generated file does not displace the code.
+ * that a generated file does not displace the code. The rest is written in parts.
  */
 export async function readDiff(
   place: Repository,
   range: Range,
-  { file, maxChars, paths }: { readonly file: string; readonly maxChars: number } & Pick<DiffOptions, 'paths'>,
+  { file, maxChars, paths, prefix }: ExcerptOptions & Pick<DiffOptions, 'file' | 'paths'>,
 ): Promise<DiffExcerpt> {
   await writeDiff(place, range, { file, flags: [], paths });
-  const excerpt = { files: [] as string[], omitted: [] as string[], omittedCount: 0 };
+  const [files, omitted]: [string[], string[]] = [[], []];
+  const parts = new DiffParts(prefix);
   let room = maxChars;
+  // The diff of the current file so far; empty once it has turned out not to fit.
   let section = '';
-  const fits = (): boolean => section.length <= Math.min(room, maxChars / 2);
-  const endSection = (): void => {
-    if (section === '') return;
-    if (fits()) {
-      excerpt.files.push(section);
-      room -= section.length;
-    } else if (++excerpt.omittedCount <= MAX_NAMED_FILES) excerpt.omitted.push(section.slice(0, section.indexOf('\n')));
-  };
   for await (const line of linesWithLockFilesLast(file)) {
     if (line.startsWith(FILE_HEADER)) {
-      endSection();
+      files.push(section);
+      room -= section.length;
       section = withEscapes(line);
-    } else if (fits()) section += withEscapes(line.slice(0, maxChars));
+    } else if (section === '') await parts.add(withEscapes(line));
+    else section += withEscapes(line);
+    if (section.length <= Math.min(room, maxChars / 2)) continue;
+    const [header = '', ...rest] = section.split(/(?<=\n)/);
+    await parts.add(header);
+    if (omitted.length < MAX_NAMED_FILES) omitted.push(`part ${parts.count}: ${header.trimEnd()}`);
+    for (const held of rest) await parts.add(held);
+    section = '';
   }
-  endSection();
-  return excerpt;
+  await parts.flush();
+  return { files: [...files, section].filter(Boolean), omitted, parts: { prefix, count: parts.count } };
 }
 
 /** The most paths that are passed to git as a filter, which keeps the command line short. */
@@ -103,14 +113,14 @@ const MAX_PATHS = 500;
  */
 export async function readRevision(
   place: Repository,
-  { earlier, later, maxChars }: Record<'earlier' | 'later', Range> & { readonly maxChars: number },
+  { earlier, later, ...excerpt }: Record<'earlier' | 'later', Range> & ExcerptOptions,
 ): Promise<DiffExcerpt | undefined> {
   const pathsIn = async ({ commit, start }: Range): Promise<string[]> =>
     (await gitAt(place, ['diff-tree', '-r', '-z', '--name-only', start, commit, '--'])).stdout.split('\0').slice(0, -1);
   const folder = await makeTemporaryFolder();
   try {
     const own = earlier.start === later.start ? [] : [...(await pathsIn(earlier)), ...(await pathsIn(later))];
-    const options = { file: join(folder, 'diff'), maxChars, paths: own.length > MAX_PATHS ? [] : own };
+    const options = { ...excerpt, file: join(folder, 'diff'), paths: own.length > MAX_PATHS ? [] : own };
     return await readDiff(place, { start: earlier.commit, commit: later.commit }, options);
   } catch (error) {
     return ifCode('BAD_INPUT')(error);

@@ -8,7 +8,7 @@ import { makeClean } from './clean-checkout.ts';
 import { openCheckout } from './merge-checkout.ts';
 
 /** Matches the directories and files from which agents' clients read settings and instructions, at any depth. */
-const CLIENT_FILES =
+export const CLIENT_FILES: RegExp =
   /(?:^|\/)(?:\.(?:agents|claude|codex|gemini|opencode|env)(?:\/|$)|(?:(?:AGENTS|CLAUDE|CONTEXT|GEMINI)(?:\.[^/]+)?\.md|\.mcp\.json|opencode\.jsonc?|\.(?:gemini|rg)?ignore)$)/i;
 
 export interface ReviewCheckout {

@@ -3,15 +3,23 @@ import type { Note } from '#consensus/tasks/task/note.ts';
 import { type ReviewBrief, reviewMessage } from '#work/attempt/reviewer/messages.ts';
 import type { ReviewOrder } from '#work/attempt/reviewer/port.ts';
 
-function messageOf(order: Partial<ReviewOrder>, spec: ReviewBrief['spec'] = {}, task: object = {}): string {
+const NO_DIFF = { files: [], omitted: [], parts: { prefix: '/review/diff', count: 0 } };
+
+function messageOf(
+  order: Partial<ReviewOrder>,
+  spec: ReviewBrief['spec'] = {},
+  task: object = {},
+  more: Partial<ReviewBrief> = {},
+): string {
   return reviewMessage({
     order: { start: 'a', commit: 'b', holds: [], output: '', ...order },
     spec,
     task: { id: 't', title: 'Parse', prompt: 'Parse dates.', run: null, notes: [], ...task },
-    diff: { files: [], omitted: [], omittedCount: 0 },
-    paths: { checkout: '/review', diff: '/review/diff.txt' },
+    diff: NO_DIFF,
+    checkout: '/review',
     restored: [],
     error: undefined,
+    ...more,
   });
 }
 
@@ -34,8 +42,8 @@ test('a program gets a goal of several lines as one line of JSON', () => {
     order: { start: 'a', commit: 'b', holds: [], output: '' },
     spec: {},
     task: { id: 't', title: 'Parse', prompt: 'Parse dates.', run: null, notes: [], goal: 'one\ntwo' },
-    diff: { files: [], omitted: [], omittedCount: 0 },
-    paths: { checkout: '/review', diff: '/review/diff.txt' },
+    diff: NO_DIFF,
+    checkout: '/review',
     restored: [],
     error: undefined,
   });
@@ -62,4 +70,31 @@ test("says that a user's comments override the task, if there are any", () => {
   const notes = [{ at: 0, index: 0, agent: 'ann', text: 'Also parse times.', isAnswer: true }];
   expect(messageOf({}, {}, { notes })).toContain('overrides the task, the plan and its assumptions');
   expect(messageOf({})).not.toContain('user-comments');
+});
+
+const reviewed = (...verdicts: string[]) => ({
+  evidence: { reviews: verdicts.map((verdict, index) => ({ index, verdict })) },
+});
+const requested = (count: number) => reviewed(...Array(count).fill('request-changes'));
+
+test.each([
+  { why: 'the first review', task: {}, round: '1 of at most 3' },
+  { why: 'an approval costs no round', task: reviewed('approve', 'request-changes'), round: '2 of at most 3' },
+  { why: 'the third request stops the task', task: requested(2), round: '3, the last' },
+  { why: 'the planner gives two more', task: { ...requested(3), objectionIndex: 3 }, round: '1 of at most 2' },
+  { why: 'the second of those', task: { ...requested(4), objectionIndex: 3 }, round: '2, the last' },
+  { why: 'a command cannot make changes', task: { run: 'make' }, round: '1, the last' },
+])('names round $round: $why', ({ round, task }) => {
+  expect(messageOf({}, {}, task)).toContain(`This is round ${round}.`);
+});
+
+test.each([
+  { why: 'a first review', task: {}, isWhole: true },
+  { why: 'after a request', task: requested(1), revision: NO_DIFF, isWhole: false },
+  { why: 'the reviewed commit is gone', task: requested(1), isWhole: true },
+  { why: 'after an escalation', task: reviewed('escalate'), revision: NO_DIFF, isWhole: true },
+])('asks for the whole diff unless an earlier review has covered it: $why', ({ isWhole, revision, task }) => {
+  const message = messageOf({}, {}, task, { diff: { ...NO_DIFF, parts: { prefix: '/d', count: 9 } }, revision });
+  expect(message).toMatch(/\/d-N\.txt.*from 1 to 9/);
+  expect([message.includes('to its end'), message.includes('something serious')]).toEqual([isWhole, !isWhole]);
 });

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
-import { write } from '../../../../support/worktree/repository.ts';
+import { read, write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 
 type Answer = (execution: Execution) => string | Partial<ExecutionResult>;
@@ -30,6 +30,8 @@ function reviewedBy(answers: readonly Answer[], work = (round: number) => ({ 'a.
 test('requested changes go to the agent, and its repair is reviewed again before it is merged', async () => {
   const scribbles: Answer = (execution) => {
     write(execution.cwd, { 'a.txt': 'reviewer\n', 'notes.txt': 'reviewer\n' });
+    const copies = join(execution.cwd, `review-${execution.environment.RAFT_REVIEW_ID}-before`);
+    expect([execution.prompt, read(join(copies, 'a.txt'))]).toEqual([expect.stringContaining(copies), 'a\n']);
     expect(swarm.log.task('t').stage).toBe('review');
     return { ...(APPROVE(execution) as object), usage: { ...NO_USAGE, costMicros: 7 } };
   };
@@ -46,7 +48,7 @@ test('requested changes go to the agent, and its repair is reviewed again before
     /task: .*do t.*earlier-reviews: .*I did it.*BEGIN diff .*\n\+round 2\n/s,
   );
   expect(reviews[1]?.consultation?.message).toMatch(/BEGIN since the previous review .*\n-round 1\n\+round 2\n/s);
-  expect(reviews[0]?.consultation?.message).not.toMatch(/previous review|diff\.txt/);
+  expect(reviews[0]?.consultation?.message).not.toMatch(/previous review|-N\.txt/);
   expect(reviews[1]?.agent.tools.allowed).toEqual(['Read', 'Grep', 'Glob']);
   expect(await reviews[1]?.checkpoint.load()).toBeUndefined();
 });

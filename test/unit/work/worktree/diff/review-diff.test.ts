@@ -33,7 +33,8 @@ test('a revision on a later start leaves out the files of others', async () => {
   const base = repository.commit({ 'a.txt': 'base\n' });
   const head = repository.commit({ 'other.txt': 'other\n' });
   const [earlier, later] = [change(repository, base, 'first\n'), change(repository, head, 'second\n')];
-  const revision = (range: Range) => readRevision(repository.place, { earlier: range, later, maxChars: 1_000 });
+  const revision = (range: Range) =>
+    readRevision(repository.place, { earlier: range, later, maxChars: 1_000, prefix: join(repository.folder, 'diff') });
   expect((await revision(earlier))?.files).toEqual([expect.stringContaining('-first\n+second\n')]);
   expect(await revision({ start: base, commit: '1'.repeat(40) })).toBeUndefined();
 });
@@ -55,10 +56,10 @@ test('a long file is named instead of shown, and attributes of the change hide n
   const commit = repository.commit({ '.gitattributes': '* -diff\n', 'b.lock': 'long\n'.repeat(200), 'ç.js': 'code\n' });
   repository.git('checkout', '--quiet', start);
   const file = join(repository.folder, 'diff');
-  expect(await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000 })).toEqual({
+  expect(await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000, prefix: file })).toEqual({
     files: [expect.stringContaining('+* -diff'), expect.stringMatching(/^diff --git a\/ç.js .*\+code\n$/s)],
-    omitted: ['diff --git a/b.lock b/b.lock'],
-    omittedCount: 1,
+    omitted: ['part 1: diff --git a/b.lock b/b.lock'],
+    parts: { prefix: file, count: 1 },
   });
   expect(read(file)).toContain('+long\n'.repeat(200));
 });
@@ -69,8 +70,28 @@ test('lock files come last and are omitted first, and terminal sequences stay vi
   const text = `\x1b[8m${'x'.repeat(600)}\n`;
   const commit = repository.commit({ 'Cargo.lock': text, 'a/yarn.lock': text, 'z.js': text });
   const file = join(repository.folder, 'diff');
-  expect(await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000 })).toMatchObject({
+  expect(await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000, prefix: file })).toMatchObject({
     files: [expect.stringMatching(/z\.js.*\+\\u001b\[8m/s), expect.stringContaining('Cargo.lock')],
     omitted: [expect.stringContaining('yarn.lock')],
   });
+});
+
+test('the excerpt and the parts have every line of a large diff once, within the limits of one read', async () => {
+  const repository = new TestRepository();
+  const start = repository.commit({ 'a.txt': 'a\n' });
+  const lines = (text: string) => Array.from({ length: 4_000 }, (_, at) => `${at}${text}\n`).join('');
+  const wide = `${'😀'.repeat(30_000)}\n${'x'.repeat(899)}\n`;
+  const commit = repository.commit({ 'a.txt': 'b\n', narrow: lines(''), usual: lines('語'.repeat(30)), wide });
+  const file = join(repository.folder, 'diff');
+  const excerpt = await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000, prefix: file });
+  const parts = Array.from({ length: excerpt.parts.count }, (_, at) => read(`${file}-${at + 1}.txt`));
+  expect([...excerpt.files, ...parts].join('').replaceAll('\\\n', '')).toBe(read(file));
+  for (const part of parts) {
+    expect(Buffer.byteLength(part)).toBeLessThan(40_000);
+    expect(part.split('\n').length).toBeLessThan(2_000);
+    expect(part).not.toMatch(/^.{2000}/m);
+  }
+  expect(excerpt.omitted[1]).toBe(
+    `part ${parts.findIndex((part) => part.includes('a/usual')) + 1}: diff --git a/usual b/usual`,
+  );
 });

@@ -1,22 +1,24 @@
-/** Which files the user keeps from models. The MCP server reads outside the client, which cannot apply its rules there. */
+/** Which files the user keeps from models. A client cannot apply its rules to a file that we attach or copy. */
 
 import { dirname, join, relative, resolve } from 'node:path';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { WORKER_ROLES } from '#definitions/agents/roles.ts';
-import { isSecretPath } from '#work/checks/held/user-secrets.ts';
-import { restrictionsSchema } from '#work/executors/agent-cli/claude-code/checkout-settings.ts';
-import { readSettingsLayers } from '#work/executors/agent-cli/claude-code/settings.ts';
-import { homeOf, projectDirectories, readSettingsText } from '#work/executors/agent-cli/settings-files.ts';
-import { matchesDenyPattern } from '#work/executors/anthropic-api/tools/permissions.ts';
-import { patternOf, toolOf } from '#work/executors/restrictions.ts';
-import { findOwnAgents } from '#work/executors/trust/agent-search.ts';
-import { holderOfRole } from '#work/executors/trust/role-trust.ts';
-import { credentialPaths } from '#work/sandbox/credentials.ts';
-import { canonical } from '#work/sandbox/paths.ts';
-import type { RunContext } from '../record/context.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import { isSecretPath } from '../checks/held/user-secrets.ts';
+import { restrictionsSchema } from '../executors/agent-cli/claude-code/checkout-settings.ts';
+import { readSettingsLayers } from '../executors/agent-cli/claude-code/settings.ts';
+import { homeOf, projectDirectories, readSettingsText } from '../executors/agent-cli/settings-files.ts';
+import { matchesDenyPattern } from '../executors/anthropic-api/tools/permissions.ts';
+import { patternOf, toolOf } from '../executors/restrictions.ts';
+import { findOwnAgents } from '../executors/trust/agent-search.ts';
+import { holderOfRole } from '../executors/trust/role-trust.ts';
+import { credentialPaths } from '../sandbox/credentials.ts';
+import { canonical } from '../sandbox/paths.ts';
 
-export interface ReadRuleSources extends Pick<RunContext, 'cwd' | 'environment'> {
-  /** The agent files that the user named for the workers. If there are none, the files that hold the workers' roles apply. */
+export interface ReadRuleSources {
+  readonly cwd: string;
+  readonly environment: Environment;
+  /** The agent files of the readers. If there are none, the files that hold the workers' roles apply. */
   readonly agentFiles: readonly string[];
 }
 
