@@ -11,10 +11,13 @@ import {
   isMarkerLine,
   isStop,
   joinedConcerns,
+  lastParagraph,
   readFinalMessage,
+  unclosedStop,
 } from '#definitions/agents/final-message.ts';
 import { LongMessage } from '#definitions/agents/long-message.ts';
 import { quotedPath } from '../worktree/conflicts/conflict-text.ts';
+import { type Earlier, hasJsonObject } from './earlier-messages.ts';
 import type { Execution, ExecutionResult, JsonSchema } from './port.ts';
 
 /** What an agent has answered. `structured` is absent if it answered only in prose. */
@@ -29,6 +32,7 @@ export interface Answer {
   readonly needsMarker?: boolean;
   /** The commands that were still running at the end, and have been killed. */
   readonly abandoned?: readonly string[];
+  readonly earlier?: Earlier;
 }
 
 export type Ending = Pick<
@@ -113,9 +117,34 @@ export function keptAnswer(answer: string, asked: Asked): string {
  * lines of the text. The answer to a consultation or to `answerSchema` is passed on as it is.
  */
 export function endingOf(answer: Answer, { answerSchema, consultation }: Asked): Ending {
+  const { earlier, structured, text: last } = answer;
   if (answerSchema !== undefined || consultation !== undefined) {
-    return { output: answer.text, ...present({ structured: answer.structured }) };
+    const isRemark = earlier?.verdict !== undefined && structured === undefined && last !== '' && !hasJsonObject(last);
+    return { output: isRemark ? `${last}\n\n${earlier.verdict}` : last, ...present({ structured }) };
   }
+  return (earlier?.reports ?? []).reduceRight(withEarlierReport, lastEnding(answer));
+}
+
+/**
+ * Adds an earlier `report` of the same call to the `later` ending. A block or question stands, and so does any result
+ * that only a remark follows. Both are in doubt, because the later turn may have changed the outcome.
+ */
+function withEarlierReport(later: Ending, report: string): Ending {
+  const { commit, result: stated = unclosedStop(report) } = readFinalMessage(report);
+  const first: AgentResult = stated ?? { status: 'question', summary: lastParagraph(report) };
+  const commitMessage = later.commitMessage ?? readFinalMessage(later.output).commit ?? commit;
+  const kept = { ...later, ...present({ commitMessage }) };
+  if (isStop(first) ? !isStop(later.result) : (later.result ?? later.doubt) === undefined) {
+    return { ...kept, output: `${later.output}\n\n${report}`.trim(), result: first, doubt: 'continued' };
+  }
+  if (later.result === undefined || later.output.includes(report)) return kept;
+  const summaries = [first.status === later.result.status ? first.summary : '', later.result.summary];
+  const summary = shortened([...new Set(summaries)].join('\n\n').trim(), MAX_NOTE_CHARS);
+  return { ...kept, output: `${report}\n\n${later.output}`, result: { ...first, ...later.result, summary } };
+}
+
+/** The ending that the last message has by itself. */
+function lastEnding(answer: Answer): Ending {
   const { abandoned = [], isSilent } = answer;
   const ending = reportedEnding(answer);
   if (isStop(ending.result)) return ending;

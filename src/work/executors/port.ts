@@ -233,8 +233,9 @@ export interface ExecutionResult {
   /**
    * Why the ending is in doubt: the agent reported no result and may be waiting for a user. `silent` means that it
    * ended without a final message, and `unmarked` that its message lacks the marker that its client requires.
+   * `continued` means that the agent went on after it had reported `result`.
    */
-  readonly doubt?: NonNullable<FinalMessage['doubt']> | 'silent' | 'unmarked';
+  readonly doubt?: NonNullable<FinalMessage['doubt']> | 'silent' | 'unmarked' | 'continued';
   /** The commands that were killed because the agent reported its work as finished while they were running. */
   readonly abandoned?: readonly string[];
   /** The commit message of a structured result. A `COMMIT:` line in `output` takes precedence. */

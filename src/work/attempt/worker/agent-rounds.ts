@@ -1,7 +1,13 @@
 import { present } from '#base/values/present.ts';
 import { asData, withoutMiddle } from '#base/values/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
-import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '#definitions/agents/final-message.ts';
+import {
+  concernsIn,
+  joinedConcerns,
+  lastParagraph,
+  readFinalMessage,
+  unclosedStop,
+} from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
 import { REPORT } from '#definitions/agents/report-requests.ts';
 import { FAILED, mayHelp } from '../../executors/failures.ts';
@@ -149,11 +155,16 @@ export class AgentRounds {
   }
 }
 
+/** What an agent is told about an ending that has no last words to quote. */
+const UNCLEAR_ENDINGS: Partial<Record<NonNullable<ExecutionResult['doubt']>, string>> = {
+  silent: 'You stopped without a final message.',
+  continued: 'You continued after you had reported a result. Report the result of the whole task again.',
+};
+
 function resultRequest({ abandoned, doubt, output }: ExecutionResult): string {
   const unreported =
-    doubt === 'silent'
-      ? 'You stopped without a final message.'
-      : `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`;
+    (doubt && UNCLEAR_ENDINGS[doubt]) ??
+    `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`;
   const killed = `These commands were still running when you ended your turn, and were killed: ${asData(abandoned ?? [])}. If one had to finish, run it again and wait for it.`;
   return [
     ...(doubt === undefined ? [] : [unreported]),
@@ -170,7 +181,8 @@ const MAX_QUOTED_CHARS = 300;
  * a silent or unmarked reply is a failure.
  */
 function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResult {
-  const { commitMessage, denied, ungrantable } = first;
+  const { denied, ungrantable } = first;
+  const commitMessage = first.commitMessage && (readFinalMessage(reply.output).commit ?? first.commitMessage);
   const second = { ...present({ commitMessage, denied, ungrantable }), ...reply };
   const { result } = second;
   const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);

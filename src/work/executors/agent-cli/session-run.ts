@@ -13,6 +13,7 @@ import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { denialNotice, unclosedStop } from '#definitions/agents/final-message.ts';
 import { type Ending, endingOf, keptAnswer, mayContinue } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';
+import { EarlierMessages } from '../earlier-messages.ts';
 import { MAX_REASON_CHARS } from '../failures.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
 import { type Activity, type ExecutionResult, SUSPENDED, WORK_VARIABLE } from '../port.ts';
@@ -75,6 +76,7 @@ export class SessionRun {
   readonly #transcript: Transcript;
   readonly #lines: Lines;
   readonly #progress = new OutputTail();
+  readonly #messages = new EarlierMessages();
   readonly #stop = new AbortController();
   readonly #saver: TurnSaver;
   #stopReason: StopReason | undefined;
@@ -191,6 +193,7 @@ export class SessionRun {
     const hasResult = this.#transcript.end !== undefined || this.#transcript.isEnding === true;
     this.#report(text);
     this.#record(entries);
+    for (const entry of entries) this.#messages.add(entry);
     if (isTurn) this.#saveTurn();
     if (isFatal) this.#abort('fatal');
     if (!hasResult && this.#exhaustion() !== undefined) this.#abort('budget');
@@ -220,8 +223,12 @@ export class SessionRun {
     const { call, client } = this.#options;
     const end = endIn(this.#transcript, run);
     if (end?.kind !== 'done') return undefined;
-    const answer = { ...end, text: end.answer, hasSchema: call.schema !== undefined };
-    const { doubt, output, ...ending } = endingOf(answer, call.execution);
+    // A session keeps the rules of its first call, which may have had a schema.
+    const hasSchema =
+      call.schema !== undefined || (call.session.kind === 'resumed' && client.takesSchema !== undefined);
+    const answer = { ...end, text: end.answer, hasSchema };
+    const earlier = this.#messages.before(answer);
+    const { doubt, output, ...ending } = endingOf({ ...answer, earlier }, call.execution);
     // The output of a custom agent may be a log, and calling it again repeats its work.
     const isDoubted = doubt === 'question' || (doubt !== undefined && !isPlainProgram(client.name));
     const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);

@@ -5,6 +5,7 @@ import { durationText } from '#base/values/duration.ts';
 import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import { type Answer, endingOf, mayContinue } from '../agent-result.ts';
 import { callLine } from '../call-line.ts';
+import { EarlierMessages } from '../earlier-messages.ts';
 import { type Execution, SUSPENDED } from '../port.ts';
 import {
   type Conversation,
@@ -70,6 +71,7 @@ export type LoopEnd =
 export class AgentLoop {
   readonly #options: LoopOptions;
   readonly #steering: Steering;
+  readonly #messages = new EarlierMessages();
   #conversation: Conversation;
   #usage = NO_USAGE;
   #lastText = '';
@@ -121,6 +123,7 @@ export class AgentLoop {
     const text = textOf(message);
     if (text !== '') {
       this.#lastText = text;
+      this.#messages.add({ type: 'text', text });
       this.#options.execution.history?.record({ type: 'text', text });
     }
     const failure = this.#failureIn(message);
@@ -137,7 +140,7 @@ export class AgentLoop {
     const continues = results.length > 0 || message.stop_reason === 'pause_turn';
     if (!continues) {
       const { execution } = this.#options;
-      const answer = { text: this.#lastText, isSilent: text === '' };
+      const answer = { text: this.#lastText, isSilent: text === '', earlier: this.#messages.before({ text }) };
       const expectsFollowUp = mayContinue(endingOf(answer, execution), execution);
       // Saving a turn that exhausts the budget would park a task that is already finished.
       if ((expectsFollowUp || this.#steering.hasMessages) && this.#exhaustion() === undefined) await this.#save();
@@ -230,6 +233,7 @@ export class AgentLoop {
       const key = `${execution.taskId}/${turn}/${results.length}`;
       const { id, name, input } = call;
       execution.history?.record({ type: 'tool-call', id, name, input });
+      this.#messages.add({ type: 'tool-call', id, name, input });
       execution.onActivity?.({ type: 'busy' });
       execution.onWait?.('commands');
       const outcome = await this.#runTool(call, key);
