@@ -26,6 +26,15 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
     killedBy: 'unit/consensus/tasks/goal/referral.test.ts',
   },
   {
+    id: 'objected-work-escapes-review',
+    bug: 'the planner moves work that a reviewer has stopped to a task that needs no review',
+    file: 'consensus/tasks/goal/objection.ts',
+    find: '{ when: _condition, ...review }',
+    replace: 'review',
+    killedBy: 'correctness/simulation/merge-queue/goal.gate.test.ts',
+    test: 'no work escapes it',
+  },
+  {
     id: 'tester-repairs-the-result',
     bug: 'a criterion counts as met on files that the tester has changed',
     file: 'work/attempt/goal/tester.ts',

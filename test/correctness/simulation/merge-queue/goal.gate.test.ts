@@ -9,6 +9,8 @@ const EVENTS = [
   'not landed',
   'last round',
   'task replanned',
+  'objection resolved',
+  'objection inherited',
   'role lost',
   'further round of areas',
   'host replaced',
@@ -28,6 +30,23 @@ test.each([0, 1, 2])(
     }
   },
 );
+
+test("despite faults, a reviewer's last request goes to the planner once, and no work escapes it", async () => {
+  const task = {
+    verify: undefined,
+    dependsOn: [],
+    effect: { weakens: true },
+    isStubborn: false,
+    isLate: false,
+  } as const;
+  const tasks = Array.from({ length: 6 }, (_, at) => ({ ...task, id: `t${at}` }));
+  const plan = { tasks, hasRun: true, hasChecks: true, hasStrictReviewer: true, unmetCriteria: 0 } as const;
+  for (let seed = SEED; seed < SEED + SEEDS_PER_PART / 2; seed++) {
+    const { counts, failure } = await simulateQueue({ seed, plan: { ...plan, faultsUntil: 150_000 } });
+    expect(failure, `seed ${seed}: ${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
+    for (const name of counts.keys()) seen.add(name);
+  }
+});
 
 test('every kind of event has occurred', () => {
   expect(EVENTS.filter((name) => !seen.has(name))).toEqual([]);

@@ -90,6 +90,8 @@ export class QueueLedger {
     if (command.kind === 'comment' || (command.kind === 'retry' && command.answer))
       this.#commentedAt.set(command.taskId, index);
     if (command.kind === 'revise') this.#revisedAt.set(command.task.id, index);
+    // A user who approves a commit after revising its task has chosen that commit.
+    if (command.kind === 'approve') this.#revisedAt.delete(command.taskId);
     if (command.kind === 'decide-merge') this.#checkDecision(command);
     if (command.kind === 'reject-merge') this.#checkBlame(command);
     this.#noteApproval(command);
@@ -141,7 +143,8 @@ export class QueueLedger {
     const latest = draft?.change ?? repository.changeOf(tip);
     if (latest !== change) throw new Violation('No work is destroyed', `${name} lands instead of ${latest.name}`);
     if (isPartial) throw new Violation('Only finished work lands', `the agent was interrupted during ${name}`);
-    const needsApproval = weakens || earlierTests === 'fail' || this.#task(taskId).spec.worktree?.review !== undefined;
+    const { review } = this.#task(taskId).spec.worktree ?? {};
+    const needsApproval = weakens || earlierTests === 'fail' || (review !== undefined && review.when !== 'findings');
     if (needsApproval && !this.#approved.has(name)) {
       throw new Violation('What lands is what was verified', `nobody has approved ${name}`);
     }

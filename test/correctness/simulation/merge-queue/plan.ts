@@ -53,6 +53,8 @@ export interface QueuePlan {
   readonly remote: string | undefined;
   readonly batch: number | undefined;
   readonly jobs: number;
+  /** Every task has a reviewer for findings, which mostly requests changes, within the real limit of rounds. */
+  readonly hasStrictReviewer?: true;
   /** Requests name their files, which those of level 6 do not. */
   readonly hasRepairTurns?: true;
   /** Attempts release their agents for checks, which those of level 6 do not. */

@@ -2,6 +2,8 @@
 
 import { present } from '#base/values/present.ts';
 import type { Hold } from '#consensus/tasks/task/evidence.ts';
+import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
+import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import type { ReviewOutcome } from '#work/attempt/reviewer/port.ts';
 import type { AttemptEffect, AttemptSteps, GateFindings } from '#work/attempt/steps.ts';
@@ -101,7 +103,10 @@ export class ModelSteps implements AttemptSteps {
     await capacity.acquire('checks');
     const end = setting.ledger.onReviewer(claim);
     await setting.host.step(MAX_AGENT_MS, signal).finally(end);
-    const verdict = this.#world.chance.pick(['approve', 'approve', 'approve', 'request-changes', 'escalate'] as const);
+    const isStrict = this.#world.plan.hasStrictReviewer && this.#world.chance.happens(0.65);
+    const verdict = isStrict
+      ? 'request-changes'
+      : this.#world.chance.pick(['approve', 'approve', 'approve', 'request-changes', 'escalate'] as const);
     const diff = commit.padStart(64, '0');
     const review = {
       diff,
@@ -116,9 +121,15 @@ export class ModelSteps implements AttemptSteps {
     };
     await lease.persist(() => log.execute({ kind: 'record-review', ...claim, call: commit, review }));
     if (verdict === 'approve') return { kind: 'approved', review: { ...review, index: 0 } };
-    return verdict === 'escalate'
+    return verdict === 'escalate' || this.#isOutOfRounds()
       ? { kind: 'escalated', reason: 'unsure' }
       : { kind: 'changes', reason: 'a comment', message: 'rename it' };
+  }
+
+  #isOutOfRounds(): boolean {
+    const record = this.#lease.setting.machine.tasks.get(this.#lease.claim.taskId);
+    const { limit, used } = reviewRounds(record?.reviews, record && toDetail(record).objectionIndex);
+    return this.#world.plan.hasStrictReviewer === true && used >= limit;
   }
 
   async forgetLostTests() {

@@ -110,7 +110,8 @@ export class QueueSwarm {
   #specOf({ dependsOn, hasReviewer, id, verify }: PlannedTask): TaskSpec {
     const { batch, remote } = this.#world.plan;
     const place = { run: QUEUE, base: this.#clone.target, ...present({ batch, remote, verify }) };
-    const worktree = { ...place, ...(hasReviewer && { review: {} }) };
+    const strict = this.#world.plan.hasStrictReviewer && { review: { when: 'findings' as const } };
+    const worktree = { ...place, ...(hasReviewer && { review: {} }), ...strict };
     const variables = verify === SECRET_VERIFY && { envFrom: ['TOKEN'] };
     return { ...PLAIN_TASK, id, title: id, prompt: 'work', dependsOn, worktree, ...variables };
   }
