@@ -19,6 +19,7 @@ import { useLevel5 } from './level-5.ts';
 import { useLevel6 } from './level-6.ts';
 import { useLevel7 } from './level-7.ts';
 import { useLevel8 } from './level-8.ts';
+import { useLevel9 } from './level-9.ts';
 import type { Release } from './release.ts';
 import { type Answered, answerTo } from './session.ts';
 
@@ -52,6 +53,7 @@ export async function recordEtcdSwarm(release: Release, folder: string): Promise
       await useLevel6(swarm, join(folder, 'state'));
       await useLevel7(swarm, join(folder, 'state'));
       await useLevel8(swarm, join(folder, 'state'));
+      await useLevel9(swarm, join(folder, 'state'));
       await work(swarm);
       await hideAddresses(swarm);
       const runs = await swarm.query({ kind: 'runs' });

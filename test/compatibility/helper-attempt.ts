@@ -3,6 +3,14 @@ import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import type { Swarm, TaskCommand } from '#index.ts';
 import { eventually } from './driver.ts';
 
+/** The fields of `register` that all helpers share. */
+export const HELPER = {
+  agent: 'helper',
+  capabilities: [PROMPT_WORK, WORKTREE_WORK],
+  capacity: 1,
+  isJoined: true,
+} as const;
+
 /** A task, and what distinguishes the instance that attempts it. */
 interface Helper extends Pick<CommandOf<'register'>, 'clone' | 'declined' | 'executor' | 'instanceId' | 'machine'> {
   readonly taskId: string;
@@ -18,12 +26,11 @@ export async function attemptAsHelper(
   attempt: (lease: TaskFence) => readonly TaskCommand[],
 ): Promise<void> {
   const { instanceId } = helper;
-  const worker = { agent: 'helper', capabilities: [PROMPT_WORK, WORKTREE_WORK], capacity: 1, isJoined: true } as const;
   await eventually(`an attempt at ${taskId}`, async () => {
     const { appliedIndex } = await swarm.query({ kind: 'overview' });
     const life = `life-${appliedIndex}`;
     const commands: readonly TaskCommand[] = [
-      { kind: 'register', ...helper, ...worker, life },
+      { kind: 'register', ...helper, ...HELPER, life },
       { kind: 'assign', assignments: [{ taskId, instanceId }] },
       // A fence is the log index of the command that grants it.
       ...attempt({ taskId, fence: appliedIndex + 2 }),

@@ -7,7 +7,7 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 const RECORDINGS = join(import.meta.dirname, 'recordings');
 
 /** Commits of the recorded releases, oldest first. */
-export const RELEASES: readonly string[] = ['4b2187c', 'e84d1b42', 'c80cb853', '1b5be141', '93847ef0'];
+export const RELEASES: readonly string[] = ['4b2187c', 'e84d1b42', 'c80cb853', '1b5be141', '93847ef0', '077b648a'];
 
 /** The newest recording, whose stories with processes run in the gate. Those of the others run with `--full`. */
 export const PREVIOUS_RELEASE = RELEASES.slice(-1);
@@ -16,6 +16,11 @@ export const OLDER_RELEASES = RELEASES.slice(0, -1);
 /** The releases that have a recording of `subject`. `interrupted-run` became `project-runs` with log level 6. */
 export function releasesWith(subject: string, releases = RELEASES): readonly string[] {
   return releases.filter((release) => existsSync(join(RECORDINGS, release, `${subject}.json`)));
+}
+
+/** The release `first` and all later ones. */
+export function releasesSince(first: string): readonly string[] {
+  return RELEASES.slice(RELEASES.indexOf(first));
 }
 
 /** Original path of the recorded folders. */

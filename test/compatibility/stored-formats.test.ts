@@ -32,7 +32,7 @@ import type { CrashedSwarmFacts } from './crashed-swarm.ts';
 import { UNREACHABLE, USAGE } from './driver.ts';
 import { type EtcdSwarmFacts, ROLE_FILE } from './etcd-swarm.ts';
 import { CODER_FILE, type ProjectRunsFacts } from './project-runs.ts';
-import { RECORDED_IN, readFacts, releasesWith, unpack } from './recording.ts';
+import { RECORDED_IN, readFacts, releasesSince, releasesWith, unpack } from './recording.ts';
 import type { InterruptedRunFacts } from './resumed-run.ts';
 import type { SurfaceFacts } from './surface.ts';
 
@@ -203,6 +203,8 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
     'trust.json'() {
       const decisions = new TrustStore(join(crashed.folder, 'trust')).list();
       expect(decisions).toMatchObject([{ path: join(crashed.folder, 'helper.md'), decision: 'allowed' }]);
+      const withCommands = new TrustStore(join(crashed.folder, 'trust/client-commands')).list();
+      expect(withCommands).toHaveLength(releasesSince('077b648a').includes(release) ? 1 : 0);
     },
     '.claude/raft-manager.json'() {
       const path = join(crashed.folder, '.claude/raft-manager.json');

@@ -2,17 +2,20 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { storedMachineName } from '#base/shell/machine-name.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { journalOf } from '#runs/record/follow-journal.ts';
 import { settingsOf } from '#runs/record/settings.ts';
+import { readPlanningCosts, unclaimedPlanningFiles } from '#swarm/data-dir/planning-costs.ts';
 import { decodeBackup, initialStateOf } from '#swarm/recovery/backup-file.ts';
+import { lastVerifyTime } from '#work/checks/verify-time.ts';
 import type { Worktree } from '#work/git/place.ts';
 import { readEntry, setAsideOutput } from '#work/worktree/setup/store.ts';
 import { entryDirectory, pathsIn, removeSetupStores } from '#work/worktree/setup/store-directory.ts';
-import { releasesWith, unpack } from './recording.ts';
+import { releasesSince, releasesWith, unpack } from './recording.ts';
 import { detailsIn, replay } from './replay.ts';
-import type { UnattendedRunsFacts } from './unattended-runs.ts';
+import { UNSTARTED_GOAL, type UnattendedRunsFacts } from './unattended-runs.ts';
 
 const jsonIn = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 
@@ -117,5 +120,29 @@ describe.each(releasesWith('unattended-runs'))('the unattended runs of release %
 
     await removeSetupStores(clone, (run) => run === ids.shared);
     expect(existsSync(store)).toBe(false);
+  });
+});
+
+describe.each(releasesSince('077b648a'))('the local records of release %s', (release) => {
+  const folder = mkdtempSync(join(tmpdir(), 'raft-manager-recorded-'));
+  afterAll(() => rmSync(folder, { recursive: true }));
+  const { ids, runs } = unpack<UnattendedRunsFacts>(release, 'unattended-runs', folder);
+  const repository = join(folder, 'repository');
+  const state = join(repository, '.raft-manager');
+
+  test('have the cost of planning, with and without a run', () => {
+    const project = { planningCosts: join(state, 'costs/planning'), runs: join(state, 'runs') };
+    expect(readPlanningCosts(project)).toMatchObject([{ usage: { turns: 1 } }, { usage: { turns: 1 } }]);
+    expect(unclaimedPlanningFiles(project, UNSTARTED_GOAL)).toHaveLength(1);
+    const checked = runs.find(({ id }) => id === ids.checked);
+    expect(checked && settingsOf(project, checked).planning).toMatchObject({ turns: 1 });
+  });
+
+  test('have the name of the machine', () => {
+    expect(runs.find(({ id }) => id === ids.shared)?.sharing).toMatchObject({ host: storedMachineName(state) });
+  });
+
+  test('have the duration of `verify`', async () => {
+    expect(await lastVerifyTime({ repository }, { verify: 'test -e installed' })).toBeGreaterThanOrEqual(0);
   });
 });

@@ -9,6 +9,7 @@ import { GitHubServer } from '../support/forge/github-server.ts';
 import { eventually, type HashFact, hashOf, hideAddresses, tasksOf, withSwarm } from './driver.ts';
 import { cloneRepository, createRepository, git } from './git-repository.ts';
 import { outliveEverybody } from './lasting-authority.ts';
+import { planGoal } from './planning.ts';
 import { placeOfRun } from './project-runs.ts';
 import type { Release } from './release.ts';
 import type { Running } from './session.ts';
@@ -45,6 +46,9 @@ echo "$TASK_ID" > "$TASK_ID.txt"
   'coder.md': '---\nname: coder\ndescription: Codes\n---\nCode.\n',
   '.gitignore': 'installed\n',
 };
+
+/** A goal that was planned and never run. */
+export const UNSTARTED_GOAL = 'Write a manual.';
 
 const WORKERS = ['--agents', '1', '--agent-file', 'coder.md', '--executor', 'exec: sh agent.sh'];
 const ON_LOOPBACK = ['--host', '127.0.0.1', '--port', '0'];
@@ -114,6 +118,8 @@ async function runPlans(
   for (const [name, text] of Object.entries(PLANS)) writeFileSync(join(folder, `${name}.yaml`), text);
   const run = (name: keyof typeof PLANS): readonly string[] => ['run', `../${name}.yaml`, ...WORKERS];
 
+  await planGoal(release, { place, goal: 'Use the library.' });
+  await planGoal(release, { place, goal: UNSTARTED_GOAL });
   await release.run(run('checked'), place);
   git(cwd, 'push', '--quiet', 'origin', 'main');
   cloneRepository(join(folder, 'origin.git'), member.cwd);
