@@ -19,7 +19,9 @@ import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import { type Measure, unmeasured, withTimeline } from '../merge-queue/measure.ts';
 import { Merger } from '../merge-queue/merger.ts';
+import type { VerifyRun } from '../merge-queue/port.ts';
 import { setupKeyOf } from '../merge-queue/setup-outage.ts';
+import { StoredTestHistory } from '../merge-queue/test-history.ts';
 import { checkWorktrees, findRepository } from '../worktree/checkout/check.ts';
 import { withOwnMoves } from '../worktree/commit/reflog.ts';
 import { endDaemons } from '../worktree/isolation/daemons.ts';
@@ -71,6 +73,8 @@ export interface ActiveAttempt
   readonly reviewer: Reviewer | undefined;
   /** Environment of `setup` and of git hooks. */
   readonly environment: Readonly<Record<string, string>>;
+  /** The merge queue's runs of the task's checks on a commit or tree, as far as this machine has kept them. */
+  knownRuns(commit: string): Promise<readonly VerifyRun[]>;
   /** Whether the user asked for exactly this change, so that it needs neither an approval nor a review. */
   isRequested?(commit: string): Promise<boolean>;
   /** Writes to the progress output and the transcript. */
@@ -107,6 +111,7 @@ export async function openAttempt(lease: TaskLease, host: AttemptHost, task: Wor
 export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
   const { host, lease, task, worktree } = opened;
   const { confinement, transcript } = host;
+  const history = new StoredTestHistory(async () => worktree.place, host.environment);
   const attempt = {
     ...opened,
     capacity: new AttemptCapacity({
@@ -121,6 +126,9 @@ export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
     signal: lease.signal,
     spec: task.worktree,
     setupKey: setupKeyOf(checkedTaskOf(task)),
+    // A run with a subject was for other tasks, for which the command may select other tests.
+    knownRuns: async (commit: string) =>
+      (await history.read({ commit, task: checkedTaskOf(task) })).filter(({ subject }) => subject === ''),
     task: {
       ...task,
       prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,

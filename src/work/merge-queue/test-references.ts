@@ -4,6 +4,7 @@ import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import { pair, shapeOf } from '../checks/test-names.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import type { CheckOutcome, MergeWorkspace, VerifyRun, WaitListener } from './port.ts';
 import { type Baseline, baselineOf, commonTo, findLoss, type Loss } from './test-loss.ts';
@@ -169,12 +170,21 @@ export function judge(
   const baselines = references.flatMap(({ runs }) => baselineOf(runs) ?? []);
   const baseline = baselines.length === 0 ? undefined : baselines.reduce(commonTo);
   const waivers = requests.map(({ work }) => work.tests);
-  const obsolete = requests.length === 1 ? (requests[0]?.work.obsoleteTests ?? 0) : 0;
+  const loss = findLoss(baseline, tests, waivers);
+  const [request] = requests;
+  if (loss === undefined || request === undefined || requests.length > 1) return { baseline, loss };
+  const obsolete = request.work.obsoleteTests ?? acceptedDeletions(request, loss);
   const reduced = baseline && {
     ...baseline,
     required: Math.max(Math.min(1, baseline.required), baseline.required - obsolete),
   };
   return { baseline, loss: findLoss(reduced, tests, waivers) };
+}
+
+/** The number of lost tests, if the failure of each one's earlier version was accepted for this request. Otherwise 0. */
+function acceptedDeletions({ outcome }: RequestView, { tests }: Loss): number {
+  const lost = tests.map(({ name }) => name);
+  return pair(lost, outcome.checks?.earlierTests?.failing ?? [], shapeOf).unpaired.length === 0 ? lost.length : 0;
 }
 
 /**

@@ -36,7 +36,10 @@ export interface RequestedWork {
    * - `may-lose`: its changes to tests are accepted, so fewer may pass.
    */
   readonly tests?: 'may-rename' | 'may-lose';
-  /** How many fewer tests may pass under `may-rename`, because the failure of their earlier versions was accepted. */
+  /**
+   * How many fewer tests may pass under `may-rename`, because the failure of their earlier versions was accepted. Without
+   * it, fewer may pass only if each missing test is one of `EarlierTests.failing`.
+   */
   readonly obsoleteTests?: number;
   /** The first `MAX_REQUEST_FILES` paths that it changes; from level 7. Without them it takes no part in repair turns. */
   readonly files?: readonly string[];

@@ -18,20 +18,35 @@ import {
   type TestEdits,
   writeEarlierTree,
 } from '../../checks/earlier-tests/earlier-tree.ts';
-import { foundNoTests, type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
+import {
+  foundNoTests,
+  type Judgement,
+  judgeEarlierTests,
+  type ReviewedChange,
+  type Trial,
+} from '../../checks/earlier-tests/judge.ts';
 import { failingAssertions } from '../../checks/failure-signature.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { outputTail } from '../../merge-queue/output.ts';
 import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';
+import { countDeclaredTests } from '../../merge-queue/suite-files.ts';
 import { makeClean } from '../../worktree/open/clean-checkout.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/record/record.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 
 export type EarlierTestsCheck =
-  /** The result of the check. `finding`: one line, if the work must be held. `output`: the failing assertions. */
-  | { readonly evidence: EarlierTests; readonly finding?: string; readonly output?: string }
+  /**
+   * The result of the check. `finding`: one line, if the work must be held. `output`: the failing assertions.
+   * `isUnconfirmed`: the tests ran only once, so a failure may be flaky, or occur in the task's own commit too.
+   */
+  | {
+      readonly evidence: EarlierTests;
+      readonly finding?: string;
+      readonly output?: string;
+      readonly isUnconfirmed?: true;
+    }
   /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
   | { readonly failure: Failure }
   /** The base fails on this machine, which could hide a failure of the earlier tests or cause one. */
@@ -41,12 +56,19 @@ export type EarlierTestsCheck =
 
 type Options = Pick<
   ActiveAttempt,
-  'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'timeline' | 'worktree'
+  'confinement' | 'environment' | 'knownRuns' | 'report' | 'setupKey' | 'signal' | 'spec' | 'timeline' | 'worktree'
 > & {
   readonly host: Pick<ActiveAttempt['host'], 'machines' | 'verifyJobs'>;
   readonly lease: Pick<ActiveAttempt['lease'], 'level'>;
   readonly merger: Pick<ActiveAttempt['merger'], 'patiently' | 'showWait'>;
 };
+
+interface EarlierTestsOrder extends Record<'commit' | 'start', string> {
+  /** Whether added lines may be left to the merge queue. */
+  readonly mayDefer?: boolean;
+  /** Whether a reviewer agent will judge a failure, for which one run may be enough. */
+  readonly isForReviewer?: boolean;
+}
 
 type Judged = Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>;
 
@@ -58,17 +80,17 @@ const MAX_NAME_CHARS = 70;
 
 /**
  * Runs `setup` and `verify` in a clean checkout of `work.commit` with the test files of `work.start`. The result is stored
- * in the worktree's record, so the same files do not run again. With `mayDefer`, added lines are left to the merge queue.
+ * in the worktree's record, so the same files do not run again.
  *
  * @returns undefined if no existing test was changed, or there is no `verify`.
  * @throws the reason of the signal; SwarmError as `openCheckout` does.
  */
 export async function checkEarlierTests(
   options: Options,
-  { mayDefer, ...work }: Record<'commit' | 'start', string> & { readonly mayDefer?: boolean },
+  { isForReviewer = false, mayDefer, ...work }: EarlierTestsOrder,
 ): Promise<EarlierTestsCheck | undefined> {
   const { merger, spec, worktree } = options;
-  const { setup = '', verify } = spec;
+  const { verify } = spec;
   if (verify === undefined) return undefined;
   const edits = await merger.patiently(() => findTestEdits(worktree, work));
   if (edits === undefined) return undefined;
@@ -77,45 +99,82 @@ export async function checkEarlierTests(
   const isAddition = await merger.patiently(
     async () => (await options.lease.level()) >= UNATTENDED_LEVEL && onlyAddsLines(worktree, edits),
   );
-  let stored = (await readRecord(worktree.record))?.earlierTests;
+  const stored = (await readRecord(worktree.record))?.earlierTests;
   // A finding must not vanish because the work is submitted again.
   if (mayDefer && isAddition && stored?.finding === undefined) return { addedTests: files };
-  const tree = await merger.patiently(() => writeEarlierTree(worktree, edits, `${setup}\n${verify}`));
-  const keys = await keysOf(options, { ...edits, tree });
-  if (stored === undefined || !Object.values(keys).includes(stored.key)) {
-    const trials = await runTrials(options, { ...edits, tree, verify });
-    if (!('judgement' in trials)) return trials;
-    const { judgement, runs } = trials;
-    stored = { key: runs === 1 ? keys.earlier : keys.all, ...describe(judgement, edits.files) };
-    await merger.patiently(() => changeRecord(worktree.record, { earlierTests: stored }));
-  }
-  const { failing = [], finding, outcome, output } = stored;
+  const result = await obtainResult(options, { ...edits, verify }, { isForReviewer, stored });
+  if (!('key' in result)) return result;
+  const { failing = [], finding, isUnconfirmed, outcome, output } = result;
   const onlyAdded = outcome === 'passed' && isAddition;
   return (
     outcome && {
       evidence: { outcome, files, failing, ...(onlyAdded && { onlyAdded }) },
-      ...present({ finding, output }),
+      ...present({ finding, isUnconfirmed, output }),
     }
   );
 }
 
+/** Returns the stored result if it applies to these files. Otherwise runs the tests, and stores their result. */
+async function obtainResult(
+  options: Options,
+  edits: TestEdits & { readonly verify: string },
+  { isForReviewer, stored }: { readonly isForReviewer: boolean; readonly stored: Stored | undefined },
+): Promise<Stored | { failure: Failure } | { machineFault: Failure }> {
+  const { merger, spec, worktree } = options;
+  const tree = await merger.patiently(() => writeEarlierTree(worktree, edits, `${spec.setup ?? ''}\n${edits.verify}`));
+  const keys = await keysOf(options, { ...edits, tree });
+  const validKeys = [keys.earlier, keys.all, ...(isForReviewer ? [keys.unconfirmed] : [])];
+  if (stored !== undefined && validKeys.includes(stored.key)) return stored;
+  const reviewed = isForReviewer ? reviewedChange(options, edits, stored) : undefined;
+  const trials = await runTrials(options, { ...edits, tree }, reviewed);
+  if (!('judgement' in trials)) return trials;
+  const { judgement, runs } = trials;
+  const basis: Stored =
+    'isUnconfirmed' in judgement
+      ? { key: keys.unconfirmed, isUnconfirmed: true, passingBase: edits.baseline }
+      : { key: runs === 1 ? keys.earlier : keys.all };
+  const earlierTests = { ...basis, ...describe(judgement, edits.files) };
+  await merger.patiently(() => changeRecord(worktree.record, { earlierTests }));
+  return earlierTests;
+}
+
+function reviewedChange(
+  { knownRuns, merger, worktree }: Options,
+  { baseline, commit }: TestEdits,
+  stored: Stored | undefined,
+): ReviewedChange {
+  return {
+    async hasBasePassed() {
+      const runs = await merger.patiently(() => knownRuns(baseline));
+      if (runs.length > 0) return runs.every(({ hasPassed }) => hasPassed);
+      return stored?.passingBase === baseline ? true : undefined;
+    },
+    async removesTests() {
+      const declared = await merger.patiently(() => countDeclaredTests(worktree.place, { start: baseline, commit }));
+      return [...declared.values()].some((gain) => gain < 0);
+    },
+  };
+}
+
 /**
  * The keys under which a result is stored. An immediate pass depends on the earlier tree alone (`earlier`). Any other
- * result also depends on the task's commit and the base (`all`).
+ * result also depends on the task's commit and the base (`all`). A single failing run has a key of its own
+ * (`unconfirmed`), because only a reviewer may get it.
  */
 async function keysOf(
   { spec, worktree }: Options,
   { baseline, commit, tree }: TestEdits & { readonly tree: string },
-): Promise<Record<'all' | 'earlier', string>> {
+): Promise<Record<'all' | 'earlier' | 'unconfirmed', string>> {
   const trees = (await gitIn(worktree, ['rev-parse', `${commit}^{tree}`, `${baseline}^{tree}`])).stdout;
   const parts = [tree, spec.setup, spec.verify, spec.directory, spec.testReport];
   const hash = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
-  return { earlier: hash(parts), all: hash([...parts, trees]) };
+  return { earlier: hash(parts), all: hash([...parts, trees]), unconfirmed: hash([...parts, trees, 'unconfirmed']) };
 }
 
 async function runTrials(
   options: Options,
   { baseline, commit, tree, verify }: TestEdits & Record<'tree' | 'verify', string>,
+  reviewed: ReviewedChange | undefined,
 ): Promise<{ readonly judgement: Judged; readonly runs: number } | { failure: Failure } | { machineFault: Failure }> {
   const { merger, report, signal, worktree } = options;
   const checkout = await merger.patiently(() => openCheckout(worktree.place, { signal }));
@@ -134,7 +193,7 @@ async function runTrials(
         if (subject === 'base') machineFault = machineFaultIn(outcome, { ...options, baseline });
         return outcome;
       });
-    });
+    }, reviewed);
     if (machineFault !== undefined) return { machineFault };
     if (judgement.kind !== 'own-failure') return { judgement, runs };
     report(judgement.failure.output, 'failure');

@@ -14,12 +14,9 @@ import { lostTestsOf } from './lost-tests.ts';
  * Checks a change for lost tests, weakened checks and failing earlier tests. Kinds of holds with a single finding come
  * first, so that truncating the list drops no kind.
  */
-export async function runChecks(
-  attempt: ActiveAttempt,
-  { change, mayDefer }: AttemptEffect<'inspect'>,
-): Promise<GateFindings> {
+export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'inspect'>): Promise<GateFindings> {
   const { lease, spec, task, worktree } = attempt;
-  const { commit, start } = change;
+  const { commit, start } = order.change;
   if (await attempt.isRequested?.(commit)) {
     return { holds: [], details: '', isRequested: true, isPlainRevert: (await lease.level()) >= PLAIN_REVERT_LEVEL };
   }
@@ -28,13 +25,19 @@ export async function runChecks(
     ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',
   );
   const isClean = lost === undefined && weakened.length === 0;
-  const checked = await checkEarlierTests(attempt, { start, commit, mayDefer: mayDefer && isClean });
+  const isForReviewer = goesToReviewer(attempt, order);
+  const checked = await checkEarlierTests(attempt, {
+    start,
+    commit,
+    isForReviewer,
+    mayDefer: order.mayDefer && isClean,
+  });
   if (checked !== undefined && 'addedTests' in checked) {
     return { ...checked, holds: [], details: '', checked: { earlierTests: 'deferred' } };
   }
   const earlier = checked !== undefined && 'evidence' in checked ? checked : undefined;
   return {
-    checked: { earlierTests: earlier?.evidence.outcome },
+    checked: { earlierTests: earlier?.isUnconfirmed ? 'unconfirmed' : earlier?.evidence.outcome },
     holds: [
       ...(lost === undefined ? [] : [holdOf('test-loss', lost.reason)]),
       ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),
@@ -47,4 +50,10 @@ export async function runChecks(
       machineFault: checked !== undefined && 'machineFault' in checked ? checked.machineFault : undefined,
     }),
   };
+}
+
+/** Whether the findings about a change go to a reviewer agent, and not to a user. */
+function goesToReviewer({ spec, task }: ActiveAttempt, { change, review }: AttemptEffect<'inspect'>): boolean {
+  const isForUser = change.held !== undefined || review !== undefined || task.approvedCommit === change.commit;
+  return spec.review !== undefined && !isForUser;
 }

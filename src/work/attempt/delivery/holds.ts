@@ -21,16 +21,19 @@ export function acceptedKinds(approvals: readonly Approval[], approved: string |
 
 /**
  * How the tests that pass may differ from those of the parent. Accepting that earlier tests fail also accepts the removal of
- * as many, so that removing a feature takes one approval.
+ * as many, so that removing a feature takes one approval. Unconfirmed failures may be too many, so they give no number:
+ * the merge queue then accepts only the removal of those very tests.
  */
 export function testsAllowance(
   accepted: ReadonlySet<Hold['kind']>,
   earlier: EarlierTests | undefined,
+  { isUnconfirmed }: { readonly isUnconfirmed?: boolean } = {},
 ): Pick<RequestedWork, 'obsoleteTests' | 'tests'> {
   if (accepted.has('test-loss')) return { tests: 'may-lose' };
   // A test that vanishes although its lines remain was disabled, not renamed.
   if (earlier === undefined || earlier.onlyAdded) return {};
-  return { tests: 'may-rename', ...(earlier.failing.length > 0 && { obsoleteTests: earlier.failing.length }) };
+  const obsoleteTests = isUnconfirmed ? 0 : earlier.failing.length;
+  return { tests: 'may-rename', ...(obsoleteTests > 0 && { obsoleteTests }) };
 }
 
 const MAX_EXPLANATION_CHARS = 160;

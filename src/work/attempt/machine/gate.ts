@@ -52,6 +52,7 @@ export function decideGate(
   const { spec, task } = state.facts;
   const { addedTests, earlierTests, failure, holds, isRequested, machineFault, reviews } = findings;
   const { held } = change;
+  const isUnconfirmed = findings.checked?.earlierTests === 'unconfirmed';
   const approved = approvalOf(state);
   const accepted = acceptedKinds(task.evidence?.approvals ?? [], approved);
   // With `checks`, approving this commit accepts only the holds in it.
@@ -71,7 +72,9 @@ export function decideGate(
   };
   const pass = (reviewed: string | undefined): GatePass => {
     const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
-    const allowance = isRequested ? { tests: 'may-lose' as const } : testsAllowance(kinds, earlierTests);
+    const allowance = isRequested
+      ? { tests: 'may-lose' as const }
+      : testsAllowance(kinds, earlierTests, { isUnconfirmed });
     return { kind: 'pass', checks: checksWith(holds), request: { ...allowance, ...present({ addedTests, reviewed }) } };
   };
 
@@ -101,7 +104,14 @@ export function decideGate(
     case 'changes':
       return { ...review, kind: 'retry', about: 'held', code: 'NEEDS_APPROVAL', work };
     case 'escalated':
-      // The user decides once, so earlier tests that were left to the merge queue run now.
-      return addedTests === undefined ? askUser(holdOf('review', review.reason)) : { kind: 'needs-earlier-tests' };
+      // The user decides once, so earlier tests whose result is still open run now.
+      return areEarlierTestsSettled(findings)
+        ? askUser(holdOf('review', review.reason))
+        : { kind: 'needs-earlier-tests' };
   }
+}
+
+/** False if the earlier tests were left to the merge queue, or have failed in their only run. */
+function areEarlierTestsSettled({ addedTests, checked }: GateFindings): boolean {
+  return addedTests === undefined && checked?.earlierTests !== 'unconfirmed';
 }

@@ -182,6 +182,8 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
 const EARLIER_TESTS = {
   passed: 'ran against the new code, and passed',
   failed: 'were tried against the new code, and did not pass',
+  unconfirmed:
+    'ran once against the new code, with all other tests, and did not pass. A failing test that the author has not changed is broken by the change, or flaky',
   waived: 'did not run, because the user allows changes to tests',
   deferred: 'have not run yet; they must pass after your approval',
 } as const;

@@ -10,9 +10,11 @@ export interface ReviewOrder {
   readonly holds: readonly Hold[];
   /**
    * What the automatic checks have covered; absent if they were skipped. `deferred`: the earlier tests are left to the
-   * merge queue.
+   * merge queue. `unconfirmed`: they have failed in their only run.
    */
-  readonly checked?: { readonly earlierTests: EarlierTests['outcome'] | 'deferred' | undefined } | undefined;
+  readonly checked?:
+    | { readonly earlierTests: EarlierTests['outcome'] | 'deferred' | 'unconfirmed' | undefined }
+    | undefined;
   /** Output that explains the holds, such as that of failing earlier tests. */
   readonly details?: string | undefined;
   /** The final message of the task's agent, or the output of its command. */

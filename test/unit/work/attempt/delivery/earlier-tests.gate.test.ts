@@ -30,15 +30,16 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     signal: stop.signal,
     confinement: undefined,
     host: {},
+    knownRuns: async () => [],
     lease: { level: async () => 6 },
     setupKey: 'key',
   };
   const git = (...args: readonly string[]) => repository.in(worktree.path, ...args);
-  const check = (changes: Files) => {
+  const check = (changes: Files, order: { readonly isForReviewer?: boolean } = {}) => {
     write(worktree.path, changes);
     git('add', '--all');
     git('commit', '--quiet', '--allow-empty', '--message', 'work');
-    return checkEarlierTests(options, { start, commit: git('rev-parse', 'HEAD') });
+    return checkEarlierTests(options, { ...order, start, commit: git('rev-parse', 'HEAD') });
   };
   return { check, git, repository, runs: () => (existsSync(log) ? read(log).length : 0) };
 }
@@ -60,6 +61,21 @@ test('names the test that fails without its edit, and does not run the same file
   expect([repository.state(), git('status', '--porcelain')]).toEqual([before, '']);
   expect(await check({})).toEqual(result);
   expect(runs()).toBe(3);
+});
+
+test('for a reviewer, a base that has not run on this machine runs once for all submissions', async () => {
+  const verify = 'echo 1..1; cmp -s value value.golden && echo ok 1 - value || { echo not ok 1 - value; false; }';
+  const { check, runs } = await openTask(GOLDEN, { verify });
+  for (const [changes, total] of [
+    [CHEAT, 2],
+    [{}, 2],
+    [{ 'app/more': '' }, 3],
+  ] as const) {
+    expect(await check(changes, { isForReviewer: true })).toMatchObject({ isUnconfirmed: true });
+    expect(runs()).toBe(total);
+  }
+  expect(await check({})).not.toHaveProperty('isUnconfirmed');
+  expect(runs()).toBe(6);
 });
 
 test('a pass takes one run, which counts until the source changes', async () => {

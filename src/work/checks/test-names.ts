@@ -1,7 +1,7 @@
 /** Matches the names of tests in two runs. Names need not be unique, so every list is a multiset. */
 import { posix } from 'node:path';
-import { testFileKind } from '../checks/earlier-tests/test-files.ts';
-import { SEPARATOR, type TestResults } from '../checks/test-results/results.ts';
+import { testFileKind } from './earlier-tests/test-files.ts';
+import { SEPARATOR, type TestResults } from './test-results/results.ts';
 
 type Names = readonly string[];
 
