@@ -1,4 +1,5 @@
 /** How all surfaces name the phase of a task and the state of a merge queue. */
+import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import { noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
 import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
@@ -17,11 +18,12 @@ export function stateAndPhase({
   interrupted,
   phase,
   ...task
-}: Pick<TaskJson, 'interrupted' | 'phase' | 'result' | 'revertedBy' | 'role' | 'state'>): string {
+}: Pick<TaskJson, 'interrupted' | 'phase' | 'reason' | 'result' | 'revertedBy' | 'role' | 'state'>): string {
   if (interrupted) return 'interrupted';
   if (task.revertedBy !== undefined) return 'reverted';
   if (isCompletedUnmet(task)) return 'completed (unmet)';
   if (task.role === 'tester' && task.state === 'completed' && !task.result?.check) return 'completed (unchecked)';
+  if (phase != null && task.reason === WAITING_FOR_TURN) return `${task.state} (waiting to verify)`;
   return phase == null || phase === 'working' ? task.state : `${task.state} (${phase})`;
 }
 
@@ -31,9 +33,15 @@ export function isQueueIdle(queue: QueueJson): boolean {
   return (baseFailure ?? holder ?? waitsFor) === null && QUEUE_LISTS.every((list) => queue[list].length === 0);
 }
 
+/** The name under which a list of a queue is shown. A batch that only waits for its turn is `next`, and not `verifying`. */
+export function listLabel(list: (typeof QUEUE_LISTS)[number], waitsFor: string | null): string {
+  return list === 'verifying' && waitsFor === WAITING_FOR_TURN ? 'next' : list;
+}
+
 /** `2 verifying, 3 waiting, run by coder-1` */
 export function queueSummary(queue: QueueJson): string {
-  const counts = countsText(Object.fromEntries(QUEUE_LISTS.map((list) => [list, queue[list].length])));
+  const sizes = QUEUE_LISTS.map((list) => [listLabel(list, queue.waitsFor), queue[list].length] as const);
+  const counts = countsText(Object.fromEntries(sizes));
   return `${counts || 'empty'}, ${queue.holder === null ? 'no worker runs it' : `run by ${queue.holder}`}`;
 }
 

@@ -10,6 +10,7 @@ import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#cons
 import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.ts';
 import { REPORT, withMarkers } from '#definitions/agents/report-requests.ts';
 import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
+import { listLabel, stateAndPhase } from '#views/queue-text.ts';
 import { isStopNote, noteStop, readDenial, stopOf } from '#work/attempt/delivery/stops.ts';
 import { callLine, readCallLine } from '#work/executors/call-line.ts';
 import { refusedHostsNote, withSandboxCause } from '#work/sandbox/blocked.ts';
@@ -131,4 +132,10 @@ test('the hosts that a sandbox has refused', () => {
   expect(withSandboxCause('failed', refusedHostsNote(['a.test:443', 'b.test']))).toContain(
     'to a.test:443, b.test, which',
   );
+});
+
+test('a task or a batch that waits for its turn is not shown as verifying', () => {
+  const reason = 'waiting for its turn to run verify';
+  expect(stateAndPhase({ state: 'running', phase: 'verifying', reason })).toBe('running (waiting to verify)');
+  expect([listLabel('verifying', reason), listLabel('verifying', null)]).toEqual(['next', 'verifying']);
 });

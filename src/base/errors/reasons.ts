@@ -87,3 +87,6 @@ export function withoutWorkerSteps(reason: string): string {
 
 /** The reason shown for a task that has released its agent for checks, and needs one again. */
 export const WAITING_FOR_AGENT = 'waiting for a free agent';
+
+/** The reason shown for a task or a batch whose `verify` cannot start before another one on its machine has ended. */
+export const WAITING_FOR_TURN = 'waiting for its turn to run verify';

@@ -1,6 +1,6 @@
 /** Decides when an outage has lasted too long for a run to keep waiting. */
 
-import { isOutageReason, WAITING_FOR_AGENT } from '#base/errors/reasons.ts';
+import { isOutageReason, WAITING_FOR_AGENT, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
@@ -80,9 +80,9 @@ export class OutageWatch {
     const { limitMs, onLimit, readQueued } = this.#options;
     const queued = this.#overdueReason() !== undefined && this.#working.size > 0 ? await readQueued() : [];
     // A task of the merge queue that has a reason waits for an agent or for another repair, which the outage may hold
-    // up.
+    // up. A turn to run `verify` comes despite the outage.
     const areBlocked = [...this.#working].every(
-      ([id, why]) => why === WAITING_FOR_AGENT || (why !== '' && queued.includes(id)),
+      ([id, why]) => why === WAITING_FOR_AGENT || (why !== '' && why !== WAITING_FOR_TURN && queued.includes(id)),
     );
     const isIdle = areBlocked && !this.#hasWorkedSinceCheck;
     const reason = this.#overdueReason();

@@ -120,6 +120,7 @@ async function findFailure(
       onOutput: () => undefined,
       onPhase: onCommand,
       onSetupOutput: (text) => setupOutput.add(text),
+      onTurn: (reason) => reason !== undefined && onPhase(reason),
       onWait: (reason) => reason !== undefined && onPhase(reason),
     });
     return outcome.kind === 'failed' ? { reason: outcome.failure.reason, output: outcome.failure.output } : undefined;

@@ -197,6 +197,7 @@ export class HeldResult {
     const verdict = await this.port.verifyCommit(commit, {
       environment,
       onOutput,
+      onTurn: (reason) => reason !== undefined && this.say(reason),
       onWait,
       place,
       signal,

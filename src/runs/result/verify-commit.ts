@@ -28,6 +28,7 @@ interface Check {
   onSetupOutput?(text: string): void;
   onPhase?(phase: CheckPhase): void;
   readonly onWait?: WaitListener;
+  readonly onTurn?: WaitListener;
 }
 
 /**
@@ -55,7 +56,7 @@ export async function verifyCommit(commit: string, check: Check): Promise<Commit
  * @throws the reason of `signal`; a transient SwarmError for an outage; the errors of git.
  */
 export async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
-  const { environment, isFresh = false, onOutput, onPhase, onSetupOutput, onWait, place, signal } = check;
+  const { environment, isFresh = false, onOutput, onPhase, onSetupOutput, onTurn, onWait, place, signal } = check;
   const { env, envFrom, id, worktree } = check.task;
   invariant(worktree !== undefined, 'a merged task has a worktree');
   const variables = () => ({ AGENT_ID: 'landing', RAFT_MANAGER_RUN: place.run });
@@ -70,7 +71,7 @@ export async function verifyOnce(parent: string, check: Check): Promise<CheckOut
   const task = { taskId, attempts: 1, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(check.task) };
   const candidate = await workspace.stack({ parent, batch: { task, requests: [], isFresh }, signal });
   try {
-    return await candidate.verify({ onOutput, onWait, signal, ...present({ onPhase, onSetupOutput }) });
+    return await candidate.verify({ onOutput, onTurn, onWait, signal, ...present({ onPhase, onSetupOutput }) });
   } finally {
     candidate.release();
   }

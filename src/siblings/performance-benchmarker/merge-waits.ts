@@ -1,4 +1,5 @@
 /** What tasks wait for in and around their merge queue. */
+import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import { listText } from '#base/values/text.ts';
 import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
 import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
@@ -11,6 +12,7 @@ export interface MergeWait {
   readonly advice: string;
 }
 
+const FASTER_VERIFY = 'speed up "verify", or raise --verify-jobs';
 const MAX_IDS = 5;
 
 /** Finds the waits of tasks in worktrees. Each queue is read once. */
@@ -76,6 +78,7 @@ export class MergeWaits {
 /** Why the waiting work of a queue is not being verified. */
 function queueText({ failure, lease, name, requests, reservedBy, waitsFor }: QueueView): Omit<MergeWait, 'cause'> {
   const queue = `the merge queue of ${name}`;
+  if (waitsFor === WAITING_FOR_TURN) return { what: `${queue}: ${waitsFor}`, advice: FASTER_VERIFY };
   if (waitsFor !== undefined) {
     return { what: `${queue}: ${waitsFor}`, advice: 'it continues by itself once the cause is fixed' };
   }
@@ -91,5 +94,5 @@ function queueText({ failure, lease, name, requests, reservedBy, waitsFor }: Que
       advice: 'only work that fixes the base is merged',
     };
   }
-  return { what: `${queue}, ${batch}`, advice: 'speed up "verify", or raise --verify-jobs' };
+  return { what: `${queue}, ${batch}`, advice: FASTER_VERIFY };
 }

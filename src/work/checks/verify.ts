@@ -1,14 +1,14 @@
 /** Runs `verify`, and reads the results of its tests. */
 
 import { timed } from '#base/state/timeline.ts';
-import { lockOneOf, machineFolder } from '../git/locks.ts';
-import type { AbortOptions, Worktree } from '../git/place.ts';
+import type { Worktree } from '../git/place.ts';
 import { endDaemons } from '../worktree/isolation/daemons.ts';
 import { runStep, type Step, type StepResult } from '../worktree/steps/step.ts';
 import { Checkout } from './test-results/checkout.ts';
 import { TestOutputReader } from './test-results/output.ts';
 import { watchReports } from './test-results/reports.ts';
 import { type TestResults, totalOf } from './test-results/results.ts';
+import { type TurnOptions, takeVerifySeat } from './verify-seat.ts';
 
 /** The result of one run of `verify`. With exit code 0 the kind is `passed` even if no test passed: see `tests`. */
 export interface VerifyResult extends StepResult {
@@ -22,11 +22,14 @@ export interface VerifyResult extends StepResult {
  *
  * @throws SwarmError STOPPED after `signal` while it waits.
  */
-export async function runVerify(worktree: Worktree, step: Step & { readonly jobs?: number }): Promise<VerifyResult> {
-  const { jobs = 1, signal, timeline } = step;
+export async function runVerify(
+  worktree: Worktree,
+  step: Step & TurnOptions & { readonly jobs?: number },
+): Promise<VerifyResult> {
+  const { jobs = 1, timeline } = step;
   const release = await timed(timeline, 'seat', () =>
     takeVerifySeat(jobs, {
-      signal,
+      ...step,
       onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
     }),
   );
@@ -65,16 +68,4 @@ function withTests(result: StepResult, tests: TestResults | undefined): VerifyRe
   if (result.kind !== 'failed' || tests.isPartial || totalOf(tests.counts) > 0) return { ...result, tests };
   const reason = `no tests ran (${result.reason}), so nothing was verified`;
   return { ...result, tests, kind: 'could-not-start', reason };
-}
-
-/**
- * Waits for one of `jobs` seats, which limit the concurrent verify commands of this user on this machine. The seat of a
- * paused process becomes free after `HEARTBEAT_TTL_MS`.
- *
- * @returns a function that releases the seat.
- * @throws SwarmError STOPPED after `signal`.
- */
-export function takeVerifySeat(jobs: number, options: AbortOptions & { onWait(): void }): Promise<() => void> {
-  const seats = Array.from({ length: jobs }, (_, at) => machineFolder(`verify-${at + 1}`));
-  return lockOneOf(seats, { ...options, hasHeartbeat: true });
 }

@@ -21,6 +21,10 @@ interface LockOptions {
   readonly maxPauseMs?: Millis;
   /** Called once if no directory is free. */
   onWait?(): void;
+  /** Called after each try that finds no free directory, with the time since the first one. */
+  onRetry?(waitedMs: Millis): Promise<void>;
+  /** Whether a directory may be locked now. Asked before each try. Default: always. */
+  isAllowed?(folder: string): boolean;
 }
 
 /**
@@ -31,15 +35,20 @@ interface LockOptions {
  * @throws SwarmError STOPPED after `signal`; DATA_LOCKED with the pid of the other process after `timeoutMs`.
  */
 export async function lockOneOf(folders: readonly string[], options: LockOptions = {}): Promise<() => void> {
-  const { maxPauseMs = MAX_WAIT_MS, signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
+  const { isAllowed = () => true, maxPauseMs = MAX_WAIT_MS, signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
   const startedAt = performance.now();
   for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, maxPauseMs)) {
     if (signal?.aborted)
       throw new SwarmError('STOPPED', 'interrupted while waiting for a lock held by another process');
     const isTimedOut = performance.now() - startedAt >= timeoutMs;
-    const release = lockFirst(folders, isTimedOut, options.hasHeartbeat ? HEARTBEAT_TTL_MS : undefined);
+    const release = lockFirst(
+      folders.filter(isAllowed),
+      isTimedOut,
+      options.hasHeartbeat ? HEARTBEAT_TTL_MS : undefined,
+    );
     if (release !== undefined) return release;
     if (waitMs === FIRST_WAIT_MS) options.onWait?.();
+    await options.onRetry?.(performance.now() - startedAt);
     // An aborted wait ends at the check above.
     await delay(waitMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
   }

@@ -24,6 +24,7 @@ interface BuildOrder {
 interface BuildListener {
   onOutput(text: string): void;
   onPhase(phase: CheckPhase): void;
+  readonly onTurn: WaitListener;
   onSplit(notice: SplitNotice): Promise<void>;
 }
 
@@ -84,11 +85,11 @@ export class Build {
   }
 
   /** Starts the verification, unless the build has already ended. `ahead`: the builds that it is stacked on. */
-  verify({ onOutput, onPhase, onSplit }: BuildListener, ahead: readonly Build[]): void {
+  verify({ onOutput, onPhase, onSplit, onTurn }: BuildListener, ahead: readonly Build[]): void {
     if (this.#candidate === undefined || this.#end !== undefined) return;
     this.#done = this.#candidate
-      .verify({ signal: this.#signal, onOutput, onPhase, onWait: this.#onWait })
-      .then((outcome) => this.#compare(outcome, { ahead, onOutput, onSplit }))
+      .verify({ signal: this.#signal, onOutput, onPhase, onTurn, onWait: this.#onWait })
+      .then((outcome) => this.#compare(outcome, { ahead, onOutput, onSplit, onTurn }))
       .then(
         (outcome) => this.#finish(outcome),
         (error: unknown) => this.#finish(this.#endOf(error)),
@@ -101,7 +102,7 @@ export class Build {
    */
   async #compare(
     outcome: CheckOutcome,
-    { ahead, onOutput, onSplit }: Omit<BuildListener, 'onPhase'> & { readonly ahead: readonly Build[] },
+    { ahead, onOutput, onSplit, onTurn }: Omit<BuildListener, 'onPhase'> & { readonly ahead: readonly Build[] },
   ): Promise<ComparedOutcome> {
     const signal = this.#signal;
     this.#candidate?.release();
@@ -111,6 +112,7 @@ export class Build {
       batch,
       onOutput,
       onSplit,
+      onTurn,
       onWait: this.#onWait,
       parent: this.parent,
       signal,

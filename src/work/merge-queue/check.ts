@@ -5,6 +5,7 @@ import { present } from '#base/values/present.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { verifyHeading } from '#views/check-output.ts';
 import { runVerify } from '../checks/verify.ts';
+import type { TurnOptions } from '../checks/verify-seat.ts';
 import { recordVerifyTime } from '../checks/verify-time.ts';
 import type { Worktree } from '../git/place.ts';
 import { hasDirectory } from '../worktree/files/directory.ts';
@@ -14,7 +15,7 @@ import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktr
 import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from './output.ts';
 import type { CheckOutcome, CheckPhase, WaitListener } from './port.ts';
 
-export interface CheckOptions extends Pick<Step, 'confinement' | 'inputs' | 'isFresh' | 'timeline'> {
+export interface CheckOptions extends TurnOptions, Pick<Step, 'confinement' | 'inputs' | 'isFresh' | 'timeline'> {
   /** The directory in which the commands run, relative to the top of the worktree. Default: the top. */
   readonly directory?: string;
   /** The task's `testReport`: a path or glob relative to `directory`. */

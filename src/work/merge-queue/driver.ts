@@ -76,6 +76,7 @@ class Driver {
   /** Whether the outage has kept a build from reaching `verify`, so that it is over when a build gets there. */
   #endsWithSetup = false;
   readonly #pastSetup = new WeakSet<Build>();
+  readonly #awaitingTurn = new WeakSet<Build>();
   readonly #clock: Clock;
   /** Whether the queue showed an outage at the latest reading. An earlier holder may have reported it. */
   #isOutageShown = false;
@@ -174,7 +175,16 @@ class Driver {
       this.#pastSetup.add(build);
       if (this.#endsWithSetup) void this.#outage.end();
     };
-    build.verify({ onOutput: show, onPhase, onSplit: (notice) => this.#announce(notice, view) }, ahead);
+    const onTurn = (reason: string | undefined) => this.#showTurn(build, reason);
+    build.verify({ onOutput: show, onPhase, onSplit: (notice) => this.#announce(notice, view), onTurn }, ahead);
+  }
+
+  /** Shows that the queue waits for its turn while all its builds do. An outage keeps its reason, which the host times. */
+  async #showTurn(build: Build, reason: string | undefined): Promise<void> {
+    if (reason === undefined) this.#awaitingTurn.delete(build);
+    else this.#awaitingTurn.add(build);
+    const isIdle = this.#builds.every((one) => one.end !== undefined || this.#awaitingTurn.has(one));
+    if (!this.#isOutageShown) await this.#showWait(isIdle ? reason : undefined);
   }
 
   /** Tells the user why a batch needs further runs. An older log can show that only among the output of `verify`. */

@@ -1,6 +1,7 @@
 /** Lets a worker hold the merge queues that need a holder. */
 
 import { hasCode } from '#base/errors/errors.ts';
+import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { pause, systemClock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
@@ -165,7 +166,8 @@ function isIdle({ active, requests }: QueueView): boolean {
   return active === undefined && !requests.some(isInQueue);
 }
 
-/** True if work waits, and the queue has no holder or a delay. */
+/** True if work waits, and the queue has no holder or a delay other than the wait for its turn. */
 function isStalled(view: QueueView | undefined): boolean {
-  return view?.requests.some(isInQueue) === true && (view.lease === undefined || view.waitsFor !== undefined);
+  const isDelayed = view?.waitsFor !== undefined && view.waitsFor !== WAITING_FOR_TURN;
+  return view?.requests.some(isInQueue) === true && (view.lease === undefined || isDelayed);
 }

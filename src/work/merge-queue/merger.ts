@@ -2,6 +2,7 @@
 
 import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import type { Outage } from '#base/errors/outage.ts';
+import { isOutageReason } from '#base/errors/reasons.ts';
 import { type Timeline, timed } from '#base/state/timeline.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { retry } from '#base/time/request-retry.ts';
@@ -54,6 +55,7 @@ export class Merger {
   readonly #options: MergerOptions;
   #head: string | undefined;
   #phase: Phase = 'setup';
+  #isOutageShown = false;
   #shownDelay: string | undefined;
 
   constructor(options: MergerOptions) {
@@ -96,6 +98,7 @@ export class Merger {
   async report(phase: Phase, waitsFor?: string): Promise<void> {
     const { claim, level, log } = this.#options;
     this.#phase = phase;
+    this.#isOutageShown = isOutageReason(waitsFor);
     if ((await level()) < QUEUE_LEVEL) return;
     await log.execute({ kind: 'report-phase', ...claim, phase, ...present({ waitsFor }) }).catch(ifSwarmError);
   }
@@ -110,6 +113,11 @@ export class Merger {
   showWait(reason: string | undefined): Promise<void> {
     if (reason !== undefined) this.#options.own?.onOutput(`${reason}\n`);
     return this.report(this.#phase, reason);
+  }
+
+  /** Shows that a check waits for its turn, or with undefined that it runs. An outage keeps its reason, which the host times. */
+  async showTurn(reason: string | undefined): Promise<void> {
+    if (!this.#isOutageShown) await this.report('working', reason);
   }
 
   /** What became of work that an earlier attempt or process of this task submitted; undefined if nothing has yet. */

@@ -51,8 +51,8 @@ export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReuse
 );
 
 /**
- * Receives why a check waits for a port, and undefined when it continues. Without a listener, the reason is written to
- * the output.
+ * Receives why a check waits, and undefined when it continues: as `onWait` for a port, and as `onTurn` for other runs of
+ * `verify`. Without a listener, only the output has the reason.
  */
 export type WaitListener = (reason: string | undefined) => unknown;
 
@@ -116,6 +116,7 @@ export interface Candidate {
     /** Called when a command starts. A `setup` whose output is reused does not start. */
     onPhase?(phase: CheckPhase): void;
     readonly onWait?: WaitListener | undefined;
+    readonly onTurn?: WaitListener | undefined;
     /** The value of `TASK_IDS`. Default: the stacked tasks. */
     readonly taskIds?: readonly FullId[];
   }): Promise<CheckOutcome>;

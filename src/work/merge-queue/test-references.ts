@@ -17,6 +17,7 @@ export interface ReferenceOptions {
   readonly signal: AbortSignal;
   onOutput(text: string): void;
   readonly onWait?: WaitListener | undefined;
+  readonly onTurn?: WaitListener | undefined;
 }
 
 /** A commit that the candidate is compared with. */
@@ -125,7 +126,7 @@ export class TestReferences {
   }
 
   async #verifyAgain({ commit, runs }: Reference): Promise<Reference> {
-    const { batch, onOutput, onWait, signal, workspace } = this.#options;
+    const { batch, onOutput, onTurn, onWait, signal, workspace } = this.#options;
     const { task } = batch;
     onOutput(`verifying ${commit.slice(0, 12)}, to compare its tests (its output is not shown)\n`);
     const candidate = await workspace.stack({
@@ -133,7 +134,7 @@ export class TestReferences {
       batch: { task, requests: [], isFresh: runs.length > 0 },
       signal,
     });
-    const options = { onOutput: () => undefined, onWait, signal, taskIds: this.#taskIds };
+    const options = { onOutput: () => undefined, onTurn, onWait, signal, taskIds: this.#taskIds };
     const outcome = await candidate.verify(options).finally(() => candidate.release());
     const run = this.runOf(await this.confirmHiding(commit, outcome));
     await workspace.tests.add({ commit, task }, run);

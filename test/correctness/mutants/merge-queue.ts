@@ -135,7 +135,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
     id: 'verify-is-skipped',
     bug: 'a candidate is merged without verify',
     file: 'work/merge-queue/build.ts',
-    find: 'this.#candidate\n      .verify({ signal: this.#signal, onOutput, onPhase, onWait: this.#onWait })',
+    find: 'this.#candidate\n      .verify({ signal: this.#signal, onOutput, onPhase, onTurn, onWait: this.#onWait })',
     replace: "Promise.resolve({ kind: 'passed', output: '' })",
     killedBy: SIMULATOR,
   },

@@ -1,6 +1,6 @@
 /** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 
-import { isOutageReason } from '#base/errors/reasons.ts';
+import { isOutageReason, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import { durationText } from '#base/values/duration.ts';
 import { counted, listText } from '#base/values/text.ts';
 import type { Card, Foot, MergeQueue } from '../wire.ts';
@@ -28,7 +28,7 @@ export function statusText(card: Card, now: number): string {
   const { column, phase, reason, state, waitsFor, waitsUntil } = card;
   const activity = card.activity === null ? null : (card.activityText ?? card.activity);
   if (phase !== null && phase !== 'working') return reason || (activity ?? '');
-  if (isOutageReason(reason)) return reason;
+  if (isDelay(reason)) return reason;
   if (activity !== null) return activity;
   if (column === 'needs-you' && reason === '')
     return state === 'failed' ? 'The task failed.' : 'The task needs review.';
@@ -40,6 +40,10 @@ export function statusText(card: Card, now: number): string {
     reason,
   ];
   return parts.filter((part) => part !== false && part !== '').join(' · ');
+}
+
+function isDelay(reason: string): boolean {
+  return isOutageReason(reason) || reason === WAITING_FOR_TURN;
 }
 
 export function capitalized(text: string): string {

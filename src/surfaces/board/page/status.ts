@@ -1,4 +1,5 @@
 /** Names the status of a task or a run. This module does not depend on the DOM. */
+import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import type { Card, RunEntry } from '../wire.ts';
 
 /** Each has its own icon and colour. */
@@ -26,16 +27,15 @@ const VERDICTS = {
 export const REVERTED: Status = { kind: 'stopped', label: 'Reverted' };
 
 export function statusOf(card: Card, now: number): Status {
-  const { branch, column, phase, state } = card;
+  const { branch, column, state } = card;
   if (state === 'failed') return { kind: 'failed', label: 'Failed' };
   if (state === 'cancelled') return { kind: 'stopped', label: 'Cancelled' };
   switch (column) {
     case 'needs-you':
       return { kind: 'review', label: 'Needs review' };
     case 'at-work':
-      return { kind: 'running', label: PHASES[phase ?? 'working'] };
     case 'merging':
-      return { kind: 'merging', label: phase === null || phase === 'working' ? 'Merging' : PHASES[phase] };
+      return activeStatusOf(card);
     case 'done':
       if (card.revertedBy != null) return REVERTED;
       if (card.role === 'tester') return VERDICTS[card.verdict ?? 'unchecked'];
@@ -43,6 +43,12 @@ export function statusOf(card: Card, now: number): Status {
     case 'ready':
       return queuedStatusOf(card, now);
   }
+}
+
+function activeStatusOf({ column, phase, reason }: Card): Status {
+  if (reason === WAITING_FOR_TURN) return { kind: 'waiting', label: 'Waiting to verify' };
+  if (column === 'at-work') return { kind: 'running', label: PHASES[phase ?? 'working'] };
+  return { kind: 'merging', label: phase === null || phase === 'working' ? 'Merging' : PHASES[phase] };
 }
 
 function queuedStatusOf({ state, waitsFor, waitsUntil }: Card, now: number): Status {

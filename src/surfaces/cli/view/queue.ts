@@ -4,7 +4,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { listText } from '#base/values/text.ts';
 import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { currentNotices, QUEUE_LISTS, queueSummary } from '#views/queue-text.ts';
+import { currentNotices, listLabel, QUEUE_LISTS, queueSummary } from '#views/queue-text.ts';
 
 const MAX_IDS = 8;
 
@@ -20,7 +20,7 @@ export function queueLines(queue: QueueJson, maxNotices = Number.POSITIVE_INFINI
   const { baseFailure, name, waitsFor } = queue;
   const lists = QUEUE_LISTS.filter((list) => queue[list].length > 0);
   const rows: readonly (readonly [string, string])[] = [
-    ...lists.map((list) => [list, idsText(queue[list].map(bareId)) + REMARKS[list]] as const),
+    ...lists.map((list) => [listLabel(list, waitsFor), idsText(queue[list].map(bareId)) + REMARKS[list]] as const),
     ...(baseFailure === null ? [] : [['base fails', baseFailure] as const]),
     ...(waitsFor === null ? [] : [['delayed', waitsFor] as const]),
     ...currentNotices(queue)

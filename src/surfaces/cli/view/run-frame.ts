@@ -3,6 +3,7 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
 import { costText, tokensOf } from '#consensus/tasks/task/usage.ts';
+import { listLabel } from '#views/queue-text.ts';
 import type { FrameSize } from './live-screen.ts';
 import { needLines } from './needs-frame.ts';
 import { idsText } from './queue.ts';
@@ -101,7 +102,7 @@ function mergeLines({ merging }: RunView): readonly (readonly Span[])[] {
   if (merging === undefined) return [];
   const { reason, verifying, waiting } = merging;
   const parts = [
-    ...(verifying.length === 0 ? [] : [`verifying ${idsText(verifying)}`]),
+    ...(verifying.length === 0 ? [] : [`${listLabel('verifying', reason)} ${idsText(verifying)}`]),
     ...(waiting.length === 0 ? [] : [`waiting ${idsText(waiting)}`]),
   ];
   const line: readonly Span[] = [{ text: 'merge queue: ', style: 'dim' }, plain(parts.join(' · '))];

@@ -60,7 +60,7 @@ type Options = Pick<
 > & {
   readonly host: Pick<ActiveAttempt['host'], 'machines' | 'verifyJobs'>;
   readonly lease: Pick<ActiveAttempt['lease'], 'level'>;
-  readonly merger: Pick<ActiveAttempt['merger'], 'patiently' | 'showWait'>;
+  readonly merger: Pick<ActiveAttempt['merger'], 'patiently' | 'showTurn' | 'showWait'>;
 };
 
 interface EarlierTestsOrder extends Record<'commit' | 'start', string> {
@@ -239,8 +239,10 @@ async function runChecks(
     environment,
     inputs,
     onOutput,
+    onTurn: (reason: string | undefined) => options.merger.showTurn(reason),
     onWait,
     signal,
+    yields: true,
     ...present({ directory, report, timeline }),
   };
   const outcome = await checkCleanUnlessOutage(checkout, { ...step, setupKey, ...check, jobs: host.verifyJobs, setup });

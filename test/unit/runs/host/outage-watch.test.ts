@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { outageReason } from '#base/errors/reasons.ts';
+import { outageReason, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { OutageWatch } from '#runs/host/outage-watch.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
@@ -33,6 +33,8 @@ test('other work ends first, unless it waits for an agent', async () => {
   set('a', REASON);
   set('b', '');
   set('c', 'merge conflict');
+  expect(await stopsAfter(20_000)).toEqual([]);
+  set('b', WAITING_FOR_TURN);
   expect(await stopsAfter(20_000)).toEqual([]);
   set('b', '', 'completed');
   expect(await stopsAfter(2_000)).toEqual([STOP]);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import { statusOf } from '#surfaces/board/page/status.ts';
 import type { Card } from '#surfaces/board/wire.ts';
 import { card } from '../../../../support/board/scripted-server.ts';
@@ -11,6 +12,7 @@ test.each<{ why: string; task: Partial<Card>; label: string }>([
   { why: 'is in a backoff', task: { waitsUntil: 11 }, label: 'Delayed' },
   { why: 'is past its backoff', task: { waitsUntil: 9 }, label: 'Ready' },
   { why: 'is being reviewed', task: { column: 'at-work', phase: 'review' }, label: 'In review' },
+  { why: 'waits for its turn', task: { column: 'merging', reason: WAITING_FOR_TURN }, label: 'Waiting to verify' },
   { why: 'holds the merge lock of an older swarm', task: { column: 'merging' }, label: 'Merging' },
   { why: 'has failed in a run', task: { column: 'needs-you', state: 'failed' }, label: 'Failed' },
   { why: 'had changes', task: { column: 'done', state: 'completed', branch: 'b' }, label: 'Merged' },

@@ -25,7 +25,11 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     spec: { run: 'r1', base: start, directory: 'app', verify: `printf x >> "$LOG"; ${verify}`, ...rest },
     worktree,
     environment: { PATH, LOG: log },
-    merger: { patiently: <T>(work: () => Promise<T>) => work(), showWait: async () => undefined },
+    merger: {
+      patiently: <T>(work: () => Promise<T>) => work(),
+      showTurn: async () => undefined,
+      showWait: async () => undefined,
+    },
     report: (text: string) => (text.includes('stop\n') ? stop.abort(new Error('cancelled')) : undefined),
     signal: stop.signal,
     confinement: undefined,

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
-import { takeVerifySeat } from '#work/checks/verify.ts';
+import { takeVerifySeat } from '#work/checks/verify-seat.ts';
 import { lockOneOf, machineFolder } from '#work/git/locks.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
@@ -12,9 +12,9 @@ function setUp(): string {
 }
 
 /** Rejects with STOPPED instead of waiting. */
-function trySeat(): Promise<() => void> {
+function trySeat({ jobs = 1, yields = false } = {}): Promise<() => void> {
   const waiting = new AbortController();
-  return takeVerifySeat(1, { signal: waiting.signal, onWait: () => waiting.abort() });
+  return takeVerifySeat(jobs, { yields, signal: waiting.signal, onWait: () => waiting.abort() });
 }
 
 /** Time passes, and no timer fires. */
@@ -39,4 +39,23 @@ test('a holder without a heartbeat keeps its seat', async () => {
   pause(60_000);
   await expect(trySeat()).rejects.toMatchObject({ code: 'STOPPED' });
   release();
+});
+
+test('a run that yields leaves a seat to one that waits for it, and may take another', async () => {
+  setUp();
+  const release = await trySeat();
+  const ofQueue = takeVerifySeat(1, { onWait: () => undefined });
+  release();
+  const [refused, second] = [trySeat({ yields: true }), trySeat({ jobs: 2, yields: true })];
+  await expect(refused).rejects.toMatchObject({ code: 'STOPPED' });
+  for (const seat of [second, ofQueue]) (await seat)();
+  (await trySeat({ yields: true }))();
+});
+
+test('a run that stops waiting keeps no reservation', async () => {
+  setUp();
+  const release = await trySeat();
+  await expect(trySeat()).rejects.toMatchObject({ code: 'STOPPED' });
+  release();
+  (await trySeat({ yields: true }))();
 });
