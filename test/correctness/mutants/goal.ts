@@ -18,6 +18,15 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
     killedBy: 'unit/consensus/tasks/goal/status.test.ts',
   },
   {
+    id: 'round-ends-on-two-commits',
+    bug: 'a round ends although one of its testers has checked an earlier result',
+    file: 'consensus/tasks/goal/verdict.ts',
+    find: 'reportOf(tester)?.commit ?? []',
+    replace: 'reportOf(round[0])?.commit ?? []',
+    killedBy: 'unit/consensus/tasks/goal/round-progress.test.ts',
+    test: 'reports on different commits form no verdict',
+  },
+  {
     id: 'dependents-in-order-of-change',
     bug: 'dependencies that the planner adds are indexed differently after a snapshot',
     file: 'consensus/tasks/machine/task-index.ts',

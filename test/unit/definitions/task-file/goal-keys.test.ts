@@ -48,6 +48,7 @@ test.each([
   ['2:17: invalid id', 'criteria: [{id: a b, text: A}]'],
   ['2:17: `id` must be a name', 'criteria: [{id: [], text: A}]'],
   ['2:12: this criterion has no `text`', 'criteria: [{id: a}]'],
+  ['`area` must be', 'criteria: [{text: A, area: [a]}]'],
   ['`coveredBy` must list names', 'criteria: [{text: A, coveredBy: [[a]]}]'],
   ['quote a sentence that contains ": "', 'criteria: [It prints: hello]'],
   ['2:1: `criteria` has 51 items', `criteria: [${'A,'.repeat(51)}]`],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { planCheck } from '#runs/host/check-task.ts';
+import { planCheck, planRound } from '#runs/host/check-task.ts';
 import type { RunSettings } from '#runs/record/settings.ts';
 import { GoalLog } from '../../../support/tasks/goal-log.ts';
 
@@ -25,4 +25,14 @@ test('it has the commands and restrictions that only tasks state, but not their 
   const worktree = { setup: 'npm ci', verify: 'npm test', directory: 'web', review: {} };
   expect(check).toMatchObject({ sandbox: 'strict', env: { MODE: 'test' }, worktree });
   expect(check.worktree?.testChanges).toBeUndefined();
+});
+
+test.each([
+  { why: 'no area', areas: [undefined], ids: ['check'] },
+  { why: 'one area', areas: ['cli', undefined, 'cli'], ids: ['check'] },
+  { why: 'similar names', areas: ['C++', 'C#'], ids: ['check-c', 'check-c-2'] },
+  { why: 'names that are no ids', areas: ['検索', 'a'.repeat(128)], ids: ['check-area', `check-${'a'.repeat(40)}`] },
+])('the ids of the testers for $why', ({ areas, ids }) => {
+  const criteria = areas.map((area, at) => ({ id: `c${at}`, text: 'It works.', ...(area && { area }) }));
+  expect(planRound({ id: 'check' } as never, { criteria, assumptions: [] }, []).map(({ id }) => id)).toEqual(ids);
 });

@@ -131,3 +131,12 @@ test.each([
   const machine = { agentFile: undefined, cwd: '/', environment: { [NO_SANDBOX]: '1' } };
   expect(await coderAbilities({ ...coders, ...machine })).toMatch(text);
 });
+
+test('a plan keeps its areas, and one with more areas than agents is corrected', async () => {
+  const bench = new PlanningBench(FILES);
+  const inAreas = (...areas: string[]) => areas.map((area, at) => ({ ...COSTS, id: `c${at}`, area }));
+  const answers = [inAreas('a', 'b', 'c'), inAreas('net: euros', 'true', '')].map((criteria) => ({ tasks, criteria }));
+  const { text } = await draftPlan({ ...bench.request(answers), runOptions: { agents: 2 } }, bench.context());
+  const saved = parseTaskFile('plan.yaml', text).runGoal?.criteria;
+  expect(saved?.map(({ area }) => area)).toEqual(['net: euros', 'true', undefined]);
+});

@@ -54,11 +54,17 @@ test('each area adds up to 20 defects to one list, and a concern counts once', (
   const twenty = (area: string) => Array.from({ length: 20 }, (_, at) => defect(`${area}${at}`));
   log.report('x', 'met', { defects: twenty('x'), resolvedConcerns: ['a#1', 'a#2', 'a#3'], uncovered: ['slow'] });
   log.report('y', 'met', { defects: twenty('y'), confirmedConcerns: [['a#1'], ['a#2']], uncovered: ['slow'] });
-  log.report('z', 'met', { defects: [defect('x0', { evidence: 'saw it', concerns: ['a#1'] })] });
+  const severities = [{ finding: 'x0', severity: 'high' }];
+  log.report('z', 'met', { severities, defects: [defect('x0', { evidence: 'saw it', concerns: ['a#1'] })] });
   const { check, isInRepair } = log.goal ?? {};
   expect([isInRepair, check?.defects?.length]).toEqual([true, 40]);
   expect(check?.defects?.[0]).toEqual({ summary: 'x0', evidence: 'ran it\nsaw it', concerns: ['a#1'] });
-  expect(check).toMatchObject({ confirmedConcerns: [['a#2']], resolvedConcerns: ['a#3'], uncovered: ['slow'] });
+  expect(check).toMatchObject({
+    severities,
+    confirmedConcerns: [['a#2']],
+    resolvedConcerns: ['a#3'],
+    uncovered: ['slow'],
+  });
 });
 
 test.each(['met', 'unmet'])('a repair of defects stays only if every area passes: one is %s', (status) => {

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { testerShare } from '#work/attempt/goal/tester-share.ts';
+import { AreaLog } from '../../../../support/tasks/area-log.ts';
+import { REVIEW } from '../../../../support/tasks/evidence.ts';
+
+/** The shares of the latest testers, if task `a` has a concern and covers the criteria `covered`. */
+function sharesOf(log: AreaLog, covered: readonly string[] = []) {
+  const planned = log.run('r').plannedGoal ?? expect.unreachable();
+  const criteria = planned.criteria.map((one) => (covered.includes(one.id) ? { ...one, coveredBy: ['a'] } : one));
+  const reviews = [{ ...REVIEW, concerns: ['Slow.'] }];
+  const tasks = () => [...log.machine.tasks.values()].map((one) => (one.id === 'r/a' ? { ...one, reviews } : one));
+  return log.testers.map((record) => testerShare({ checkout: '/c', goal: { ...planned, criteria }, record, tasks }));
+}
+
+test('each tester gets its criteria and hears of the others, and the first owns the rest', () => {
+  const shares = sharesOf(new AreaLog());
+  expect(shares.map(({ criteria }) => criteria.map(({ id }) => id).join())).toEqual(['c1,c2', 'c3,c4', 'c5']);
+  const [first, second] = shares.map(({ briefing }) => briefing.join('\n'));
+  expect(first).toMatch(/one of 3 testers.*"x".*You also check.*c3 holds.*c5 holds.*RAFT_SLOT/s);
+  expect(second).not.toMatch(/You also check|c3 holds/);
+});
+
+test.each([
+  { why: 'no criterion: the first area', covered: [], counts: [1, 0, 0] },
+  { why: 'one area: only that', covered: ['c3', 'c4'], counts: [0, 1, 0] },
+  { why: 'two areas: both', covered: ['c3', 'c5'], counts: [0, 1, 1] },
+])('who gets the concern of a task that covers $why', ({ counts, covered }) => {
+  expect(sharesOf(new AreaLog(), covered).map(({ concerns }) => concerns.length)).toEqual(counts);
+});
+
+test('after a repair, a tester gets the earlier report on its own area', () => {
+  const log = new AreaLog();
+  for (const area of 'xyz') log.report(area, 'unmet', { uncovered: [area] });
+  log.propose('fix');
+  log.work('fix');
+  log.addRound();
+  log.report('x', 'met', { uncovered: ['new'] });
+  expect(sharesOf(log).map(({ earlier }) => earlier.map(({ uncovered }) => uncovered).join())).toEqual([
+    'new',
+    'y',
+    'z',
+  ]);
+});
