@@ -14,8 +14,6 @@ const SERVICE_COMMAND = /\b(?:docker|podman|systemctl|brew services|psql|created
 const SERVICE_VARIABLE = /(?:^|_)(?:DATABASE|DB|PORT|PGHOST|PGDATABASE|POSTGRES|MYSQL|MONGO|MONGODB|REDIS)(?:_|$)/;
 const LOOPBACK_HOST = /^(?:localhost|127\.[\d.]+|\[::1\])(?::|$)/;
 
-const WAITING = 'waits for its turn, because the testers may share a server or database';
-
 /** Whether the settings of a task name a service that all of its checkouts would use. */
 export function namesSharedService({ env, envFrom = [], sandboxHosts = [], worktree }: TaskRecord['spec']): boolean {
   return (
@@ -37,10 +35,13 @@ export async function prepareInTurn(
   const isShared = namesSharedService(record.spec);
   const isApart = setup === undefined ? !isShared : setup.includes('RAFT_SLOT');
   if (!hasArea(record) || isApart) return checkout.prepare();
+  const cause = isShared
+    ? 'the testers may share a server or database'
+    : 'the setup of another tester may start a server';
   const show = (reason?: string) => showDelay(lease, lease.queueLog(run), { phase: 'setup', reason });
   const turn = await lease.mergeLock.take(lease.signal, {
     path: `.raft-manager/testers/${run}`,
-    onWait: () => show(WAITING),
+    onWait: () => show(`waits for its turn, because ${cause}`),
   });
   await show();
   // A tester that works without the turn has found that `setup` starts no server.
