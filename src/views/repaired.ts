@@ -1,9 +1,13 @@
 /** The problems that reviewers and testers have caught in a run, and that its result no longer has. */
+
 import { oneLine, shortened } from '#base/values/text.ts';
 import type { ReportingTask } from '#consensus/tasks/goal/concerns.ts';
 import { type GoalJson, LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { findingName, type Severity, severityOf } from '#consensus/tasks/goal/severity.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+
+type Task = ReportingTask & Pick<TaskJson, 'role' | 'state'>;
 
 interface RepairedProblem {
   /** Who has caught the problem, such as `parser (reviewer)`. */
@@ -16,10 +20,7 @@ interface RepairedProblem {
 const MAX_TEXT_CHARS = 160;
 
 /** The problems whose repair a later check or review has confirmed: first those of testers, then those of reviewers. */
-export function repairedProblems(
-  goal: GoalJson | undefined,
-  tasks: readonly ReportingTask[],
-): readonly RepairedProblem[] {
+export function repairedProblems(goal: GoalJson | undefined, tasks: readonly Task[]): readonly RepairedProblem[] {
   const kept = tasks.filter(({ abandoned, revertedBy }) => !abandoned && revertedBy === undefined);
   return [...(goal === undefined ? [] : caughtByTesters(goal, kept)), ...kept.flatMap(caughtByReviewer)].map((one) => ({
     ...one,
@@ -29,7 +30,7 @@ export function repairedProblems(
 
 function caughtByTesters(
   { check: latest, criteria, isOutdated }: GoalJson,
-  tasks: readonly ReportingTask[],
+  tasks: readonly Task[],
 ): readonly RepairedProblem[] {
   // A tester that could not try the result says nothing about a defect by leaving it out.
   if (latest === null || isOutdated || criteria.some(({ status }) => status === 'blocked' || status === 'unchecked'))
@@ -39,6 +40,10 @@ function caughtByTesters(
   const repairedAt = tasks
     .filter(({ merged, source, submittedIndex }) => merged && source !== LANDING_SOURCE && submittedIndex < checkedAt)
     .reduce((last, { submittedIndex }) => Math.max(last, submittedIndex), 0);
+  // A tester may reword an unbuilt part, and leaves out one whose task was dropped.
+  const isAllBuilt =
+    !criteria.some(({ isUnbuilt }) => isUnbuilt) &&
+    !tasks.some(({ role, state }) => role === undefined && state === 'cancelled');
   return tasks.flatMap(({ id, result, submittedIndex }) => {
     if (result?.check === undefined || submittedIndex > repairedAt) return [];
     const { criteria: verdicts, defects = [], severities } = result.check;
@@ -49,6 +54,9 @@ function caughtByTesters(
     );
     return [
       ...gone.map(({ summary }) => ({ label, text: summary, severity: severityOf([summary], severities) })),
+      ...verdicts
+        .filter(({ isUnbuilt }) => isUnbuilt && isAllBuilt)
+        .map(({ text }) => ({ label, text: `was not built: ${text}` })),
       ...nowMet.map((criterion) => ({ label, text: `${criterion.id} was unmet: ${criterion.evidence}` })),
     ];
   });

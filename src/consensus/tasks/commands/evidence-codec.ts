@@ -29,7 +29,10 @@ const check = record<goal.GoalCheck>(
     commit: text,
     tree: text,
     criteria: list(
-      record<goal.CriterionVerdict>({ id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text }),
+      record<goal.CriterionVerdict>(
+        { id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text },
+        { isUnbuilt: (value) => value === true },
+      ),
     ),
     uncovered: texts,
     resolvedConcerns: texts,

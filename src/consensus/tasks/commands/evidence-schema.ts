@@ -69,7 +69,15 @@ export const runGoal = z.strictObject({
 const check = z.strictObject({
   commit: objectId,
   tree: objectId,
-  criteria: z.array(criterion.extend({ status: z.enum(CRITERION_STATUSES), evidence: statement })).max(MAX_CRITERIA),
+  criteria: z
+    .array(
+      criterion.extend({
+        status: z.enum(CRITERION_STATUSES),
+        evidence: statement,
+        isUnbuilt: z.literal(true).exactOptional(),
+      }),
+    )
+    .max(MAX_CRITERIA + MAX_EVIDENCE_ITEMS),
   uncovered: firstOf(statement),
   resolvedConcerns: z.array(name),
   defects: firstOf(

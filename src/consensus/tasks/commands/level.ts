@@ -12,6 +12,7 @@ import {
 } from '../goal/goal.ts';
 import { SEVERITY_LEVEL } from '../goal/severity.ts';
 import { withoutSpecification } from '../goal/specification.ts';
+import { unbuiltParts } from '../goal/verdict.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
@@ -130,7 +131,7 @@ function usesLevel10Fields(command: TaskCommand): boolean {
   if (command.kind === 'start-run' && command.plan.goal?.specification !== undefined) return true;
   const { check }: Partial<AgentResult> =
     (command.kind === 'complete' || command.kind === 'fail' ? command.result : undefined) ?? {};
-  return check?.severities !== undefined;
+  return check?.severities !== undefined || unbuiltParts(check).length > 0;
 }
 
 function namesArea(command: TaskCommand): boolean {

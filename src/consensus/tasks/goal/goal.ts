@@ -76,6 +76,8 @@ export interface CriterionVerdict extends Criterion {
   readonly status: (typeof CRITERION_STATUSES)[number];
   /** What the tester ran and saw. */
   readonly evidence: string;
+  /** Present for a part of the goal that has no criterion and was not built. The tester wrote its `text`. From level 10. */
+  readonly isUnbuilt?: true;
 }
 
 /** A way in which the run's own work does not do what the goal says, although no criterion covers it. */
@@ -128,7 +130,7 @@ export interface GoalJson {
    * - `off`: there are no criteria, or the tester is turned off.
    */
   readonly status: 'met' | 'unmet' | 'unchecked' | 'accepted' | 'off';
-  /** The criteria, with the verdicts of `check`. The evidence of an `unchecked` criterion is empty. */
+  /** The criteria with the verdicts of `check`, then its unbuilt parts. The evidence of an `unchecked` criterion is empty. */
   readonly criteria: readonly (Omit<CriterionVerdict, 'status'> & {
     readonly status: CriterionVerdict['status'] | 'unchecked';
   })[];

@@ -6,7 +6,7 @@ import { present } from '#base/values/present.ts';
 import { clip, listText, oneLine } from '#base/values/text.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';
-import { addNote, type Change, putTask } from '../machine/change.ts';
+import { addNote, type Change, putQueue, putTask } from '../machine/change.ts';
 import { taskExhaustion } from '../machine/controls.ts';
 import { isFinal } from '../run/completion.ts';
 import { runExhaustion, tasksOfRun } from '../run/run.ts';
@@ -24,12 +24,13 @@ import { objectedTasks, withObjection, withRequiredReview } from './objection.ts
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
 import { checkRounds, isCheck, roundOf } from './round.ts';
 import { countNotMet, roundsIn, verdictsIn } from './status.ts';
-import { verdictOf } from './verdict.ts';
+import { reportOf, unbuiltParts, verdictOf } from './verdict.ts';
 
 const MAX_LISTED_IDS = 5;
 
 /** Adds a task for the planner if `record`, which has just stopped, is entitled to one. A check needs no `failure`. */
 export function referIfDue(change: Change, record: TaskRecord, failure?: CommandOf<'fail'>): void {
+  discardIncompleteFallback(change, record);
   const { state } = change;
   const { phase, reason } = record;
   const run = state.runs.get(record.runId ?? '');
@@ -43,6 +44,18 @@ export function referIfDue(change: Change, record: TaskRecord, failure?: Command
   const subject = withObjection(change, record);
   if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : failure && needsOtherPlan(subject, failure))) return;
   refer(change, subject, { planner: goal.planner, reason, state: phase.state });
+}
+
+/**
+ * Ends a repair of defects whose check has found an unbuilt part. The result before the repair lacks that part too, so the run
+ * must not return to it and call the goal met.
+ */
+function discardIncompleteFallback(change: Change, record: TaskRecord): void {
+  const merging = change.state.queues.get(record.runId ?? '');
+  if (merging?.fallback === undefined || !isCheck(record)) return;
+  const round = roundOf(record, tasksOfRun(change.state, merging.name));
+  const { fallback: _incomplete, ...ended } = merging;
+  if (round.some((tester) => unbuiltParts(reportOf(tester)).length > 0)) putQueue(change, ended);
 }
 
 type Referral = NonNullable<GoalMarks['referral']>;

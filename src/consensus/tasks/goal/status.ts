@@ -7,17 +7,18 @@ import { bareId, qualifiedId } from '../task/task-id.ts';
 import { type GoalCheck, type GoalJson, isGoalOpen, LANDING_SOURCE, type RunGoal } from './goal.ts';
 import { checkRounds, isCheck, latestCheck, representativeOf } from './round.ts';
 import { isExcerpt } from './specification.ts';
-import { latestReportedRound, verdictOf } from './verdict.ts';
+import { latestReportedRound, unbuiltParts, verdictOf } from './verdict.ts';
 
 /** The most rounds in a row without new work. A target that moves during each of them could keep a run going forever. */
 const MAX_REPEATED_CHECKS = 4;
 
-/** Each criterion with its verdict in `check`. A criterion that was edited since has none. */
+/** Each criterion with its verdict in `check`, then the unbuilt parts. A criterion that was edited since has none. */
 export function verdictsIn(goal: RunGoal, check: GoalCheck | undefined): GoalJson['criteria'] {
-  return goal.criteria.map(({ id, text }) => {
+  const planned: GoalJson['criteria'] = goal.criteria.map(({ id, text }) => {
     const [verdict, other] = check?.criteria.filter((one) => one.id === id && one.text === text) ?? [];
     return verdict === undefined || other !== undefined ? { id, text, status: 'unchecked', evidence: '' } : verdict;
   });
+  return [...planned, ...unbuiltParts(check)];
 }
 
 /** The number of criteria that `check` does not show to be met. */
@@ -42,7 +43,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
   const seen = check?.commit === head ? statusOf(criteria) : 'unchecked';
   // Removing the unmet criteria from the task file must not make a dropped check land.
   const found = seen === 'met' && latestCheck(tasks)?.phase.state === 'cancelled' ? 'unchecked' : seen;
-  const isOff = goal.tester === undefined || criteria.length === 0;
+  const isOff = goal.tester === undefined || goal.criteria.length === 0;
   const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
   return {
     text: goal.text ?? null,

@@ -11,6 +11,11 @@ export function reportOf({ last }: TaskRecord): GoalCheck | undefined {
   return last?.result?.check;
 }
 
+/** The verdicts on the parts of the goal that were not built. */
+export function unbuiltParts(check: GoalCheck | undefined): readonly CriterionVerdict[] {
+  return check?.criteria.filter(({ isUnbuilt }) => isUnbuilt) ?? [];
+}
+
 /** The commits on which the testers have reported. */
 export function commitsOf(round: CheckRound): ReadonlySet<string> {
   return new Set(round.flatMap((tester) => reportOf(tester)?.commit ?? []));

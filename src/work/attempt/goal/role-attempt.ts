@@ -114,7 +114,8 @@ async function questionOf(
     };
   }
   const tree = (await gitIn(checkout.worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
-  return testerQuestion({ ...setting, agent, commit, id: newCallId(), restored: checkout.restored, sandbox, tree });
+  const [{ level }, { restored }] = [options.machine, checkout];
+  return testerQuestion({ ...setting, agent, commit, id: newCallId(), level, restored, sandbox, tree });
 }
 
 async function assignableAgents(spec: TaskSpec, options: AttemptOptions): Promise<readonly AgentDefinition[]> {

@@ -1,4 +1,5 @@
 /** Turns the answer of a tester into the end of its attempt. */
+
 import * as z from 'zod';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { isTruncated } from '#base/shell/output.ts';
@@ -12,11 +13,13 @@ import {
   type GoalCheck,
 } from '#consensus/tasks/goal/goal.ts';
 import { bySeverity, findingName, SEVERITIES } from '#consensus/tasks/goal/severity.ts';
+import { SPECIFICATION_LEVEL } from '#consensus/tasks/goal/specification.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { type CompletedAttempt, type FailedAttempt, parked } from '../outcome.ts';
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
 import type { EarlierFinding } from './earlier-findings.ts';
 import type { RoleQuestion } from './port.ts';
+import { unbuiltVerdicts } from './unbuilt-parts.ts';
 
 const texts = z.array(z.string().trim());
 const verdicts = z.array(z.object({ id: z.string(), status: z.enum(CRITERION_STATUSES), evidence: z.string().trim() }));
@@ -24,7 +27,7 @@ const finding = z.object({
   summary: z.string().trim(),
   evidence: z.string().trim(),
   concerns: texts,
-  status: z.enum(['defect', 'outside-goal', 'resolved']),
+  status: z.enum(['defect', 'unbuilt', 'outside-goal', 'resolved']),
   severity: z.enum(SEVERITIES).optional(),
 });
 const looseFinding = finding.extend({
@@ -69,6 +72,8 @@ export const CHECK_SCHEMA = z.toJSONSchema(
 
 interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
   readonly id: string;
+  /** The level of the log. Below `SPECIFICATION_LEVEL`, an unbuilt part is recorded as a defect. */
+  readonly level: number;
   readonly criteria: readonly Criterion[];
   readonly concerns: readonly Concern[];
   /** The findings that the check keeps unless the answer refers to them. */
@@ -83,7 +88,7 @@ interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
  */
 export function readCheck(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
-  { commit, concerns, criteria, id, inherited = [], whyUnproven, tree }: Asked,
+  { commit, concerns, criteria, id, inherited = [], level, whyUnproven, tree }: Asked,
 ): ReturnType<RoleQuestion['read']> {
   const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
   if (value === undefined && isTruncated(output)) return { errors: [NO_VERDICT_IN_END] };
@@ -110,11 +115,17 @@ export function readCheck(
   };
   const tried = whyUnproven === undefined ? data.findings : [];
   const kept = inherited.filter((earlier) => !tried.some((one) => refersTo(one, earlier)));
+  const findings = data.findings.map(
+    (one): Finding => (one.status === 'unbuilt' && level < SPECIFICATION_LEVEL ? { ...one, status: 'defect' } : one),
+  );
   const outcome = outcomeOf({
     commit,
     tree,
-    criteria: criteria.map(verdictOn).map((one) => ({ ...one, evidence: bounded(one.evidence) })),
-    ...sortFindings(bySeverity([...data.findings, ...kept]), { concerns, whyUnproven }),
+    criteria: [
+      ...criteria.map(verdictOn).map((one) => ({ ...one, evidence: bounded(one.evidence) })),
+      ...unbuiltVerdicts(findings.filter(({ status }) => status === 'unbuilt')),
+    ],
+    ...sortFindings(bySeverity([...findings, ...kept]), { concerns, whyUnproven }),
   });
   return errors.size > 0 && outcome.kind === 'failed' ? { errors: [...errors], fallback: outcome } : outcome;
 }
@@ -188,7 +199,9 @@ export function defectText({ evidence, summary }: Defect): string {
 
 function outcomeOf(check: GoalCheck): CompletedAttempt | FailedAttempt {
   const { criteria, defects = [], uncovered } = check;
-  const open = criteria.filter(({ status }) => status !== 'met').map(({ id, status }) => `${id} is ${status}`);
+  const open = criteria
+    .filter(({ status }) => status !== 'met')
+    .map(({ id, isUnbuilt, status, text }) => (isUnbuilt ? `not built: ${text}` : `${id} is ${status}`));
   const count = `${criteria.length - open.length} of ${criteria.length} criteria met`;
   const passed = defects.length === 0 ? count : `${count}, but with ${counted(defects.length, 'defect')}`;
   const summary = open.length === 0 ? passed : shortened(`${count}: ${open.join(', ')}`, MAX_LINE_CHARS);

@@ -6,6 +6,7 @@ import { asData, asPath } from '#base/values/text.ts';
 import type { Concern } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
+import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { hasShell } from '../../executors/denials.ts';
@@ -18,11 +19,14 @@ import { type EarlierFinding, earlierFindings } from './earlier-findings.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { CHECK_SCHEMA, defectText, readCheck } from './tester-answer.ts';
 import { type TesterShare, testerShare } from './tester-share.ts';
+import { droppedWork } from './unbuilt-parts.ts';
 
 interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> {
   /** The random id in the marker of the verdict; see `markerOf`. */
   readonly id: string;
   readonly agent: ConsultedAgent;
+  /** The level of the log. */
+  readonly level: number;
   readonly sandbox: SandboxPolicy | undefined;
   /** The paths that are as in the base, although the commit has changed them. */
   readonly restored: readonly string[];
@@ -52,6 +56,7 @@ const FIELDS = `Your answer has two fields:
 - "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a plausible use of it fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it.
 - "findings": the problems that you have reproduced, one for each cause. Each has a one-line "summary", as "evidence" the shortest command that shows it with what you saw and expected, as "concerns" the ids of all listed concerns that describe it (the user does not know these ids, so keep them out of texts), a "severity" and a "status". The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner). The status is:
   - "defect": a plausible use of the goal gives a wrong result, also if an author knew of it or the base has it too; or this work has broken a plausible use, can lose data, has a security fault, or takes a shortcut such as a stub or a special case for a test. Up to ${MAX_EVIDENCE_ITEMS} are sent for repair. A wish of your own is no defect.
+  - "unbuilt": the goal explicitly asks for a part that no criterion covers, and the result lacks it altogether. The plan may have missed some, so go through the goal item by item, unless another tester does. The summary names the part. It counts as an unmet criterion. What the user has taken out, or calls optional or future work, is no finding.
   - "outside-goal": any other real problem, such as a remote corner, a fault that the goal does not concern, or code that two tasks wrote twice. It is only shown to the user, and leaves the criteria met.
   - "resolved": a listed concern that does not occur.`;
 
@@ -103,7 +108,9 @@ function earlierCheckParagraphs(commit: string, { concerns, earlier, inherited }
   const block = (intro: string, label: string, items: readonly string[]): readonly string[] =>
     items.length === 0 ? [] : [`${intro}\n${asBlock(label, items.join('\n\n'), { maxChars: MAX_CONCERNS_CHARS })}`];
   const searched = earlier.find((check) => check.commit !== commit);
-  const open = earlier.flatMap(({ criteria }) => criteria.filter(({ status }) => status !== 'met'));
+  const open = earlier.flatMap(({ criteria }) =>
+    criteria.filter(({ isUnbuilt, status }) => status !== 'met' && !isUnbuilt),
+  );
   return [
     ...(searched === undefined
       ? []
@@ -114,6 +121,11 @@ function earlierCheckParagraphs(commit: string, { concerns, earlier, inherited }
       'The earlier check left these criteria open.',
       'earlier verdicts',
       open.map(({ evidence, id, status }) => `${id} was ${status}: ${evidence}`),
+    ),
+    ...block(
+      'The earlier check found these parts unbuilt. Try each, and report it as unbuilt again, with the same summary, unless it works now or the user has taken it out.',
+      'unbuilt parts',
+      earlier.flatMap(unbuiltParts).map(({ evidence, text }) => defectText({ evidence, summary: text })),
     ),
     ...block(
       'An earlier check has reproduced these defects. Try each. Report one only if it remains, with the same summary.',
@@ -149,6 +161,7 @@ function testerMessage(setting: TesterSetting, known: KnownProblems): string {
     goal.assumptions.length > 0 &&
       `${ASSUMPTIONS_NOTICE}\n${asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`)}`,
     ...resultComments(setting.tasks().map(toJson)),
+    ...droppedWork(setting.tasks()),
     untried.length > 0 &&
       `Authors and reviewers have noticed these problems, and later tasks may have fixed some. Try each, and answer it with a finding.\n${asBlock('concerns', listed(untried), { maxChars: MAX_CONCERNS_CHARS })}`,
     ...earlierCheckParagraphs(setting.commit, known),

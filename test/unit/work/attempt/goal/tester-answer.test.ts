@@ -5,6 +5,7 @@ import { keptAnswer } from '#work/executors/agent-result.ts';
 
 const ASKED = {
   id: 'f00',
+  level: 10,
   commit: 'c',
   tree: 't',
   criteria: [{ id: 'a', text: 'It works.' }],

@@ -18,7 +18,7 @@ function textsWith(changes: Partial<TaskRecord>) {
   const goal = log.run('r').plannedGoal ?? expect.unreachable();
   const setting = { checkout: '/checkout', goal, record: log.task('r/replan'), tasks };
   const agent = { executor: { name: 'claude-code' } } as never;
-  const check = { id: 'f00', commit: 'c', tree: 't', agent, sandbox: undefined, restored: [] };
+  const check = { id: 'f00', level: 10, commit: 'c', tree: 't', agent, sandbox: undefined, restored: [] };
   return {
     tester: testerQuestion({ ...setting, ...check }).message,
     planner: replanQuestion(setting, offerOf([])).message,
