@@ -1,11 +1,11 @@
 /** Reads the answer to a goal: a plan that says what success is, questions, or why there is no plan. */
+
 import * as z from 'zod';
 import { present } from '#base/values/present.ts';
 import { areasOf } from '#consensus/tasks/goal/areas.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
 import {
   ANSWER_VALUES,
-  type AnsweredTask,
   findAnswer,
   issueTexts,
   MAX_ANSWER_CHARS,
@@ -18,6 +18,7 @@ import type { ExecutionResult, JsonSchema } from '#work/executors/port.ts';
 import type { GoalSummary } from './goal-plan.ts';
 import { MAX_QUESTIONS } from './messages.ts';
 import type { CheckedAnswer } from './planner.ts';
+import { LIMIT_SHAPE, type LimitedTask } from './task-limits.ts';
 
 const MAX_QUESTION_CHARS = 1_000;
 
@@ -31,9 +32,11 @@ const STRINGS = { type: 'array', items: STRING };
 /** The JSON Schema of the answer to a goal, for clients with structured output. */
 export function goalSchema({
   agents,
+  limitKeys,
   mayAsk,
 }: {
   readonly agents: readonly string[];
+  readonly limitKeys: readonly string[];
   readonly mayAsk: boolean;
 }): JsonSchema {
   const properties = {
@@ -43,7 +46,7 @@ export function goalSchema({
       items: objectSchema({ id: STRING, text: STRING, coveredBy: STRINGS, area: STRING }, ['id', 'text', 'coveredBy']),
     },
     assumptions: STRINGS,
-    tasks: tasksSchema(agents),
+    tasks: tasksSchema(agents, limitKeys),
     ...(mayAsk && { questions: STRINGS }),
     noPlanReason: STRING,
   };
@@ -76,7 +79,7 @@ const answerSchema = z.strictObject(answerShape, 'must be an object such as {"ta
 
 /** A plan as the planner has answered it. The reader of task files has yet to check its ids and lengths. */
 interface AnsweredPlan extends GoalSummary {
-  readonly tasks: readonly AnsweredTask[];
+  readonly tasks: readonly LimitedTask[];
 }
 
 /**
@@ -102,7 +105,7 @@ export function readGoalAnswer(
   if (questions?.length && mayAsk) return { questions };
   if (noPlanReason && !hasTasks) return { noPlanReason };
   if (questions?.length && !hasTasks) return { errors: [CANNOT_ASK], said: questions.join(' ') };
-  const answer = readAnswer({ output, structured: found && { tasks } });
+  const answer = readAnswer({ output, structured: found && { tasks } }, LIMIT_SHAPE);
   return 'errors' in answer ? answer : checkPlan({ ...data, tasks: answer.tasks }, commandIds);
 }
 

@@ -12,6 +12,7 @@ import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import {
   EXECUTOR_NAMES,
   type ExecutorName,
@@ -24,7 +25,8 @@ import { withoutFirstUse } from '#definitions/task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent, lostCriteria } from '#definitions/task-file/run-goal.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { realPathOf } from '#swarm/data-dir/discovery.ts';
+import { joinedSwarmOf, realPathOf } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
 import { runtimeParagraphs } from '#work/attempt/goal/planner-facts.ts';
@@ -36,6 +38,7 @@ import type { ExecutionResult } from '#work/executors/port.ts';
 import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
 import { agentNotices } from '#work/executors/trust/file-trust.ts';
 import { findNamedAgents, searchFor } from '#work/executors/trust/named-agents.ts';
+import { loadCoders } from '#work/executors/trust/role-trust.ts';
 import { checkBranchName } from '#work/git/branches.ts';
 import type { Worktree } from '#work/git/place.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
@@ -59,6 +62,7 @@ import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
 import { projectChoice, readPlan, summaryOf } from './read-plan.ts';
 import { checkedText, type Objective, readObjective, withReplies, withRevision } from './specification.ts';
+import { limitsText, type TaskLimits, taskLimits, withAllowedLimits } from './task-limits.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
 
@@ -318,9 +322,10 @@ async function consult(
   const request = wholeGoal({ specification: objective.specification, text: goal }) ?? '';
   const earlierTasks = plannedTasks(start.text);
   const commandIds = earlierTasks.flatMap(({ id, run }) => (run === undefined ? [] : id));
-  const { agentFile, agents = settings.agents ?? DEFAULT_INSTANCES, ...waivers } = planning.runOptions ?? {};
-  const coders = { agentFile, defaults: { ...settings.defaults, ...waivers }, executor: client.value ?? planner };
+  const { agentFile, agents = settings.agents ?? DEFAULT_INSTANCES, ...overrides } = planning.runOptions ?? {};
+  const coders = { agentFile, defaults: { ...settings.defaults, ...overrides }, executor: client.value ?? planner };
   const offer = await offerAgents(planning, { directory, sandbox: settings.defaults.sandbox });
+  const limits = await limitsOf(planning, { ...coders, directory, others: [...offer.agents, agent.definition] });
   let mayAsk = planning.ask !== undefined && revise === undefined;
   let clarified: Objective | undefined;
   const message = planningMessage({
@@ -328,6 +333,7 @@ async function consult(
     planner,
     mayAsk,
     abilities: await coderAbilities({ ...planning, ...coders }),
+    limits: limitsText(limits),
     runtimes: await runtimeParagraphs(checkout, { environment, setup, signal, verify }),
     agents: offer.paragraphs,
     agentCount: agents,
@@ -340,10 +346,11 @@ async function consult(
     removed: planner === 'claude' ? [] : await removeClientFiles(checkout, cwd),
     ...(revise && { revision: { summary: summaryOf(settings.runGoal), tasks: earlierTasks, text: revise.text } }),
   });
-  const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan> => {
+  const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan & { readonly warnings: readonly string[] }> => {
     const answer = readGoalAnswer(result, { commandIds, mayAsk });
     if (!('plan' in answer)) return answer;
-    const { tasks, ...summary } = answer.plan;
+    const { tasks: answered, ...summary } = answer.plan;
+    const { tasks, warnings } = withAllowedLimits(answered, { ...limits, earlier: earlierTasks });
     const errors = [
       ...assignmentErrors(tasks, offer, (id) => earlierTasks.find((task) => task.id === id)?.agent),
       ...areaErrors(summary, { agents, earlier: settings.runGoal }),
@@ -351,7 +358,7 @@ async function consult(
     if (errors.length > 0) return { errors };
     const changed = withTasks(withKeys(start.text, present({ ...clarified, ...summary })), tasks, model);
     const checked = validate(planning, changed.text);
-    return 'errors' in checked ? checked : { plan: changed };
+    return 'errors' in checked ? checked : { plan: { ...changed, warnings } };
   };
   const ask = async (questions: readonly string[]): Promise<string> => {
     mayAsk = false;
@@ -361,7 +368,7 @@ async function consult(
   };
   const format = {
     rules: PLANNING_RULES,
-    schema: goalSchema({ agents: offer.names, mayAsk }),
+    schema: goalSchema({ agents: offer.names, limitKeys: limits.raisable, mayAsk }),
     textFormat: TEXT_FORMAT,
   };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
@@ -371,10 +378,35 @@ async function consult(
   const envFrom = isCustomExecutor(planner) ? (planning.projectKeys.envFrom ?? []) : [];
   const asked = { ...format, ...conversation, envFrom, ask, onSpent };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...asked });
-  for (const { id, keys } of changed.dropped)
-    warn(`the revision removed task ${id}, and with it your ${keys.join(', ')}`);
+  const lost = changed.dropped.map(
+    ({ id, keys }) => `the revision removed task ${id}, and with it your ${keys.join(', ')}`,
+  );
+  for (const warning of [...lost, ...changed.warnings]) warn(warning);
   const usage = totalOf(start.usage, used);
   return { ...start, text: changed.text, planner, ...present({ usage }) };
+}
+
+interface PlannedWorkers extends Pick<TaskFile, 'defaults'>, Pick<Consulted, 'directory'> {
+  readonly executor: string;
+  /** The agents besides the coders that may work with the limits of a task. */
+  readonly others: readonly AgentDefinition[];
+}
+
+/** The limits of the tasks, from the plan's settings, the agent files, and the options with which this machine has joined a swarm. */
+async function limitsOf(
+  { cwd, environment, project, runOptions }: Planning,
+  { defaults, directory = '', executor, others }: PlannedWorkers,
+): Promise<TaskLimits> {
+  const coders = await loadCoders(runOptions?.agentFile, {
+    directory: join(await findRepository(cwd), directory),
+    environment,
+  });
+  const joined = joinedSwarmOf(project);
+  return taskLimits({
+    agents: [...coders, ...others],
+    executor,
+    settings: [defaults, joined ? loadRoster(joined) : {}],
+  });
 }
 
 /** The trusted agents that tasks with these settings can name. */
@@ -384,14 +416,15 @@ async function offerAgents(
     directory = '',
     sandbox = 'off',
   }: { readonly directory: string | undefined; readonly sandbox: SandboxMode | undefined },
-): Promise<AgentOffer> {
+): Promise<AgentOffer & { readonly agents: readonly AgentDefinition[] }> {
   const task = { sandbox, worktree: { directory } };
-  const offer = offerOf((await findNamedAgents(searchFor(task, { environment, workspace: cwd }))).trusted(task));
+  const agents = (await findNamedAgents(searchFor(task, { environment, workspace: cwd }))).trusted(task);
+  const offer = offerOf(agents);
   if (offer.omitted.length > 0) {
     const limit = `its list of trusted agents is limited to ${MAX_OFFER_CHARS} characters`;
     warn(`the planner cannot assign ${listText(offer.omitted, 5)}, because ${limit}; you can add \`agent\` to a task`);
   }
-  return offer;
+  return { ...offer, agents };
 }
 
 /**

@@ -27,7 +27,9 @@ export interface GoalRequest extends PlanningKeys {
   /** The executor of the planner, also during the run. Default: that of the project's `planner`, or else of the tasks. */
   readonly planner?: ExecutorName;
   /** Options of the run that the file does not record, but that decide how many agents it has and what they may do. */
-  readonly runOptions?: Fields<'agents' | 'checkChanges' | 'testChanges'> & { readonly agentFile?: readonly string[] };
+  readonly runOptions?: Fields<'agents' | 'checkChanges' | 'maxTurns' | 'testChanges'> & {
+    readonly agentFile?: readonly string[];
+  };
   /** The parent directory of the planner's checkout. Default: that of a run's worktrees. */
   readonly worktrees?: string;
   /** The name of the task file in its comments and in messages. Default: `plan.yaml`. */

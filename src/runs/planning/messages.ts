@@ -35,6 +35,8 @@ export interface PlanningBrief {
   readonly planner: string;
   /** What the agents of the tasks may do. */
   readonly abilities: string;
+  /** The paragraph about the limits of a task; see `limitsText`. */
+  readonly limits: string;
   /** The paragraphs about the versions of the project's runtimes; see `runtimeParagraphs`. */
   readonly runtimes: readonly string[];
   /** The paragraphs of an `AgentOffer`. */
@@ -94,6 +96,7 @@ export function planningMessage(brief: PlanningBrief): string {
         ]),
     ...(revision === undefined ? [] : revisionLines(revision)),
     CONTENT,
+    brief.limits,
     ...brief.agents,
     mayAsk ? MAY_ASK : `No one is available to answer questions. ${ASSUME}`,
   ].join('\n\n');
@@ -113,8 +116,8 @@ function costOfSplitting({ agentCount, verify, verifyMs }: PlanningBrief): strin
 }
 
 function revisionLines({ summary, tasks, text }: NonNullable<PlanningBrief['revision']>): readonly string[] {
-  const prompts = tasks.flatMap(({ acceptance, agent, dependsOn, files, id, prompt, run, title }) =>
-    run === undefined ? present({ id, title, agent, prompt, acceptance, dependsOn, files }) : [],
+  const prompts = tasks.flatMap(({ acceptance, agent, dependsOn, files, id, maxTurns, prompt, run, timeout, title }) =>
+    run === undefined ? present({ id, title, agent, prompt, acceptance, dependsOn, files, timeout, maxTurns }) : [],
   );
   const commands = tasks.flatMap(({ dependsOn, id, run }) =>
     run === undefined ? [] : present({ id, run, dependsOn }),

@@ -9,10 +9,10 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { withCommentGaps } from '#definitions/task-file/cut-text.ts';
 import { keysOf, writeKeys } from '#definitions/task-file/fields.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
-import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { GoalRequest, PlanningKeys } from './goal-plan.ts';
-import type { PlannedTask } from './planned-task.ts';
+import { LIMIT_KEYS, type PlannedTask } from './planned-task.ts';
+import type { LimitedTask } from './task-limits.ts';
 import { editableYaml, textNode, yamlText } from './yaml-text.ts';
 
 export interface PlanSettings extends PlanningKeys, Pick<GoalRequest, 'executor'> {
@@ -116,7 +116,7 @@ export interface ChangedPlan {
  * The task file `text` with `tasks` in place of its prompts. Commands stay, and so do the other keys and the comments of a
  * task with the same id. New tasks get `model`, by default the one that all tasks have.
  */
-export function withTasks(text: string, tasks: readonly AnsweredTask[], model?: string): ChangedPlan {
+export function withTasks(text: string, tasks: readonly LimitedTask[], model?: string): ChangedPlan {
   const document = editableYaml(text);
   const { entries, list } = tasksIn(document);
   const prompts = entries.filter((entry) => !entry.has('run'));
@@ -144,7 +144,7 @@ export function withTasks(text: string, tasks: readonly AnsweredTask[], model?: 
   return { text: withCommentGaps({ before: text, after: yamlText(document) }), dropped };
 }
 
-function update(entry: YAMLMap, task: AnsweredTask): void {
+function update(entry: YAMLMap, task: LimitedTask): void {
   for (const key of PLANNER_KEYS) {
     const value = task[key];
     const before = typeof value === 'string' ? textAt(entry, key) : textsAt(entry, key);
@@ -152,6 +152,7 @@ function update(entry: YAMLMap, task: AnsweredTask): void {
     if (value.length === 0) entry.delete(key);
     else replace(entry, key, nodeFor(key, value));
   }
+  for (const key of LIMIT_KEYS) if (task[key] !== undefined) replace(entry, key, new Scalar(task[key]));
 }
 
 function nodeFor(key: (typeof PLANNER_KEYS)[number], value: string | readonly string[]): Node {
@@ -203,10 +204,19 @@ export function plannedTasks(text: string): readonly PlannedTask[] {
   return tasksIn(editableYaml(text)).entries.map((entry) => {
     const [id = '', title = id, prompt = ''] = ['id', 'title', 'prompt'].map((key) => textAt(entry, key));
     const [agent, run, setup, verify] = ['agent', 'run', 'setup', 'verify'].map((key) => textAt(entry, key));
+    const [timeout, maxTurns] = LIMIT_KEYS.map((key) => textAt(entry, key));
     const acceptance = textsAt(entry, 'acceptance');
     const dependsOn = textsAt(entry, 'dependsOn');
     const files = textsAt(entry, 'files');
-    return { id, title, prompt, acceptance, dependsOn, files, ...present({ agent, run, setup, verify }) };
+    return {
+      id,
+      title,
+      prompt,
+      acceptance,
+      dependsOn,
+      files,
+      ...present({ agent, maxTurns, run, setup, timeout, verify }),
+    };
   });
 }
 

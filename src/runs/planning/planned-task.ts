@@ -28,7 +28,13 @@ export interface PlannedTask {
   readonly run?: string;
   readonly setup?: string;
   readonly verify?: string;
+  /** The task's own limits, as the file has them. */
+  readonly timeout?: string;
+  readonly maxTurns?: string;
 }
+
+/** The limits that the planner may raise for a task. */
+export const LIMIT_KEYS = ['timeout', 'maxTurns'] as const;
 
 /** Lists the agent's hook scripts with their phases, in the order in which they run. */
 export function hooksOf({ hooks }: AgentAssignment): readonly (readonly [phase: string, script: string])[] {

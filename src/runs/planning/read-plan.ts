@@ -14,6 +14,7 @@ import { loadProjectFile } from '../config/project-file.ts';
 import { stagesOf } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
 import { resolveNamedAgents } from '../submit/named-agents.ts';
+import { softBudgetWarnings } from './delivery.ts';
 import type { GoalPlan, GoalSummary, PlanDraft } from './goal-plan.ts';
 import { plannedTasks } from './plan-file.ts';
 import type { AgentAssignment } from './planned-task.ts';
@@ -32,7 +33,8 @@ export async function readPlan(
   const project = (await loadProjectFile({ cwd, environment }))?.keys ?? {};
   const file = parseTaskFile(name, text, { project });
   const { defaults, executor, into, pr, runGoal, tasks, warnings } = file;
-  for (const warning of warnings) warn(warning);
+  const budget = { hardBudget: file.hardBudget, limit: file.budgetUsd ?? file.budgetTokens };
+  for (const warning of [...warnings, ...softBudgetWarnings(runGoal, budget)]) warn(warning);
   const choiceOf = (what: DetectedSetting['what'], value: string | null): DetectedSetting =>
     [...earlier, projectChoice(what, project)].find((one) => one?.what === what && one.value === value) ?? {
       what,

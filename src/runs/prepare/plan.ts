@@ -5,6 +5,7 @@ import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
 import { workingTreesAround } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
+import { listText } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { Succession } from '#consensus/tasks/run/succession.ts';
@@ -230,10 +231,18 @@ function hardBudgetOf(
   return { hardBudget: true, isHardInRoster: (given.budgetUsd ?? given.budgetTokens) !== undefined };
 }
 
-function warningsOf({ runGoal, tasks, topLevel, warnings }: TaskFile, { tester }: PlanOptions): readonly string[] {
+function warningsOf(
+  { runGoal, tasks, topLevel, warnings }: TaskFile,
+  { maxTurns = Infinity, tester }: PlanOptions,
+): readonly string[] {
+  // A planner may have written these limits before the user chose the option.
+  const longer = tasks.filter((task) => (task.maxTurns ?? 0) > maxTurns).map(({ id }) => id);
   const isTesterIdle = (tester ?? topLevel.tester) && runGoal?.tester === undefined;
   return warnings.concat(
     secretWarning(tasks) ?? [],
+    longer.length > 0
+      ? `--max-turns does not lower the \`maxTurns\` of ${listText(longer, 5)}; edit the task file for that`
+      : [],
     isTesterIdle ? 'no tester runs, because the plan has no `criteria`' : [],
   );
 }

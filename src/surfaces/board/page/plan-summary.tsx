@@ -1,7 +1,7 @@
 /** What a plan would achieve and run: its criteria, its client, its commands, and its tasks in order. */
 
 import type { JSX } from 'preact';
-import { type AgentAssignment, hooksOf, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
+import { type AgentAssignment, hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import type { DraftedPlan } from '../plan-wire.ts';
 import { cost, visible } from './format.ts';
 import { GoalList } from './goal.tsx';
@@ -66,7 +66,7 @@ function assignmentText(assignment: AgentAssignment): string {
 
 function Task({ task }: { task: PlannedTask }): JSX.Element {
   const { acceptance, agent, assignment, dependsOn, files, id, prompt, title } = task;
-  const commands = (['setup', 'run', 'verify'] as const).filter((key) => task[key] !== undefined);
+  const settings = (['setup', 'run', 'verify', ...LIMIT_KEYS] as const).filter((key) => task[key] !== undefined);
   return (
     <details>
       <summary>
@@ -75,7 +75,7 @@ function Task({ task }: { task: PlannedTask }): JSX.Element {
           ({id}
           {dependsOn.length > 0 && `, after ${dependsOn.join(', ')}`})
         </span>
-        {commands.map((key) => (
+        {settings.map((key) => (
           <code key={key}>{visible(`${key}: ${task[key]}`)}</code>
         ))}
         {agent !== undefined && (

@@ -201,7 +201,7 @@ async function draft(
 ): Promise<GoalPlan> {
   const show = planningProgress();
   const { executor = flags.worker?.[0], model, out, planner, plannerTimeout: timeoutMs, worktrees } = flags;
-  const { agentFile, agents, checkChanges, testChanges, worker } = flags;
+  const { agentFile, agents, checkChanges, maxTurns, testChanges, worker } = flags;
   const interrupts = new Interrupts();
   try {
     return await draftPlan(
@@ -209,7 +209,7 @@ async function draft(
         ...request,
         ...present({ executor, model, out, planner, timeoutMs, worktrees }),
         ...(hasTerminal(flags) && !flags.yes && !flags.json && { ask: askQuestions }),
-        runOptions: present({ agentFile, agents: worker?.length ?? agents, checkChanges, testChanges }),
+        runOptions: present({ agentFile, agents: worker?.length ?? agents, checkChanges, maxTurns, testChanges }),
         stdin: process.stdin,
         signal: interrupts.signal,
         onEvent: (event) => (event.type === 'warning' && deferred.includes(event.text) ? undefined : show(event)),

@@ -5,7 +5,7 @@ import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
-import { hooksOf, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
+import { hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import { requestName } from '#views/request-name.ts';
 import { type Column, pad, type TableOptions, table, width } from './table.ts';
 import { wrapLines } from './wrap.ts';
@@ -28,7 +28,7 @@ export function planLines(plan: GoalPlan, settings: readonly Setting[], options:
     ...taskLines(plan, options),
     '',
     ...choiceLines(plan.choices),
-    ...ownCommandLines(plan),
+    ...ownSettingLines(plan),
     ...assignmentLines(plan),
     ...settingLines(settings),
   ];
@@ -95,11 +95,11 @@ function taskLines(
   return wide.every((line) => width(line) <= columns) ? wide : table(rows, NARROW_COLUMNS, style);
 }
 
-/** The commands that single tasks have in addition to those of the file, or instead. */
-function ownCommandLines({ choices, tasks }: GoalPlan): readonly string[] {
+/** The commands and limits that single tasks have in addition to those of the file, or instead. */
+function ownSettingLines({ choices, tasks }: GoalPlan): readonly string[] {
   return settingLines(
     tasks.flatMap((task) =>
-      (['setup', 'run', 'verify'] as const).flatMap((key): Setting[] => {
+      (['setup', 'run', 'verify', ...LIMIT_KEYS] as const).flatMap((key): Setting[] => {
         const command = task[key];
         const isOwn = command !== undefined && !choices.some(({ value, what }) => what === key && value === command);
         return isOwn ? [[key, `${visibleCommand(command)}  (only task ${task.id})`]] : [];

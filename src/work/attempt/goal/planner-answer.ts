@@ -24,10 +24,15 @@ const TASK_PROPERTIES = Object.fromEntries(
   }),
 );
 
-/** The JSON schema of `tasks` in the structured output. `agents`: the names that the planner may assign. */
-export function tasksSchema(agents: readonly string[]): object {
+/**
+ * The JSON schema of `tasks` in the structured output. `agents` are the names that the planner may assign, and `optionalKeys`
+ * further keys with text.
+ */
+export function tasksSchema(agents: readonly string[], optionalKeys: readonly string[] = []): object {
   const { agent: _agent, ...withoutAgent } = TASK_PROPERTIES;
-  return { type: 'array', items: objectSchema(agents.length === 0 ? withoutAgent : TASK_PROPERTIES) };
+  const required = agents.length === 0 ? withoutAgent : TASK_PROPERTIES;
+  const optional = Object.fromEntries(optionalKeys.map((key) => [key, { type: 'string' }]));
+  return { type: 'array', items: objectSchema({ ...required, ...optional }, Object.keys(required)) };
 }
 
 const text = z
@@ -63,17 +68,17 @@ function answerSchemaOf(name: KeyOf<'planner'>): z.ZodType {
 }
 
 const taskShape = Object.fromEntries(keysOf('planner').map((name) => [name, answerSchemaOf(name)]));
-const taskSchema = z.strictObject(taskShape, 'must be an object').transform((task) => task as AnsweredTask);
 
-const planSchema = z.strictObject(
-  {
-    tasks: z
-      .array(taskSchema, 'must be a list of tasks')
-      .min(1, 'is empty')
-      .max(MAX_PLANNED_TASKS, `has more than ${MAX_PLANNED_TASKS} tasks; combine some of them`),
-  },
-  'must be an object such as {"tasks": [...]}',
-);
+function planSchema(shape: z.ZodRawShape) {
+  const tasks = z
+    .array(
+      z.strictObject(shape, 'must be an object').transform((task) => task as AnsweredTask),
+      'must be a list of tasks',
+    )
+    .min(1, 'is empty')
+    .max(MAX_PLANNED_TASKS, `has more than ${MAX_PLANNED_TASKS} tasks; combine some of them`);
+  return z.strictObject({ tasks }, 'must be an object such as {"tasks": [...]}');
+}
 
 /** A task with only the keys that a planner may set. The task file's reader has yet to check ids and dependencies. */
 export type AnsweredTask = { readonly id: string } & {
@@ -87,17 +92,24 @@ export type PlannerAnswer = ({ readonly tasks: readonly AnsweredTask[] } | { rea
 
 export const TOO_LONG = `the answer has more than ${MAX_ANSWER_CHARS} characters; use fewer tasks or shorter prompts`;
 
-/** The tasks in the structured output, or else in the last JSON object of the message that has the key `tasks`. */
-export function readAnswer({ output, structured }: Pick<ExecutionResult, 'output' | 'structured'>): PlannerAnswer {
+/**
+ * The tasks in the structured output, or else in the last JSON object of the message that has the key `tasks`. They may also
+ * have the keys of `extraShape`.
+ */
+export function readAnswer(
+  { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
+  extraShape: z.ZodRawShape = {},
+): PlannerAnswer {
   const found = structured === undefined ? findAnswer(output, 'tasks') : { value: structured };
   if (!('value' in found) && isTruncated(output)) return { errors: [TOO_LONG] };
   if ('error' in found) return { errors: [found.error], said: output };
   if (JSON.stringify(found.value).length > MAX_ANSWER_CHARS) return { errors: [TOO_LONG] };
-  const { data, error } = planSchema.safeParse(found.value);
+  const shape = { ...taskShape, ...extraShape };
+  const { data, error } = planSchema(shape).safeParse(found.value);
   if (data !== undefined) return data;
   const isEmpty = error.issues.some(({ code, path }) => code === 'too_small' && path.length === 1);
   return {
-    errors: issueTexts(error, { answer: ['tasks'], item: keysOf('planner') }),
+    errors: issueTexts(error, { answer: ['tasks'], item: Object.keys(shape) }),
     ...(isEmpty && { said: output }),
   };
 }

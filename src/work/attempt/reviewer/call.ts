@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto';
 import { isAbsolute, join, posix } from 'node:path';
+import { DEFAULT_REVIEW_TIMEOUT_MS } from '#base/limits/tasks.ts';
 import { rm } from '#base/shell/files.ts';
-import type { Millis } from '#base/values/ids.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { microsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
@@ -29,7 +29,6 @@ import { VERDICT_SCHEMA } from './verdict.ts';
 /** The longest diff in a reviewer's message: about 25,000 tokens. */
 const MAX_DIFF_CHARS = 96 * 1024;
 const MAX_REVISION_CHARS = 32 * 1024;
-const DEFAULT_TIMEOUT_MS: Millis = 30 * 60_000;
 
 /** The settings that all calls of the reviewer in one attempt share. */
 export interface CallSetting {
@@ -137,7 +136,7 @@ async function executionOf(
     checkpoint: { load: async () => undefined, save: ({ usage }) => onUsage(usage) },
     ...(history && { history: transcriptOnly(history) }),
     // The timeout of a command says nothing about how long a model needs.
-    timeoutMs: (task.isPrompt === true ? task.timeoutMs : undefined) ?? DEFAULT_TIMEOUT_MS,
+    timeoutMs: (task.isPrompt === true ? task.timeoutMs : undefined) ?? DEFAULT_REVIEW_TIMEOUT_MS,
     signal,
     onOutput,
   };

@@ -1,5 +1,6 @@
 import { AND_RESTART } from '#base/errors/reasons.ts';
 import { RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
+import { DEFAULT_MAX_TURNS } from '#base/limits/tasks.ts';
 import { afterAwake } from '#base/shell/awake-timer.ts';
 import { OutputTail } from '#base/shell/output.ts';
 import { isBound } from '#consensus/tasks/task/usage.ts';
@@ -37,9 +38,6 @@ export interface ClaudeOptions extends Partial<Omit<ModelClientOptions, 'environ
 const READER = { reservations: 'tools' } as const;
 
 const DEFAULTS = { requestTimeoutMs: 120_000, idleTimeoutMs: 120_000 } as const;
-
-/** The turn limit of a task that has none of its own. A conversation that reaches it is probably looping. */
-const DEFAULT_MAX_TURNS = 100;
 
 /** Runs tasks with the Messages API: one conversation with tools for each task, saved after each turn. */
 export function createClaudeExecutor(options: ClaudeOptions): Executor {

@@ -12,6 +12,7 @@ const MESSAGE = planningMessage({
   removed: [],
   planner: 'claude-code',
   abilities: '',
+  limits: '',
   runtimes: [],
   agents: [],
   mayAsk: false,

@@ -1,0 +1,83 @@
+import { expect, test } from 'vitest';
+import { deliveryWarnings } from '#runs/planning/delivery.ts';
+import { draftPlan } from '#runs/planning/draft.ts';
+import { plannedTasks } from '#runs/planning/plan-file.ts';
+import { readPlan } from '#runs/planning/read-plan.ts';
+import { savePlan } from '#runs/planning/save.ts';
+import { limitsText, taskLimits, withAllowedLimits } from '#runs/planning/task-limits.ts';
+import { planRun } from '#runs/prepare/plan.ts';
+import { planLines } from '#surfaces/cli/view/plan.ts';
+import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
+import { PlanningBench } from '../../../support/runs/planning.ts';
+import { writeAllowed } from '../../../support/runs/project-file.ts';
+
+const LARGE = { id: 'all', prompt: 'Build it.', timeout: '3h', maxTurns: 400 };
+const FILES = { 'a.txt': '' };
+
+test('the limits of a large task are corrected, shown, and reach the run', async () => {
+  const bench = new PlanningBench(FILES);
+  const warnings: string[] = [];
+  const context = { ...bench.context(), warn: (text: string) => warnings.push(text) };
+  const tasks = [LARGE, { id: 'small', prompt: 'Fix it.', timeout: '', maxTurns: null }];
+  const answers = [{ tasks: [{ ...LARGE, timeout: 'long' }] }, { tasks, criteria: [{ id: 'c', text: 'It works.' }] }];
+  const plan = await draftPlan(bench.request(answers), context);
+  expect(bench.read('prompt-2')).toMatch(/after 1 h, and a reviewer after 30 min.*`timeout` must be/s);
+  expect(planLines(plan, [], {}).join('\n')).toMatch(/^timeout +3h +\(only task all\)\nmaxTurns +400 /m);
+
+  const { file: path } = savePlan(plan.text, { path: 'plan.yaml' }, context);
+  const run = await planRun({ path }, { ...BOOTSTRAP_DEFAULTS, budgetTokens: 1_000, maxTurns: 20 }, context);
+  expect(run.tasks.flatMap(({ maxTurns, timeoutMs }) => [timeoutMs, maxTurns])).toEqual([
+    10_800_000,
+    400,
+    undefined,
+    undefined,
+  ]);
+  expect(warnings.join()).toContain('--max-turns does not lower the `maxTurns` of all;');
+  expect(deliveryWarnings(run).join()).toContain('before any tester starts');
+});
+
+test.each([
+  { why: 'the project file', project: 'timeout: 10m\n', refused: 'timeout' },
+  { why: 'an option', runOptions: { maxTurns: 20 }, refused: 'maxTurns' },
+  {
+    why: "the coder's file",
+    files: { '.claude/agents/coder.md': '---\nname: coder\ndescription: Ours\nmaxTurns: 20\n---\nCode.\n' },
+    refused: 'maxTurns',
+  },
+])('the planner cannot raise a limit of $why', async ({ files = FILES, project, refused, runOptions = {} }) => {
+  const bench = new PlanningBench(files);
+  if (project !== undefined) await writeAllowed(bench.repository.top, project);
+  const plan = await draftPlan({ ...bench.request([{ tasks: [LARGE] }]), runOptions }, bench.context());
+  expect(bench.read('prompt-1')).toContain('which you cannot raise');
+  expect(['timeout', 'maxTurns'].filter((key) => !plan.text.includes(`${key}:`))).toEqual([refused]);
+  expect(bench.events).toContainEqual({ type: 'warning', text: expect.stringContaining(`asked for \`${refused}:`) });
+});
+
+test.each([
+  { why: 'less than the default', id: 'new', timeout: '600', written: undefined, warned: 0 },
+  { why: 'the same as before', id: 'old', timeout: '2h', written: undefined, warned: 0 },
+  { why: 'more than before', id: 'old', timeout: '3h', written: undefined, warned: 1 },
+  { why: 'more under another id', id: 'new', timeout: '3h', written: undefined, warned: 1 },
+  { why: 'as much under another id', id: 'new', timeout: '120m', written: '120m', warned: 0 },
+])('a revision asks for $why', ({ id, timeout, warned, written }) => {
+  const earlier = plannedTasks('tasks: [{id: old, prompt: p, timeout: 2h}]');
+  const { tasks, warnings } = withAllowedLimits([{ id, timeout }], { earlier, fixed: {} });
+  expect([tasks[0]?.timeout, warnings.length]).toEqual([written, warned]);
+});
+
+test('only the executor `claude` has a default of turns to raise', () => {
+  const texts = ['claude', 'codex'].map((executor) => limitsText(taskLimits({ agents: [], executor, settings: [] })));
+  expect(texts.map((text) => text.includes('100 turns'))).toEqual([true, false]);
+});
+
+test.each([
+  { keys: 'budgetUsd: 5', warned: 1 },
+  { keys: 'budgetUsd: 5, hardBudget: true', warned: 0 },
+  { keys: 'budgetTokens: 5, tester: false', warned: 0 },
+  { keys: 'agents: 1', warned: 0 },
+])('a plan with $keys has $warned warnings about its budget', async ({ keys, warned }) => {
+  const text = `{${keys}, executor: claude, workspace: worktree, criteria: [It works.], tasks: [{id: a, prompt: p}]}`;
+  const warnings: string[] = [];
+  await readPlan({ text }, 'plan.yaml', { ...new PlanningBench(FILES).context(), warn: (one) => warnings.push(one) });
+  expect(warnings).toHaveLength(warned);
+});
