@@ -28,13 +28,9 @@ import { isSandboxFailure, STRICT_CAUSE } from '../sandbox-failure.ts';
 import { omittedCommands } from './omitted-commands.ts';
 import { codexPermissions, WORKSPACE_WRITE } from './permissions.ts';
 import { readCodexSettings } from './settings.ts';
+import { strictSchemaText } from './strict-schema.ts';
 
 const SCHEMA_FILE = 'schema.json';
-
-/** Adapts a schema to OpenAI's strict mode, which allows neither optional nor undeclared properties. */
-function strictSchema(schema: NonNullable<ClientCall['schema']>): object {
-  return { ...schema, required: Object.keys(schema.properties ?? {}), additionalProperties: false };
-}
 
 const CONFINED_CAUSE =
   'it failed in the sandbox, and Codex cannot run a single command outside it; allow a host with --sandbox-host, or use another executor';
@@ -82,7 +78,7 @@ export const codex: AgentClient = {
         '-',
       ],
       input: promptWithRules(execution, session, readerOf(schema)),
-      ...(schema && { files: { [SCHEMA_FILE]: JSON.stringify(strictSchema(schema)) } }),
+      ...(schema && { files: { [SCHEMA_FILE]: strictSchemaText(schema) } }),
       // Codex reports the reset time of a usage limit in local time.
       environment: { TZ: 'UTC' },
     };
