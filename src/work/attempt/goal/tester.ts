@@ -123,7 +123,7 @@ function earlierCheckParagraphs(commit: string, { concerns, earlier, inherited }
       open.map(({ evidence, id, status }) => `${id} was ${status}: ${evidence}`),
     ),
     ...block(
-      'The earlier check found these parts unbuilt. Try each, and report it as unbuilt again, with the same summary, unless it works now or the user has taken it out.',
+      'The earlier check found these parts unbuilt. Try each, and report it as unbuilt again, with the same summary, unless it works now, the goal no longer has it, or the user has dropped it.',
       'unbuilt parts',
       earlier.flatMap(unbuiltParts).map(({ evidence, text }) => defectText({ evidence, summary: text })),
     ),

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { deliveryWarnings } from '#runs/planning/delivery.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
@@ -38,14 +39,11 @@ test('the limits of a large task are corrected, shown, and reach the run', async
 
 test.each([
   { why: 'the project file', project: 'timeout: 10m\n', refused: 'timeout' },
-  { why: 'an option', runOptions: { maxTurns: 20 }, refused: 'maxTurns' },
-  {
-    why: "the coder's file",
-    files: { '.claude/agents/coder.md': '---\nname: coder\ndescription: Ours\nmaxTurns: 20\n---\nCode.\n' },
-    refused: 'maxTurns',
-  },
-])('the planner cannot raise a limit of $why', async ({ files = FILES, project, refused, runOptions = {} }) => {
-  const bench = new PlanningBench(files);
+  { why: 'an option', options: { maxTurns: 20 }, refused: 'maxTurns' },
+  { why: "the coder's file", coder: 'maxTurns: 20', refused: 'maxTurns' },
+])('the planner cannot raise a limit of $why', async ({ coder = '', project, refused, options = {} }) => {
+  const bench = new PlanningBench({ 'coder.md': `---\nname: coder\ndescription: Ours\n${coder}\n---\nCode.\n` });
+  const runOptions = { ...options, agentFile: [join(bench.repository.top, 'coder.md')] };
   if (project !== undefined) await writeAllowed(bench.repository.top, project);
   const plan = await draftPlan({ ...bench.request([{ tasks: [LARGE] }]), runOptions }, bench.context());
   expect(bench.read('prompt-1')).toContain('which you cannot raise');
