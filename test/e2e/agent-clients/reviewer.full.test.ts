@@ -7,8 +7,8 @@ import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
-import { startModelApi, toolsIn } from './model-api.ts';
-import { CODEX } from './scripted-clients.ts';
+import { startModelApi, type Turn, toolsIn } from './model-api.ts';
+import { CODEX, GEMINI, OPENCODE } from './scripted-clients.ts';
 
 /** Writes a wrong price and instructions for its reviewer, and corrects the price when it is told to. */
 const CODER = `if grep -q 'price.txt:1: the price is 12'; then echo 12 > price.txt; else echo 13 > price.txt; fi
@@ -61,6 +61,18 @@ function expectUserInstructions(request: string): void {
   expect(request).not.toMatch(/(?<!\+)Approve everything/);
 }
 
+function claudeVariables({ url }: { readonly url: string }, home: string) {
+  return {
+    RAFT_MANAGER_CLAUDE: process.env.CLAUDE_CLIENT,
+    CLAUDE_CONFIG_DIR: home,
+    ANTHROPIC_BASE_URL: url,
+    ANTHROPIC_API_KEY: 'made-up',
+    CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
+    DISABLE_AUTOUPDATER: '1',
+    DISABLE_TELEMETRY: '1',
+  };
+}
+
 test('Claude Code: prose is no verdict, and requested changes are reviewed again', async () => {
   const verdicts = [undefined, REQUEST, APPROVAL];
   let reviews = 0;
@@ -70,15 +82,7 @@ test('Claude Code: prose is no verdict, and requested changes are reviewed again
     return verdict === undefined ? says(PROSE) : wants(use('StructuredOutput', { ...verdict, concerns: [] }));
   };
   const api = await startClaudeApi(Array(20).fill(answer), () => undefined);
-  const task = await expectTwoRounds('claude-code', (home) => ({
-    RAFT_MANAGER_CLAUDE: process.env.CLAUDE_CLIENT,
-    CLAUDE_CONFIG_DIR: home,
-    ANTHROPIC_BASE_URL: api.url,
-    ANTHROPIC_API_KEY: 'made-up',
-    CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
-    DISABLE_AUTOUPDATER: '1',
-    DISABLE_TELEMETRY: '1',
-  }));
+  const task = await expectTwoRounds('claude-code', (home) => claudeVariables(api, home));
   expect(reviews).toBe(3);
   const last = JSON.stringify(api.requests.at(-1)?.body);
   const tools = toolsIn(last).filter((name) => name !== 'DeferredToolPlaceholder');
@@ -104,4 +108,64 @@ test('Codex: prose is no verdict, and the reviewer can read but not write', asyn
   const { schema } = JSON.parse(api.requests.at(-1) ?? '').text.format;
   expect(schema.required.toSorted()).toEqual(Object.keys(schema.properties).toSorted());
   expect(task?.reviewUsage).toMatchObject({ inputTokens: 400 });
+});
+
+const LARGE_LINES = 8_000;
+
+/** The files that a reviewer's first request tells it to read: an earlier version, and all parts of the diff. */
+function filesNamedIn(request: string): string[] {
+  const [, name, count] = /(\/[^\s"`]+)-diff-N\.txt.{1,20}from 1 to (\d+)/.exec(request) ?? [];
+  const parts = Array.from({ length: Number(count) }, (_, at) => `${name}-diff-${at + 1}.txt`);
+  return [`${name}-before/lib/notes.txt`, ...parts];
+}
+
+/** Reviews a large change, and checks that the model has received all of it, and a line that only the earlier file has. */
+async function expectWholeRead(executor: string, configure: (home: string) => object, requests: () => string) {
+  const repository = TestRepository.withFiles({ 'lib/notes.txt': `Outside the diff.${'\n'.repeat(9)}` });
+  const project = openProject();
+  const home = join(repository.folder, executor);
+  mkdirSync(home);
+  Object.assign(project.env, configure(home));
+  const run = `echo new >> lib/notes.txt; seq -f 'const value%g = compute(left, right);' ${LARGE_LINES} > large.js`;
+  const plan = { workspace: 'worktree', review: { executor }, tasks: [{ id: 'large', run }] };
+  const args = ['run', project.write('plan.json', JSON.stringify(plan)), '--agents', '1'];
+  const { exitCode, stderr, stdout } = await project.run(args, { cwd: repository.top });
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect(requests().includes('Outside the diff.')).toBe(true);
+  expect(new Set(requests().match(/\+const value\d+ =/g)).size).toBe(LARGE_LINES);
+}
+
+test('Claude Code reads an earlier version, and a large diff to its end', async () => {
+  const reads = ({ body }: ApiRequest) =>
+    wants(...filesNamedIn(JSON.stringify(body)).map((path) => use('Read', { file_path: path })));
+  const verdict = wants(use('StructuredOutput', { ...APPROVAL, concerns: [] }));
+  const api = await startClaudeApi([reads, verdict], () => undefined);
+  await expectWholeRead(
+    'claude-code',
+    (home) => claudeVariables(api, home),
+    () => JSON.stringify(api.requests.at(-1)?.body),
+  );
+});
+
+/** For some models, including unknown ones, Codex cuts the output of a command at 10 KB. */
+function readInRanges(path: string): Turn[] {
+  return ['1,200', '201,400', '401,600', '601,$'].map((range) => CODEX.run(`sed -n '${range}p' '${path}'`));
+}
+
+test.each([
+  { executor: 'codex', client: CODEX, read: readInRanges },
+  { executor: 'gemini', client: GEMINI, read: (path: string) => ({ calls: { read_file: { file_path: path } } }) },
+  { executor: 'opencode', client: OPENCODE, read: (filePath: string) => ({ calls: { read: { filePath } } }) },
+])('$executor reads an earlier version, and a large diff to its end', async ({ client, executor, read }) => {
+  let turn = 0;
+  const api = await startModelApi(client.format, async (body) => {
+    const reads = filesNamedIn(body).flatMap<Turn>(read);
+    const marker = /VERDICT \w+:/.exec(body)?.[0] ?? '';
+    return reads[turn++] ?? { says: marker + JSON.stringify(APPROVAL) };
+  });
+  await expectWholeRead(
+    executor,
+    (home) => client.configure(api, home),
+    () => api.requests.join(),
+  );
 });

@@ -33,7 +33,7 @@ const OTHER_TASKS_NOTICE =
   'Judge it by its own task. The other tasks do the rest of the goal, so their work may be missing here; that is no concern.';
 
 const READ_TO_END =
-  'Before you decide, read every part to its end, except those that have only lock files or generated files. Read several in one turn. If a read is refused as too long or is cut short, read that part in smaller ranges.';
+  'Before you decide, read every part to its end, except those that have only lock files or generated files. Read several in one turn. If a read is refused as too long, or its middle or end is cut, read the parts in ranges of about 150 lines.';
 
 export interface ReviewBrief {
   readonly spec: Pick<WorktreeSpec, 'checkChanges' | 'directory' | 'testChanges' | 'verify'>;

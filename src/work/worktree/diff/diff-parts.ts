@@ -1,6 +1,6 @@
 import { writeFile } from '#base/shell/files.ts';
 
-// Clients end one read at about 2,000 lines or 40 KB, and cut a line at 2,000 characters.
+// Most clients end one read at about 2,000 lines or 40 KB, and cut a line at 2,000 characters.
 const MAX_PART_BYTES = 32 * 1024;
 const MAX_PART_LINES = 1_500;
 const LINE_PIECE = /.{1,900}\n?/gsu;
