@@ -2,13 +2,15 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ModelApi, Turn } from './model-api.ts';
-import { OPENCODE, type ScriptedClient } from './scripted-clients.ts';
+import { CODEX, GEMINI, OPENCODE, type ScriptedClient } from './scripted-clients.ts';
 
-export interface AcpAgent extends Pick<ScriptedClient, 'run' | 'write'> {
+export interface AcpAgent extends Pick<ScriptedClient, 'format' | 'run' | 'write'> {
   /** The command line that a user writes after `acp:`. */
   readonly command: string;
   /** The path of the installed program. */
   readonly program: string | undefined;
+  /** Set if the program is a script that needs Node 22. */
+  readonly needsNewerNode?: true;
   /** Writes its settings into `home`, and returns the variables that lead it to the scripted model. */
   configure(api: ModelApi, home: string): Record<string, string | undefined>;
 }
@@ -16,6 +18,7 @@ export interface AcpAgent extends Pick<ScriptedClient, 'run' | 'write'> {
 export const COPILOT: AcpAgent = {
   command: 'copilot --acp',
   program: process.env.COPILOT_CLIENT,
+  format: 'chat',
   configure: ({ url }) => ({
     COPILOT_OFFLINE: 'true',
     COPILOT_AUTO_UPDATE: 'false',
@@ -32,6 +35,7 @@ export const OPENCODE_ACP: AcpAgent = { ...OPENCODE, command: 'opencode acp', pr
 export const QWEN: AcpAgent = {
   command: 'qwen --acp --auth-type openai',
   program: process.env.QWEN_CLIENT,
+  format: 'chat',
   configure: ({ url }) => ({
     OPENAI_BASE_URL: `${url}/v1`,
     OPENAI_API_KEY: 'made-up',
@@ -45,6 +49,7 @@ export const QWEN: AcpAgent = {
 export const CLINE: AcpAgent = {
   command: 'cline --acp',
   program: process.env.CLINE_CLIENT,
+  format: 'chat',
   configure({ url }, home) {
     const directory = join(home, '.cline/data/settings');
     const settings = { provider: 'local', apiKey: 'made-up', model: 'scripted', baseUrl: `${url}/v1` };
@@ -65,16 +70,56 @@ export const CLINE: AcpAgent = {
   run: (command) => ({ calls: { run_commands: { commands: [command] } } }),
 };
 
+export const GEMINI_ACP: AcpAgent = {
+  ...GEMINI,
+  command: 'gemini --acp',
+  program: process.env.GEMINI_CLIENT,
+};
+
+export const KIMI: AcpAgent = {
+  command: 'kimi acp',
+  program: process.env.KIMI_CLIENT,
+  needsNewerNode: true,
+  format: 'chat',
+  configure: ({ url }) => ({
+    KIMI_MODEL_PROVIDER_TYPE: 'openai',
+    KIMI_MODEL_BASE_URL: `${url}/v1`,
+    KIMI_MODEL_API_KEY: 'made-up',
+    KIMI_MODEL_NAME: 'scripted',
+    KIMI_CODE_NO_AUTO_UPDATE: '1',
+    KIMI_DISABLE_TELEMETRY: '1',
+  }),
+  write: (path, content) => ({ calls: { Write: { path, content } } }),
+  run: (command) => ({ calls: { Bash: { command } } }),
+};
+
+export const CODEX_ACP: AcpAgent = { ...CODEX, command: 'codex-acp', program: process.env.CODEX_ACP_CLIENT, needsNewerNode: true };
+
+export const CLAUDE_ACP: AcpAgent = {
+  command: 'claude-agent-acp',
+  program: process.env.CLAUDE_AGENT_ACP_CLIENT,
+  needsNewerNode: true,
+  format: 'messages',
+  configure: ({ url }) => ({
+    ANTHROPIC_BASE_URL: url,
+    ANTHROPIC_API_KEY: 'made-up',
+    CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
+  }),
+  write: (file, content) => ({ calls: { Write: { file_path: file, content } } }),
+  run: (command) => ({ calls: { Bash: { command } } }),
+};
+
 /**
  * Writes a program with the agent's name into `home/bin`, for the start of `PATH`. It starts the real agent with the
  * scripted model in place of a login.
  */
 export function installAgent(agent: AcpAgent, api: ModelApi, home: string): void {
   const [name = ''] = agent.command.split(' ');
-  if (agent.program === undefined) throw new Error(`expected the path of ${name} in ${name.toUpperCase()}_CLIENT`);
+  if (agent.program === undefined) throw new Error(`expected the path of ${name} in ${name.toUpperCase().replaceAll('-', '_')}_CLIENT`);
   const exports = Object.entries(agent.configure(api, home)).map(([key, value]) => `export ${key}='${value}'\n`);
+  const node = agent.needsNewerNode ? `'${process.env.NEWER_NODE ?? process.execPath}' ` : '';
   mkdirSync(join(home, 'bin'), { recursive: true });
-  writeFileSync(join(home, 'bin', name), `#!/bin/sh\n${exports.join('')}exec '${agent.program}' "$@"\n`, {
+  writeFileSync(join(home, 'bin', name), `#!/bin/sh\n${exports.join('')}exec ${node}'${agent.program}' "$@"\n`, {
     mode: 0o755,
   });
 }

@@ -11,7 +11,7 @@ const CHECKER = '---\nname: checker\ndescription: Tries the result.\ntools: Read
 
 /** Runs a goal whose planner, coder, reviewer and tester are all `agent`, and checks that each did its part. */
 export async function expectGoalToLand(agent: AcpAgent, sandbox: 'auto' | 'strict'): Promise<void> {
-  const api = await startModelApi('chat', playGoal(agent));
+  const api = await startModelApi(agent.format, playGoal(agent));
   const settings = {
     auto: { executor: `acp: ${agent.command}`, tester: { agent: 'checker' } },
     strict: {

@@ -15,7 +15,7 @@ async function setUpAgent(agent: AcpAgent, script: (body: string) => Turn) {
   const home = ownFolder();
   const cwd = join(home, 'tree');
   mkdirSync(cwd);
-  const api = await startModelApi('chat', async (body) => script(body));
+  const api = await startModelApi(agent.format, async (body) => script(body));
   installAgent(agent, api, home);
   const environment = { PATH: `${join(home, 'bin')}:${process.env.PATH}`, HOME: home };
   const executor = createClientExecutor(acpClient(`acp: ${agent.command}`), { environment });

@@ -1,6 +1,8 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
+import { says, use, wants } from '../../support/anthropic-api/script.ts';
+import { sendAnswer } from '../../support/anthropic-api/stream.ts';
 
 /** What the scripted model does next. */
 export type Turn =
@@ -13,9 +15,10 @@ export type Turn =
 
 /**
  * Formats in which clients talk to a model: https://platform.openai.com/docs/api-reference/responses,
- * https://platform.openai.com/docs/api-reference/chat and https://ai.google.dev/api/generate-content.
+ * https://platform.openai.com/docs/api-reference/chat, https://ai.google.dev/api/generate-content, and Anthropic's
+ * Messages API.
  */
-export type Format = 'responses' | 'chat' | 'gemini';
+export type Format = 'responses' | 'chat' | 'gemini' | 'messages';
 
 export interface ModelApi {
   readonly url: string;
@@ -37,15 +40,15 @@ export async function startModelApi(format: Format, script: Script): Promise<Mod
       body += piece;
     });
     request.on('end', async () => {
-      if (!/\/responses$|\/chat\/completions$|:streamGenerateContent/.test(request.url ?? ''))
+      if (!/\/responses$|\/chat\/completions$|:streamGenerateContent|\/messages(\?|$)/.test(request.url ?? ''))
         return response.writeHead(404).end('{}');
-      // OpenCode also asks for a title of the session, and for a summary after some errors.
-      if (format === 'chat' && toolsIn(body).length === 0)
-        return answer(response, { format, tools: [], turn: sideTurn(last) });
+      // Some clients also ask for a title of the session, and for a summary after some errors.
+      if ((format === 'chat' || format === 'messages') && toolsIn(body).length === 0)
+        return answer(response, { body, format, turn: sideTurn(last) });
       requests.push(body);
       const turn = typeof script === 'function' ? await script(body) : script[requests.length - 1];
       last = turn;
-      return answer(response, { format, tools: toolsIn(body), turn });
+      return answer(response, { body, format, turn });
     });
   });
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
@@ -82,18 +85,19 @@ export function toolsIn(body: string): readonly string[] {
 function answer(
   response: ServerResponse,
   {
-    format,
-    tools,
+    body,format,
     turn,
-  }: { readonly format: Format; readonly tools: readonly string[]; readonly turn: Turn | undefined },
+  }: { readonly body: string; readonly format: Format; readonly turn: Turn | undefined },
 ): void {
   if (turn === undefined) return void response.writeHead(400).end('{"error":{"message":"no more turns"}}');
   if ('status' in turn) {
     response.writeHead(turn.status, { 'content-type': 'application/json', 'retry-after-ms': '1' });
     return void response.end(JSON.stringify({ error: turn.error }));
   }
+  const tools = toolsIn(body);
   const [call] = 'calls' in turn ? Object.entries(turn.calls).filter(([name]) => tools.includes(name)) : [];
   const text = 'says' in turn ? turn.says : `none of the tools is offered, only ${tools.join(', ')}`;
+  if (format === 'messages') return void sendAnswer(response, JSON.parse(body), call ? wants(use(...call)) : says(text));
   response.writeHead(200, { 'content-type': 'text/event-stream' });
   const whole = { chat: chatEvents, gemini: geminiEvents, responses: responseEvents }[format];
   for (const event of 'cutOff' in turn ? cutOffEvents(format, turn.cutOff) : whole(text, call)) {

@@ -62,12 +62,12 @@ export function use(name: string, input: unknown): Block {
 }
 
 /** The model is done. */
-export function says(said: string, usage: TokenCounts = USAGE): Reply {
+export function says(said: string, usage: TokenCounts = USAGE): Answer {
   return { kind: 'answer', blocks: [text(said)], stop: 'end_turn', usage };
 }
 
 /** The model wants its tools. */
-export function wants(...blocks: readonly Block[]): Reply {
+export function wants(...blocks: readonly Block[]): Answer {
   return { kind: 'answer', blocks, stop: 'tool_use', usage: USAGE };
 }
 
