@@ -44,6 +44,11 @@ const STEPS = {
   say: (text) => say(text.replace('{id}', process.env.RAFT_REVIEW_ID)),
   update,
   call,
+  ask: (toolCall) => {
+    const options = ['allow_once', 'reject_once'].map((kind) => ({ optionId: kind, name: kind, kind }));
+    return request('session/request_permission', { toolCall, options });
+  },
+  late: (text) => void setTimeout(() => say(text), 20),
   request: (method) => request(method, {}),
   confined: async (text, message) => {
     const command = /`(\S+ -c) 'COMMAND'`/.exec(message)?.[1].concat(` '${text}'`);

@@ -13,6 +13,10 @@ export type AcpStep =
       readonly update?: object;
       /** A tool call that asks for permission. If allowed, it writes `rawInput.content` to `rawInput.path`. */
       readonly call?: object;
+      /** The tool call of a request for permission, with no update before or after it. */
+      readonly ask?: object;
+      /** A piece of its message that follows the end of the turn. */
+      readonly late?: string;
       /** The method of a request to the client. */
       readonly request?: string;
       /** A command that it asks to run with the script of the sandbox, and then runs. */
@@ -79,6 +83,11 @@ export function scriptedAgent(folder: string, script: AcpScript): ScriptedAgent 
       ),
   };
 }
+
+/** The field `content` of a tool call that shows `text`. */
+export const showing = (text: string) => ({
+  content: [{ type: 'content' as const, content: { type: 'text' as const, text } }],
+});
 
 export const edit = (path: string, content = 'text'): AcpStep => ({
   call: { kind: 'edit', rawInput: { path, content } },

@@ -17,6 +17,9 @@ import { AcpDialogue } from './dialogue.ts';
 /** How long an agent may take to answer `initialize` by default. `npx` may have to download it first. */
 const START_MS: Millis = 60_000;
 
+/** How long text is accepted by default after a turn has ended without a result. */
+const LATE_MS: Millis = 2_000;
+
 /** The variable with the path of the script that runs a command in the sandbox. */
 const SHELL_VARIABLE = 'RAFT_MANAGER_SANDBOX_SHELL';
 
@@ -24,13 +27,14 @@ const SHELL_VARIABLE = 'RAFT_MANAGER_SANDBOX_SHELL';
 const STRICT_REMEDY = `under "sandbox: strict" the home directory is read-only; give the agent an empty one with "acp: sh -c 'HOME=$TMPDIR exec COMMAND'", and its key with envFrom`;
 
 /**
- * Creates a client for an agent that speaks the Agent Client Protocol, such as `acp: copilot --acp`.
+ * Creates a client for an agent that speaks the Agent Client Protocol, such as `acp: copilot --acp`. An execution
+ * without a prompt only opens a session.
  *
  * Source: https://agentclientprotocol.com/protocol/v1/overview
  *
  * @throws SwarmError BAD_INPUT if the command line is invalid.
  */
-export function acpClient(name: ExecutorName, { startMs = START_MS } = {}): AgentClient {
+export function acpClient(name: ExecutorName, { lateMs = LATE_MS, startMs = START_MS } = {}): AgentClient {
   const line = new CommandLine(name, { placeholders: ['folder', 'model'], example: 'acp: my-agent --acp' });
   const { program } = line;
   return {
@@ -49,8 +53,8 @@ export function acpClient(name: ExecutorName, { startMs = START_MS } = {}): Agen
     }),
     createTranscript(call, { environment }) {
       const sandboxShell = environment?.[SHELL_VARIABLE];
-      const prompt = promptOf(call, sandboxShell);
-      return new AcpDialogue(call, { prompt, hasModelArgument: line.has('model'), sandboxShell, startMs });
+      const prompt = call.execution.prompt === undefined ? undefined : promptOf(call, sandboxShell);
+      return new AcpDialogue(call, { prompt, hasModelArgument: line.has('model'), sandboxShell, startMs, lateMs });
     },
   };
 }

@@ -7,7 +7,7 @@ import {
   RequestError,
   type RequestPermissionRequest,
   type RequestPermissionResponse,
-  type ToolCallUpdate,
+  type SessionUpdate,
 } from '@agentclientprotocol/sdk/unstable';
 import * as z from 'zod';
 import { invariant, messageOf } from '#base/errors/errors.ts';
@@ -15,11 +15,13 @@ import { afterAwake } from '#base/shell/awake-timer.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { asData, oneLine, shortened } from '#base/values/text.ts';
+import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import { callLine } from '../../call-line.ts';
 import type { Denials } from '../../denials.ts';
 import { FAILED, MAX_REASON_CHARS } from '../../failures.ts';
 import type { Wait } from '../../port.ts';
+import { editsOf } from '../../restrictions.ts';
 import {
   type ClientCall,
   type ClientEnd,
@@ -29,10 +31,12 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { endOfError, endOfTurn, isFinal, withLogins } from './ending.ts';
+import { type Approval, deviationIn } from './deviation.ts';
+import { endOfError, endOfTurn, isFinal, isWhole, withLogins } from './ending.ts';
 import { RequestPolicy } from './permissions.ts';
-import { askingMode, offeredModel, type Selector, selectorsIn } from './session-options.ts';
-import { entryOf, nameOf, Updates } from './updates.ts';
+import { chooseMode, offeredModel, type Selector, selectorsIn } from './session-options.ts';
+import type { ToolCall } from './tool-call.ts';
+import { entryOf, MAX_OPEN_CALLS, nameOf, Updates } from './updates.ts';
 import { type Tokens, tokensSchema, usageOf } from './usage.ts';
 import { MAX_MESSAGE_CHARS, Wire } from './wire.ts';
 
@@ -42,8 +46,8 @@ const MAX_CONTINUATIONS = 10;
 /** Maximum number of distinct denials that one call remembers. */
 const MAX_REFUSALS = 100;
 
-/** How long an agent must be quiet after `session/load`. Some answer it before they have replayed the history. */
-const REPLAY_QUIET_MS: Millis = 200;
+/** How long an agent must be quiet until its updates count as complete. Some answer a request before they have sent them. */
+const QUIET_MS: Millis = 200;
 
 // The SDK validates an agent's requests, but not its answers.
 const initializedSchema = z.object({
@@ -63,11 +67,14 @@ const createdSchema = z.looseObject({ sessionId: z.string().max(1_024) });
 const promptedSchema = z.object({ stopReason: z.string(), usage: tokensSchema.optional().catch(undefined) });
 
 interface DialogueOptions {
-  readonly prompt: string;
+  /** The message for the agent. If undefined, the dialogue ends when the session is open. */
+  readonly prompt: string | undefined;
   /** Whether the command line selects the model. */
   readonly hasModelArgument: boolean;
   /** How long the agent may take to answer `initialize`. */
   readonly startMs: Millis;
+  /** How long text is accepted after a turn has ended without a result. */
+  readonly lateMs: Millis;
   /** The script that runs a command in the sandbox; undefined if the agent has none. */
   readonly sandboxShell: string | undefined;
 }
@@ -83,12 +90,16 @@ export class AcpDialogue implements Transcript, Dialogue {
   readonly #deniedTools = new Set<string>();
   /** The distinct denials, each with its reason, oldest first. */
   readonly #refusals = new Set<string>();
+  /** The latest allowed commands, by the id of their call. */
+  readonly #approvals = new BoundedMap<Approval | undefined>(MAX_OPEN_CALLS);
   #report: (line: ParsedLine) => void = () => undefined;
   #wire: Wire | undefined;
   #connection: ClientConnection | undefined;
   #finished: Promise<void> | undefined;
-  /** The session whose turn is running. Updates at other times replay its history. */
+  /** The session whose turn is running. */
   #prompted: string | undefined;
+  /** The session that has had a prompt. Earlier updates replay its history. */
+  #active: string | undefined;
   #isReplaying = false;
   #isInterrupted = false;
   #logins: readonly string[] = [];
@@ -136,7 +147,7 @@ export class AcpDialogue implements Transcript, Dialogue {
     // The SDK answers every other request with "Method not found". Agents send some regardless, and continue.
     this.#connection = client()
       .onNotification('session/update', ({ params }) => {
-        if (params.sessionId === this.#prompted) this.#updates.add(params.update);
+        if (params.sessionId === this.#active) this.#onUpdate(params.update);
         else this.#isReplaying = true;
       })
       .onRequest('session/request_permission', ({ params }) => this.#answer(params))
@@ -187,20 +198,22 @@ export class AcpDialogue implements Transcript, Dialogue {
     this.#isReplaying = session.kind !== 'new' && resume === 'session/load';
     while (this.#isReplaying && !this.#isInterrupted) {
       this.#isReplaying = false;
-      await sleep(REPLAY_QUIET_MS);
+      await sleep(QUIET_MS);
     }
     await this.#configure(opened);
     if (resume !== undefined) this.sessionId = opened.sessionId;
-    return this.#work(opened.sessionId);
+    const { prompt } = this.#options;
+    return prompt === undefined ? { kind: 'done', answer: '' } : this.#work(opened.sessionId, prompt);
   }
 
   /** Sends the prompt, and continues each turn that a new denial has cut short. */
-  async #work(sessionId: string): Promise<ClientEnd | undefined> {
+  async #work(sessionId: string, message: string): Promise<ClientEnd | undefined> {
     const { execution } = this.#call;
-    let prompt = this.#options.prompt;
+    let prompt = message;
     for (let continuations = 0; !this.#isInterrupted; continuations += 1) {
       const known = this.#refusals.size;
       const stopReason = await this.#prompt(sessionId, prompt);
+      if (stopReason === 'end_turn') await this.#awaitLateText();
       const reply = this.#updates.end();
       const end = endOfTurn(stopReason, reply, execution);
       if (end.kind === 'failed') return end;
@@ -214,6 +227,34 @@ export class AcpDialogue implements Transcript, Dialogue {
       prompt = `These requests were denied: ${asData(refusals)}\nContinue without them if you can, and end as your instructions describe.`;
     }
     return undefined;
+  }
+
+  /** If the reply has no result, waits until it has one and the agent is quiet, for at most `lateMs`. */
+  async #awaitLateText(): Promise<void> {
+    let before = this.#updates.text;
+    for (let waitedMs = 0; waitedMs < this.#options.lateMs; waitedMs += QUIET_MS) {
+      const { text } = this.#updates;
+      if (this.#isInterrupted || this.#connection?.signal.aborted) return;
+      if (text === before && isWhole(text, this.#call.execution)) return;
+      before = text;
+      await sleep(QUIET_MS);
+    }
+  }
+
+  /** Records an update, and parks the task if it reports another command than the one that was allowed. */
+  #onUpdate(update: SessionUpdate): void {
+    if (update.sessionUpdate === 'tool_call' || update.sessionUpdate === 'tool_call_update') {
+      const { toolCallId: id } = update;
+      // Some agents reuse the id of a call that has ended.
+      if (update.sessionUpdate === 'tool_call' && this.#updates.isOver(id)) this.#approvals.set(id, undefined);
+      const approval = this.#approvals.get(id);
+      const deviation = approval && deviationIn(update, approval, this.#call.execution);
+      if (deviation !== undefined) {
+        const reason = `${deviation}; check its effects, then retry the task or start a run with "--sandbox strict"`;
+        this.#stop({ kind: 'failed', reason, code: 'PERMISSION_DENIED', next: 'park' });
+      }
+    }
+    this.#updates.add(update);
   }
 
   /** Returns the method with which the agent continues a session; undefined if it has none. */
@@ -238,7 +279,11 @@ export class AcpDialogue implements Transcript, Dialogue {
       await this.#request(method, { ...params, sessionId: opened.sessionId });
     };
     const { mode, model: models } = selectorsIn(opened);
-    await select(mode, mode && askingMode(mode));
+    const { agent, consultation } = this.#call.execution;
+    const choice =
+      mode && chooseMode(mode, consultation === undefined || editsOf(agent.tools) === 'some' ? 'edits' : 'reads');
+    await select(mode, choice?.value);
+    if (choice?.notice !== undefined) this.#notify(choice.notice);
     if (this.#options.hasModelArgument) return;
     const wanted = modelOf(this.#call.execution);
     const offered = models && wanted && offeredModel(models, wanted);
@@ -252,6 +297,7 @@ export class AcpDialogue implements Transcript, Dialogue {
   /** Runs one turn, and returns its stop reason. */
   async #prompt(sessionId: string, text: string): Promise<string> {
     this.#prompted = sessionId;
+    this.#active = sessionId;
     this.#updates.begin();
     // The start of a turn checks the limits, which the previous one may have reached.
     if (this.#isInterrupted) return 'cancelled';
@@ -278,16 +324,17 @@ export class AcpDialogue implements Transcript, Dialogue {
     };
     if (this.#prompted === undefined) return choose('reject_once');
     const call = this.#updates.addCall({ ...toolCall, status: null });
-    const reason = options.some(({ kind }) => kind === 'allow_once')
-      ? await this.#policy.whyDenied(call)
-      : this.#policy.refuse(call, 'it cannot be allowed only once').message;
+    const { approval, reason } = options.some(({ kind }) => kind === 'allow_once')
+      ? await this.#policy.decide(call)
+      : { approval: undefined, reason: this.#policy.refuse(call, 'it cannot be allowed only once').message };
+    this.#approvals.set(call.toolCallId, approval);
+    this.#updates.addAnswer(call, reason === undefined ? 'allowed' : 'denied');
     if (reason === undefined) return choose('allow_once');
-    this.#updates.deny(call);
     this.#recordDenial(call, shortened(reason, MAX_REASON_CHARS));
     return choose('reject_once');
   }
 
-  #recordDenial(call: ToolCallUpdate, reason: string): void {
+  #recordDenial(call: ToolCall, reason: string): void {
     this.#notify(`denied ${nameOf(call)}: ${reason}`);
     if (this.#refusals.size >= MAX_REFUSALS) return;
     this.#deniedTools.add(nameOf(call));
@@ -305,7 +352,11 @@ export class AcpDialogue implements Transcript, Dialogue {
 
   /** Stops an agent that has broken the protocol. */
   #fail(fault: string): void {
-    this.end ??= brokenEnd(fault);
+    this.#stop(brokenEnd(fault));
+  }
+
+  #stop(end: ClientEnd): void {
+    this.end ??= end;
     this.#connection?.close();
     this.#report({ ...IGNORED_LINE, isFatal: true });
   }

@@ -43,6 +43,12 @@ export function isFinal(text: string, { consultation }: Task): boolean {
   return consultation === undefined ? hasExplicitResult(text) : text.includes('{');
 }
 
+/** Whether `text` seems to be a final answer of which no part is missing. */
+export function isWhole(text: string, task: Task): boolean {
+  if (task.consultation === undefined) return isFinal(text, task);
+  return /\}\s*(?:```)?$/.test(text) && text.split('{').length === text.split('}').length;
+}
+
 /** Matches the label at the start of an error message, such as `Error:` or `[API Error:`. */
 const ERROR_START = /^\W{0,3}(?:\w+ )?\w*error(?: code)?[:\]]/i;
 

@@ -1,10 +1,9 @@
 /** Decides an agent's requests for permission, with the rules that the executor `claude` applies to its own tools. */
 import { realpath } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
-import type { ToolCallUpdate } from '@agentclientprotocol/sdk/unstable';
 import { isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import { authorizeCommand, shellGrant } from '../../anthropic-api/tools/bash.ts';
+import { authorizeCommand, isGranted, shellGrant, simpleCommand } from '../../anthropic-api/tools/bash.ts';
 import {
   authorizeRead,
   authorizeWrite,
@@ -13,56 +12,26 @@ import {
   SeenFiles,
 } from '../../anthropic-api/tools/file-access.ts';
 import { openFileAccess } from '../../anthropic-api/tools/toolbox.ts';
-import { Denials, grantedCommands } from '../../denials.ts';
+import { Denials, grantedCommands, hasShell } from '../../denials.ts';
 import type { Execution } from '../../port.ts';
-import { matchesWildcard } from '../../restrictions.ts';
+import { deniedRulesOf, matchesWildcard } from '../../restrictions.ts';
 import { splitWords } from '../custom/split-words.ts';
+import type { Approval } from './deviation.ts';
+import {
+  argumentsOf,
+  commandInTitle,
+  commandsIn,
+  isDescription,
+  pathsIn,
+  setsVariables,
+  type ToolCall,
+  toolOf,
+} from './tool-call.ts';
 
-/** Matches the arguments that name files or directories. The protocol does not define the input of a tool. */
-const PATH_ARGUMENT = /(?:path|file_?name|file|dir|directory)s?$|^(?:cwd|source|destination|target|from|to)$/i;
-
-/** The tool of agent files that corresponds to each kind of call. Other kinds cannot be classified. */
-const TOOLS = {
-  read: 'Read',
-  search: 'Grep',
-  edit: 'Edit',
-  delete: 'Edit',
-  move: 'Edit',
-  execute: 'Bash',
-  fetch: 'WebFetch',
-} as const;
-
-/** The name that agent files have for the tool of `call`; undefined if it cannot be classified. */
-export function toolOf({ content, kind }: ToolCallUpdate): (typeof TOOLS)[keyof typeof TOOLS] | undefined {
-  if (kind !== 'execute' && content?.some(({ type }) => type === 'diff')) return 'Edit';
-  return Object.entries(TOOLS).find(([one]) => one === kind)?.[1];
-}
-
-/** The commands of a call of the shell. A `command` that is a list has the words of one command. */
-export function commandsIn({ rawInput }: ToolCallUpdate): readonly string[] {
-  const { args, cmd, command = cmd, commands } = Object(rawInput);
-  if (command === undefined) return isTexts(commands) ? commands : [];
-  const start = isTexts(command) ? command.map(shellWord).join(' ') : command;
-  const rest = args ?? [];
-  return typeof start === 'string' && isTexts(rest) ? [[start, ...rest.map(shellWord)].join(' ')] : [];
-}
-
-/** Every path that a call names: in its locations, its diffs and its arguments. */
-export function pathsIn({ content, locations, rawInput }: ToolCallUpdate): readonly string[] {
-  return [
-    ...(locations ?? []).map(({ path }) => path),
-    ...(content ?? []).flatMap((one) => (one.type === 'diff' ? one.path : [])),
-    ...pathArguments(rawInput, ''),
-  ].filter((path) => path !== '');
-}
-
-function pathArguments(value: unknown, key: string): readonly string[] {
-  if (typeof value === 'string') return PATH_ARGUMENT.test(key) ? [value] : [];
-  return Object.entries(Object(value)).flatMap(([name, one]) => pathArguments(one, Array.isArray(value) ? key : name));
-}
-
-function isTexts(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.every((one) => typeof one === 'string');
+/** The answer to a request: why it is denied, or else the commands to which it is limited, if any. */
+interface Decision {
+  readonly reason?: string | undefined;
+  readonly approval?: Approval | undefined;
 }
 
 /** What one call of an agent may do. */
@@ -79,46 +48,84 @@ export class RequestPolicy {
     this.denials = new Denials(execution, 'it was granted, but it names a file that the agent may not write');
   }
 
-  /** Why `call` is not allowed; undefined if it is. Records a denied command in `denials`. */
-  whyDenied(call: ToolCallUpdate): Promise<string | undefined> {
-    return whyRejected(async () => {
+  /** Decides a request for `call`. Records a denied command in `denials`. */
+  async decide(call: ToolCall): Promise<Decision> {
+    let approval: Approval | undefined;
+    const reason = await whyRejected(async () => {
       this.#access ??= openFileAccess(this.#execution, new SeenFiles({}));
-      await this.#authorize(await this.#access, call);
+      if (toolOf(call) === 'Bash') approval = await this.#authorizeShell(await this.#access, call);
+      else await this.#authorize(await this.#access, call);
     });
+    return { reason, approval };
   }
 
   /** Records the commands of `call` as denied for a cause that no grant removes, and returns the error. */
-  refuse(call: ToolCallUpdate, cause: string): SwarmError {
+  refuse(call: ToolCall, cause: string): SwarmError {
     const commands = commandsIn(call);
-    const named = commands.length > 0 ? commands : [call.title?.trim() || 'an unknown command'];
+    const named = commands.length > 0 ? commands : [titleOf(call)];
     if (toolOf(call) === 'Bash') for (const command of named) this.denials.add(command, cause);
     return denial(cause);
   }
 
-  async #authorize(access: FileAccess, call: ToolCallUpdate): Promise<void> {
+  async #authorize(access: FileAccess, call: ToolCall): Promise<void> {
+    if (call.kind === 'switch_mode') throw denial('the agent may not change its mode');
     const tool = toolOf(call);
-    if (tool === undefined) throw denial(`a request of the kind "${call.kind ?? 'other'}" cannot be classified`);
-    if (tool === 'Bash') return this.#authorizeCommands(access, call);
     if (tool === 'WebFetch') return authorizeFetch(access, call);
+    if (tool === undefined || pathsIn(call).length === 0) {
+      if (this.#execution.sandbox?.mode === 'strict' && this.#mayRunAnything(access)) return;
+      throw this.#refuseUnreadable(call, tool === undefined ? 'cannot be classified' : 'names no file');
+    }
     const paths = await readingsOf(access, pathsIn(call));
-    if (paths.length === 0) throw denial('the request names no file');
     for (const path of paths) await (tool === 'Edit' ? authorizeEdit(access, path) : authorizeRead(access, tool, path));
     if (call.kind === 'move') await checkNewNames(access, ['mv', ...paths]);
   }
 
-  async #authorizeCommands(access: FileAccess, call: ToolCallUpdate): Promise<void> {
+  /** Whether the rules allow every command and deny nothing, so that it does not matter what a request will run. */
+  #mayRunAnything({ permissions }: FileAccess): boolean {
+    const { agent, sandbox } = this.#execution;
+    if (deniedRulesOf(agent).length > 0) return false;
+    if (sandbox?.mode === 'strict' && sandbox.unasked) return true;
+    return shellGrant(permissions).kind === 'all' && this.#sandboxShell === undefined;
+  }
+
+  /** Records a request that does not show what it does, and returns an error with the choices that would allow it. */
+  #refuseUnreadable(call: ToolCall, fault: string): SwarmError {
+    const isCommand = toolOf(call) === 'Bash';
+    const strict = 'start a run with "--sandbox strict" and the packaged agent file';
+    const anyCommand =
+      isCommand && this.#sandboxShell === undefined ? ', or with one whose tools include plain "Bash"' : '';
+    const canRelax = hasShell(this.#execution) && deniedRulesOf(this.#execution.agent).length === 0;
+    const remedy = canRelax ? `${strict}${anyCommand}` : 'use another executor for this role';
+    const cause = `the request ${fault}; if the agent needs it, ${remedy}`;
+    if (isCommand || canRelax) this.denials.add(titleOf(call), cause);
+    return denial(cause);
+  }
+
+  /** Returns the commands that `call` may run; undefined if it may run any. */
+  async #authorizeShell(access: FileAccess, call: ToolCall): Promise<Approval | undefined> {
+    if (this.#mayRunAnything(access)) return undefined;
     const commands = commandsIn(call);
-    if (commands.length === 0) throw this.refuse(call, 'the request names no command');
+    if (commands.length > 0) return this.#authorizeCommands(access, call, { commands, source: 'arguments' });
+    const title = commandInTitle(call);
+    // A listed command, such as `Rscript test.R`, may read like a sentence.
+    const grant = shellGrant(access.permissions);
+    const isListed = grant.kind === 'listed' && isGranted(grant.allowed, simpleCommand(title ?? '') ?? []);
+    if (title === undefined || (isDescription(title) && !isListed))
+      throw this.#refuseUnreadable(call, 'shows no command');
+    return this.#authorizeCommands(access, call, { commands: [title], source: 'title' });
+  }
+
+  async #authorizeCommands(access: FileAccess, call: ToolCall, wanted: Approval): Promise<Approval | undefined> {
     const { sandbox } = this.#execution;
     // Only `strict` confines every command of the agent.
     const strict = sandbox?.mode === 'strict' ? sandbox : undefined;
     const own = shellGrant(access.permissions, strict);
-    if (own.kind === 'all' && this.#sandboxShell === undefined) return;
+    if (own.kind === 'all' && this.#sandboxShell === undefined) return undefined;
     const isConfined = own.kind === 'listed' && strict?.unasked === true;
     const cause = isConfined ? undefined : await whyElsewhere(access, call);
     if (cause !== undefined) throw this.refuse(call, cause);
     const onlyGranted = { kind: 'listed', allowed: [], denied: access.permissions.deniedPatterns('Bash') } as const;
-    for (const command of commands) {
+    for (const command of wanted.commands) {
       const inner = this.#sandboxShell && commandPassedTo(this.#sandboxShell, command);
       await authorizeCommand(own.kind === 'listed' ? own : onlyGranted, inner ?? command, {
         granted: grantedCommands(this.#execution),
@@ -127,7 +134,12 @@ export class RequestPolicy {
         checkNewNames: (words) => checkNewNames(access, words),
       });
     }
+    return { ...wanted, isConfined };
   }
+}
+
+function titleOf({ title }: ToolCall): string {
+  return title?.trim() || 'an unknown command';
 }
 
 /** Matches one word of which a shell expands nothing. */
@@ -141,8 +153,8 @@ function commandPassedTo(shell: string, text: string): string | undefined {
 }
 
 /** Why a command would not have the effect for which it is listed or granted; undefined if it would. */
-async function whyElsewhere(access: FileAccess, call: ToolCallUpdate): Promise<string | undefined> {
-  if (Object.keys(Object(Object(call.rawInput).env)).length > 0) return 'it sets environment variables';
+async function whyElsewhere(access: FileAccess, call: ToolCall): Promise<string | undefined> {
+  if (setsVariables(call)) return 'it sets environment variables';
   return whyRejected(async () => {
     for (const path of await readingsOf(access, pathsIn(call))) await access.workspace.resolveForRead(path);
   });
@@ -187,13 +199,17 @@ async function authorizeEdit(access: FileAccess, path: string): Promise<void> {
   await authorizeWrite(access, permissions.allowsPath('Write', relativePath) ? 'Write' : 'Edit', path);
 }
 
-function authorizeFetch({ permissions }: FileAccess, { rawInput }: ToolCallUpdate): void {
-  const { url } = Object(rawInput);
+function authorizeFetch({ permissions }: FileAccess, call: ToolCall): void {
+  const { url } = argumentsOf(call);
+  const grant = permissions.grantOf('WebFetch');
+  if (url === undefined) {
+    if (grant.kind === 'all' && permissions.deniedPatterns('WebFetch').length === 0) return;
+    throw denial('the request names no web address, so it needs plain "WebFetch" in the tools of the agent file');
+  }
   if (typeof url !== 'string' || !/^https?:/i.test(url) || !URL.canParse(url))
     throw denial('the request names no web address');
   const host = new URL(url).hostname.replace(/\.$/, '');
   const matches = (pattern: string): boolean => matchesWildcard(pattern.toLowerCase(), `domain:${host}`);
-  const grant = permissions.grantOf('WebFetch');
   const isListed = grant.kind === 'all' || (grant.kind === 'some' && grant.patterns.some(matches));
   if (!isListed || permissions.deniedPatterns('WebFetch').some(matches)) {
     throw denial(`this agent is not allowed to use WebFetch on ${host}`);

@@ -1,5 +1,6 @@
 /** Chooses the mode and the model of a session from those that the agent offers. */
 import * as z from 'zod';
+import { asData } from '#base/values/text.ts';
 
 const text = z.string().catch('');
 const named = { name: text, description: text };
@@ -70,19 +71,50 @@ const RESTRICTED_MODE = /(?:^|\W)(?:plan|read.?only|dont.?ask|ask|chat|architect
 const ASKS = /\b(?:ask|prompt|request|require)s?\b.*\b(?:approval|permission|confirmation|before)\b/i;
 const SKIPS = /\b(?:no|not|never|without|auto\w*|bypass\w*|skip\w*)\b|n't/i;
 
+/** The mode to select, and what to tell the user about it. */
+interface ModeChoice {
+  readonly value?: string;
+  readonly notice?: string;
+}
+
 /**
- * The mode in which the agent asks before it acts; undefined if it has none, or is in a more restricted one. The
- * protocol gives modes no meaning, so this goes by their descriptions, and then by the customary name `default`.
+ * Chooses a mode in which the agent asks before it acts, unless it is in a more restricted one. The protocol gives modes
+ * no meaning, so this goes by their descriptions, and then by the customary name `default`.
  */
-export function askingMode({ current, options }: Pick<Selector, 'current' | 'options'>): string | undefined {
-  if (RESTRICTED_MODE.test(current)) return undefined;
-  const words = ({ description, name, value }: Option): string => `${value} ${name} ${description}`;
-  const candidates = options.filter((one) => !SKIPS.test(words(one)));
-  const found =
-    candidates.find((one) => ASKS.test(words(one))) ??
-    options.find(({ value }) => value === 'default') ??
-    candidates.find((one) => /\bdefault\b/i.test(words(one)));
-  return found?.value;
+export function chooseMode(
+  { current, options }: Pick<Selector, 'current' | 'options'>,
+  work: 'edits' | 'reads',
+): ModeChoice {
+  const own = options.find((one) => one.value === current) ?? { value: current, name: '', description: '' };
+  if (work === 'edits' && isReadOnly(own)) {
+    const remedy = 'to let it work, choose another mode in its settings or on its command line';
+    return { notice: `the agent starts in the mode ${asData(current)}, which may forbid changes; ${remedy}` };
+  }
+  if (RESTRICTED_MODE.test(current) || isReadOnly(own)) return {};
+  const usable = options.filter((one) => work === 'reads' || !isReadOnly(one));
+  const candidates = usable.filter((one) => !SKIPS.test(wordsOf(one)));
+  const { value } =
+    candidates.find((one) => ASKS.test(wordsOf(one))) ??
+    usable.find((one) => one.value === 'default') ??
+    candidates.find((one) => /\bdefault\b/i.test(wordsOf(one))) ??
+    own;
+  if (value === current) return {};
+  return {
+    value,
+    notice: `using the agent's mode ${asData(value)} instead of ${asData(current)}, so that it asks for permission`,
+  };
+}
+
+/** Whether a mode seems to forbid changes. One called `ask` either answers questions or asks for permission. */
+function isReadOnly({ description, name, value }: Option): boolean {
+  if (/^read.?only\b|\bread.?only (?:mode|access|sandbox)/i.test(description)) return true;
+  return [value, name].some(
+    (one) => RESTRICTED_MODE.test(one) && !(/ask$/i.test(one) && ASKS.test(description) && !SKIPS.test(description)),
+  );
+}
+
+function wordsOf({ description, name, value }: Option): string {
+  return `${value} ${name} ${description}`;
 }
 
 /** The value of the offered model that has `model` as its id or name; undefined if there is none. */

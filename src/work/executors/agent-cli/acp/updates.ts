@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { SessionUpdate, ToolCallUpdate } from '@agentclientprotocol/sdk/unstable';
 import { OutputTail } from '#base/shell/output.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
+import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import { microsOf } from '#consensus/tasks/task/usage.ts';
 import { answerCollector } from '../../agent-result.ts';
 import { callLine } from '../../call-line.ts';
@@ -9,19 +10,20 @@ import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import type { Execution } from '../../port.ts';
 import { IGNORED_LINE, type ParsedLine, PROGRESS_LINE } from '../client.ts';
 import { isFinal, type Reply } from './ending.ts';
-import { commandsIn, pathsIn, toolOf } from './permissions.ts';
+import { argumentsOf, commandsIn, hasEnded, pathsIn, type ToolCall, toolOf, updatedCall } from './tool-call.ts';
 import type { Reported } from './usage.ts';
 import { MAX_MESSAGE_CHARS } from './wire.ts';
 
 /** Maximum number of unfinished tool calls that are remembered. An agent need not report the end of a call. */
-const MAX_OPEN_CALLS = 100;
+export const MAX_OPEN_CALLS = 100;
 const MAX_NAME_CHARS = 60;
 
 interface OpenCall {
-  readonly call: ToolCallUpdate;
+  readonly call: ToolCall;
   /** Whether the transcript has the call. An agent may announce one before its model has written the input. */
   readonly isRecorded: boolean;
-  readonly isDenied: boolean;
+  /** Our answer to its request for permission, if there was one. */
+  readonly answer: 'allowed' | 'denied' | undefined;
   readonly chars: number;
 }
 
@@ -30,12 +32,16 @@ export class Updates {
   readonly #execution: Execution;
   readonly #report: (line: ParsedLine) => void;
   readonly #calls = new Map<string, OpenCall>();
+  /** The ids of the calls that may be running. */
+  readonly #running = new Set<string>();
+  /** The ids of the latest calls that have ended. */
+  readonly #ended = new BoundedMap<true>(MAX_OPEN_CALLS);
   /** The text since the latest tool call started or ended. */
   #message: ReturnType<typeof answerCollector>;
   /** The text that the transcript does not have yet. */
   #unrecorded = new OutputTail();
   #lastChunk = '';
-  #messageId: string | null | undefined;
+  #messageId: string | undefined;
   #lastCall: Reply['lastCall'];
   /** The latest call that was denied. */
   #denied: ToolCallUpdate | undefined;
@@ -43,7 +49,6 @@ export class Updates {
   #isBetweenTurns = false;
   /** The responses of the model that have started. */
   turns = 0;
-  isBusy = false;
   /** Whether the latest cost followed a final answer, and the model has not continued. No budget needs to stop it then. */
   isConcluding = false;
   costMicros: Reported['costMicros'];
@@ -52,6 +57,20 @@ export class Updates {
     this.#execution = execution;
     this.#report = report;
     this.#message = answerCollector(execution);
+  }
+
+  get isBusy(): boolean {
+    return this.#running.size > 0;
+  }
+
+  /** The text since the latest tool call. JSON can encode half of a surrogate pair, and the log cannot. */
+  get text(): string {
+    return this.#message.text.replaceAll(/\p{Cs}/gu, '\uFFFD').trim();
+  }
+
+  /** Whether the latest call with this id has ended. */
+  isOver(id: string): boolean {
+    return this.#ended.has(id) && !this.#calls.has(id);
   }
 
   /** Starts the reply to a prompt. That counts as a turn, so that the session is saved before the agent can crash. */
@@ -64,18 +83,16 @@ export class Updates {
   /** Ends the reply to a prompt, and returns it. */
   end(): Reply {
     this.#flush();
-    this.isBusy = false;
-    // JSON can encode half of a surrogate pair, and the log cannot.
-    const text = this.#message.text.replaceAll(/\p{Cs}/gu, '\uFFFD').trim();
-    return { text, lastChunk: this.#lastChunk, lastCall: this.#lastCall };
+    this.#running.clear();
+    return { text: this.text, lastChunk: this.#lastChunk, lastCall: this.#lastCall };
   }
 
   add(update: SessionUpdate): void {
-    if (update.sessionUpdate === 'agent_message_chunk') this.#addText(contentText([update.content]), update.messageId);
-    if (update.sessionUpdate === 'agent_thought_chunk') this.#report(PROGRESS_LINE);
-    if (update.sessionUpdate === 'tool_call' || update.sessionUpdate === 'tool_call_update') {
-      if (!this.#repeatsDenied(update)) this.addCall(update);
-    }
+    if (update.sessionUpdate === 'agent_message_chunk')
+      this.#addText(contentText([update.content]), update.messageId ?? undefined);
+    if (/^(?:agent_thought|plan|compaction|subagent)/.test(update.sessionUpdate)) this.#report(PROGRESS_LINE);
+    if (update.sessionUpdate === 'tool_call' && !this.#repeatsDenied(update)) this.addCall(update);
+    if (update.sessionUpdate === 'tool_call_update' && !this.isOver(update.toolCallId)) this.addCall(update);
     if (update.sessionUpdate === 'usage_update' && update.cost?.currency === 'USD') this.#addCost(update.cost.amount);
   }
 
@@ -88,40 +105,37 @@ export class Updates {
   }
 
   /** Applies an update to its tool call, and returns all that is known about that call. */
-  addCall(update: ToolCallUpdate): ToolCallUpdate {
+  addCall(update: ToolCallUpdate): ToolCall {
     const { toolCallId: id } = update;
     const known = this.#calls.get(id);
-    const changes = Object.entries(update).filter(([, value]) => value != null);
-    const call: ToolCallUpdate = { ...known?.call, ...Object.fromEntries(changes), toolCallId: id };
-    const hasEnded = call.status === 'completed' || call.status === 'failed';
-    const isRecorded = known?.isRecorded || hasEnded || isDescribed(call);
-    const isDenied = known?.isDenied ?? false;
+    const call = updatedCall(known?.call, update);
+    const [isLast, answer] = [hasEnded(call), known?.answer];
+    const isRecorded = known?.isRecorded || isLast || answer !== undefined || isDescribed(call);
     this.#flush();
     if (known === undefined) this.#startCall();
-    if (known === undefined || hasEnded) this.#startMessage();
-    this.#calls.delete(id);
-    if (!hasEnded) this.#remember({ call, isRecorded, isDenied, chars: JSON.stringify(call).length });
-    // Some agents leave a call `pending` while it runs.
-    this.isBusy = [...this.#calls.values()].some(
-      (one) => !one.isDenied && (one.isRecorded || one.call.status === 'in_progress'),
-    );
-    this.#isBetweenTurns ||= hasEnded;
+    if (known === undefined || isLast) this.#startMessage();
+    this.#forget(id);
+    if (isLast) this.#ended.set(id, true);
+    else this.#remember({ call, isRecorded, answer, chars: JSON.stringify(call).length });
+    this.#isBetweenTurns ||= isLast;
     const started = isRecorded && !known?.isRecorded ? [entryOf(call)] : [];
-    const ended = hasEnded ? [resultOf(call, { isError: isDenied || call.status === 'failed' })] : [];
+    const ended = isLast ? [resultOf(call, { isError: answer === 'denied' || call.status === 'failed' })] : [];
     const text = started.map((entry) => `${callLine(entry)}\n`).join('');
     this.#report({ ...PROGRESS_LINE, text, entries: [...started, ...ended] });
     return call;
   }
 
-  /** Records that a call was denied. Its result is then an error, whatever the agent reports. */
-  deny(call: ToolCallUpdate): void {
-    const { toolCallId: id } = call;
-    this.#denied = call;
-    const open = this.#calls.get(id);
-    if (open !== undefined) this.#calls.set(id, { ...open, isDenied: true });
-    this.#lastCall = 'denied';
-    this.isBusy = false;
-    this.#report(PROGRESS_LINE);
+  /** Records our answer to the request for a call. The result of a denied call is an error, whatever the agent reports. */
+  addAnswer(call: ToolCall, answer: NonNullable<OpenCall['answer']>): void {
+    const { toolCallId } = call;
+    if (answer === 'denied') {
+      this.#denied = call;
+      this.#lastCall = 'denied';
+    }
+    const open = this.#calls.get(toolCallId);
+    if (open === undefined) return;
+    this.#calls.set(toolCallId, { ...open, answer });
+    this.addCall({ toolCallId });
   }
 
   /** Whether an update is about a denied call that has ended. An agent may announce that call again, or reuse its id. */
@@ -140,13 +154,19 @@ export class Updates {
     let total = [...this.#calls.values()].reduce((sum, { chars }) => sum + chars, open.chars);
     for (const [id, { chars }] of this.#calls) {
       if (total <= MAX_MESSAGE_CHARS && this.#calls.size < MAX_OPEN_CALLS) break;
-      this.#calls.delete(id);
+      this.#forget(id);
       total -= chars;
     }
     this.#calls.set(open.call.toolCallId, open);
+    if (mayBeRunning(open)) this.#running.add(open.call.toolCallId);
   }
 
-  #addText(chunk: string, messageId: string | null | undefined): void {
+  #forget(id: string): void {
+    this.#calls.delete(id);
+    this.#running.delete(id);
+  }
+
+  #addText(chunk: string, messageId: string | undefined): void {
     if (chunk === '') return;
     if (this.#isBetweenTurns) this.#startTurn();
     const text = messageId === this.#messageId ? chunk : `\n\n${chunk}`;
@@ -155,7 +175,8 @@ export class Updates {
     this.#unrecorded.add(text);
     this.#lastChunk = chunk;
     this.isConcluding = false;
-    this.isBusy = false;
+    // Text is the only sign that a call is over if the agent does not report its status.
+    for (const id of this.#running) if (this.#calls.get(id)?.call.status !== 'in_progress') this.#running.delete(id);
     this.#report(PROGRESS_LINE);
   }
 
@@ -178,23 +199,29 @@ export class Updates {
   }
 }
 
+/** Whether a call may be running. Some agents leave it `pending` meanwhile, so only incomplete input shows that it is not. */
+function mayBeRunning({ answer, call, isRecorded }: OpenCall): boolean {
+  if (answer === 'denied') return false;
+  return isRecorded || call.status === 'in_progress' || (call.rawInput ?? call.shownInput) === undefined;
+}
+
 /** Whether a call has the input for its entry. */
-function isDescribed(call: ToolCallUpdate): boolean {
-  return (toolOf(call) === 'Bash' ? commandsIn(call) : Object.keys(Object(call.rawInput))).length > 0;
+function isDescribed(call: ToolCall): boolean {
+  if (call.rawInput === undefined && typeof call.shownInput === 'string') return false;
+  return (toolOf(call) === 'Bash' ? commandsIn(call) : Object.keys(argumentsOf(call))).length > 0;
 }
 
 /** The name of a call's tool. A title is put in quotes, so that no other tool passes for the shell. */
-export function nameOf(call: ToolCallUpdate): string {
+export function nameOf(call: ToolCall): string {
   return toolOf(call) ?? `"${shortened(oneLine(call.name ?? call.title ?? 'other'), MAX_NAME_CHARS)}"`;
 }
 
 /** The entry for a call. Its input has the command or the path under the usual name, whatever the agent calls it. */
-export function entryOf(call: ToolCallUpdate): Extract<WorkEntry, { type: 'tool-call' }> {
+export function entryOf(call: ToolCall): Extract<WorkEntry, { type: 'tool-call' }> {
   const name = nameOf(call);
   const [path] = pathsIn(call);
   const subject = name === 'Bash' ? { command: commandsIn(call).join('\n') || call.title } : path && { path };
-  const fields = typeof call.rawInput === 'string' ? { text: call.rawInput } : Object(call.rawInput);
-  return { type: 'tool-call', id: call.toolCallId, name, input: { ...fields, ...subject } };
+  return { type: 'tool-call', id: call.toolCallId, name, input: { ...argumentsOf(call), ...subject } };
 }
 
 function resultOf(

@@ -17,9 +17,11 @@ const DONE: AcpStep = { say: 'Pruned.\n\nDONE' };
 const LOGINS = [{ id: 'own', name: 'Log in', description: 'Run `agent login`' }];
 const initialized = (result: object) => ({ initialize: { result: { protocolVersion: 1, ...result } } });
 
-function setUp(script: AcpScript, options?: { startMs: number }) {
+function setUp(script: AcpScript, options?: { lateMs?: number; startMs?: number }) {
   const agent = scriptedAgent(ownFolder(), script);
-  const executor = createClientExecutor(acpClient(agent.executor, options), { environment: { PATH } });
+  const executor = createClientExecutor(acpClient(agent.executor, { lateMs: 0, ...options }), {
+    environment: { PATH },
+  });
   const [cwd, history, checkpoint] = [ownFolder(), new MemoryHistory(), new MemoryCheckpoint()];
   const execution = (changed: Partial<Execution> = {}) =>
     executionOf({ prompt: 'prune', cwd, history, checkpoint, worktree: { verify: 'make' }, ...changed });
@@ -139,7 +141,10 @@ describe('a session', () => {
     ]);
     await agent.call({ model: 'huge' });
     expect(agent.methods().slice(5)).toEqual(['initialize', 'session/load', 'session/set_mode', 'session/prompt']);
-    expect(agent.notices()).toEqual(['the model "huge" is not used, because the agent does not offer it']);
+    expect(agent.notices()).toEqual([
+      ...Array(2).fill(expect.stringContaining('mode "default" instead of "yolo"')),
+      'the model "huge" is not used, because the agent does not offer it',
+    ]);
   });
 
   test('is cancelled, and a late request is not allowed', async () => {
@@ -318,13 +323,37 @@ test('an error in place of the first answer does not reject the budget of later 
 
 test.each([
   { why: 'can only be allowed always', call: { rawInput: { command: 'make' }, options: ['allow_always'] } },
-  { why: 'is only in the title', call: { title: 'make' } },
+  { why: 'is ambiguous', call: { title: 'make', rawInput: { script: 'ls' } } },
 ])('a command that $why is reported as denied, so it is no evidence', async ({ call }) => {
   const result = await setUp({ turns: [[{ call: { ...call, kind: 'execute' } }, DONE]] }).call();
   expect(result).toMatchObject({ denied: ['make'], ungrantable: [{ command: 'make' }] });
 });
 
+test('a task is parked if its agent reports another command than the allowed one', async () => {
+  const call = { toolCallId: 'c', kind: 'execute', title: 'make' };
+  const update = { sessionUpdate: 'tool_call_update', toolCallId: 'c', rawInput: { command: 'ls' } };
+  expect(await setUp({ turns: [[{ call }, { update }, DONE]] }).call()).toMatchObject({
+    outcome: 'failed',
+    next: 'park',
+    reason: expect.stringContaining('allowed to run "make", but reported that it ran "ls"'),
+  });
+});
+
+test('an agent that is blocked by a request that cannot be read has the remedy in its result', async () => {
+  const { ungrantable } = await setUp({ turns: [[{ call: { title: 'patch' } }, { say: 'BLOCKED: denied' }]] }).call();
+  expect(ungrantable).toEqual([{ command: 'patch', cause: expect.stringContaining('--sandbox strict') }]);
+});
+
 const CONSULTATION = { consultation: { rules: [], message: 'review' } };
+
+test('the late end of a verdict is accepted', async () => {
+  const agent = setUp({ turns: [[{ say: '{"a": {}' }, { late: '}' }]] }, { lateMs: 60_000 });
+  expect(await agent.call(CONSULTATION)).toMatchObject({ output: '{"a": {}}' });
+});
+
+test('the wait for late text ends', async () => {
+  expect(await setUp({ turns: [[]] }, { lateMs: 1 }).call()).toMatchObject({ doubt: 'silent' });
+});
 
 test.each([
   { why: 'a deny rule', agent: agentWith('disallowedTools: Bash(rm *)'), isParked: true },

@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import type { ToolCallUpdate } from '@agentclientprotocol/sdk/unstable';
 import { expect, test } from 'vitest';
 import { RequestPolicy } from '#work/executors/agent-cli/acp/permissions.ts';
+import { updatedCall } from '#work/executors/agent-cli/acp/tool-call.ts';
 import type { Execution } from '#work/executors/port.ts';
+import { showing } from '../../../../../support/executors/acp.ts';
 import { agentWith, executionOf } from '../../../../../support/executors/execution.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';
 
@@ -32,7 +34,10 @@ function policyOf({ keys = '', shell, task }: Omit<Row, 'call' | 'why'>): Reques
   );
 }
 
-const whyDenied = (row: Row) => policyOf(row).whyDenied({ toolCallId: '1', ...row.call });
+const whyDenied = async (row: Row) =>
+  (await policyOf(row).decide(updatedCall(undefined, { toolCallId: '1', ...row.call }))).reason;
+const titled = (title: string, text = ''): Call => ({ kind: 'execute', title, ...showing(text) });
+const other = (rawInput: object): Call => ({ kind: 'other', rawInput });
 const at = (kind: NonNullable<Call['kind']>, path: string): Call => ({ kind, locations: [{ path }] });
 const run = (command: unknown, more = {}): Call => ({ kind: 'execute', rawInput: { command, ...more } });
 const fetch = (url: string): Call => ({ kind: 'fetch', rawInput: { url } });
@@ -66,6 +71,14 @@ test.each<Row>([
   { why: 'any command in the sandbox', ...TESTER, call: run(`/box/bash -c 'a | b\necho '\\''$c'\\'''`) },
   { why: 'the same as words', ...TESTER, call: run(['/box/bash', '-c', 'a | b']) },
   { why: 'a listed domain', keys: 'tools: WebFetch(domain:*.example)', call: fetch('https://a.example/b') },
+  { why: 'no address, if any is allowed', keys: 'tools: WebFetch', call: { kind: 'fetch' } },
+  { why: 'a title with a remark', call: titled('make test ./...', '[in src] (Run `make`.)') },
+  { why: 'a title that the content repeats', call: titled('make test', '```sh\nmake test\n```') },
+  { why: 'a granted title', task: { granted: ['npm ci && ls'] }, call: titled('npm ci && ls') },
+  { why: 'a listed title like a sentence', keys: 'tools: Bash(Rscript *)', call: titled('Rscript a.R') },
+  { why: 'arguments in the content', call: titled('Bash', '{"command": "make test"}') },
+  { why: 'the arguments of a command', call: other({ command: 'make test', timeout_secs: 9 }) },
+  { why: 'the arguments of an edit', call: other({ path: 'a', before: 'b', after: 'c' }) },
 ])('allowed: $why', async (row) => {
   expect(await whyDenied(row)).toBeUndefined();
 });
@@ -90,7 +103,7 @@ test.each<Row & { reason: string }>([
   { why: 'a read with a diff', keys: 'tools: Read', call: { ...diff('a'), kind: 'read' }, reason: 'not allowed' },
   { why: 'an edit without a path', call: { kind: 'edit' }, reason: 'names no file' },
   { why: 'an unknown kind', keys: 'tools: Edit, Bash', call: at('other', 'a'), reason: 'cannot be classified' },
-  { why: 'a change of the mode', call: { kind: 'switch_mode' }, reason: 'cannot be classified' },
+  { why: 'a change of the mode', call: { kind: 'switch_mode' }, task: sandbox('strict'), reason: 'its mode' },
   {
     why: 'an edit without a worktree',
     task: { worktree: undefined as never },
@@ -106,12 +119,26 @@ test.each<Row & { reason: string }>([
   },
   { why: 'an edit outside a pattern', keys: 'tools: Edit(docs/**)', call: at('edit', 'a'), reason: 'not allowed' },
   { why: 'one denied tool for edits', keys: 'disallowedTools: Write', call: at('edit', 'a'), reason: 'may not edit' },
+  { why: 'a title with a second command', call: titled('make test; rm a'), reason: 'single simple' },
+  { why: 'a title that is cut off', call: titled('make test a…'), reason: 'no command' },
+  { why: 'a title of another kind', call: { title: 'make test' }, reason: 'cannot be classified' },
+  { why: 'a title against the content', call: titled('make test', 'Running: rm a'), reason: 'no command' },
+  { why: 'a title against shown arguments', call: titled('make test', '{"command": "rm a"}'), reason: 'no command' },
+  { why: 'shown arguments against a title', call: titled('rm a', '{"command": "make test"}'), reason: 'no command' },
+  { why: 'a title beside incomplete arguments', call: titled('make test', '{"command": "r'), reason: 'no command' },
   {
-    why: 'a command only in the title',
-    keys: 'tools: Bash',
-    call: { kind: 'execute', title: 'ls' },
+    why: 'a title beside unknown arguments',
+    call: { ...titled('make test'), rawInput: { script: 'rm a' } },
     reason: 'no command',
   },
+  { why: 'a title in another directory', call: titled('make test', '[in ../outside]'), reason: 'outside' },
+  { why: 'a granted description', task: { granted: ['Run it'] }, call: titled('Run it'), reason: 'no command' },
+  { why: 'the name of a tool', task: { granted: ['bash'] }, call: titled('bash'), reason: 'no command' },
+  { why: 'two names for the command', call: run('make test', { cmd: 'ls' }), reason: 'not allowed' },
+  { why: 'an unlisted command of the kind other', call: other({ command: 'ls' }), reason: 'not allowed' },
+  { why: 'an edit of the kind other outside', call: other({ path: '../a', content: '' }), reason: 'outside' },
+  { why: 'a command for a host', call: other({ command: 'make test', host: 'a' }), reason: 'cannot be classified' },
+  { why: 'an upload', call: other({ path: 'a', content: '', repo: 'b' }), reason: 'cannot be classified' },
   { why: 'a second command', keys: LISTED, call: run('git diff; rm a'), reason: 'single simple command' },
   {
     why: 'a list with another command',
@@ -165,9 +192,24 @@ test.each<Row & { reason: string }>([
   expect(await whyDenied(row)).toContain(row.reason);
 });
 
+test.each<Row & { choices: number }>([
+  { why: 'a command', call: titled('Run the tests'), choices: 2 },
+  { why: "a tester's command", ...TESTER, call: titled('Shell'), choices: 1 },
+  { why: 'an edit', call: { kind: 'edit' }, choices: 1 },
+  { why: 'an unknown tool', call: other({ input: 'a' }), choices: 1 },
+  { why: 'a command under a deny rule', keys: 'disallowedTools: Bash(rm *)', call: titled('Shell'), choices: 0 },
+])('$why that cannot be read is allowed by exactly the choices that its denial names', async (row) => {
+  const reason = (await whyDenied(row)) ?? '';
+  const keys = `${row.keys === LISTED ? '' : (row.keys ?? '')}\ntools: Edit, Bash`;
+  const named = [reason.includes('--sandbox strict'), reason.includes('"Bash"')];
+  const after = [await whyDenied({ ...row, task: sandbox('strict') }), await whyDenied({ ...row, keys })];
+  expect(after.map((one) => one === undefined)).toEqual(named);
+  expect(named.filter(Boolean)).toHaveLength(row.choices);
+});
+
 test('a denied command is reported with the reason why a grant would not help', async () => {
   const policy = policyOf({});
-  for (const call of [run('npm ci'), run('ls', { cwd: '..' })]) await policy.whyDenied({ toolCallId: '1', ...call });
+  for (const call of [run('npm ci'), run('ls', { cwd: '..' })]) await policy.decide({ toolCallId: '1', ...call });
   expect(policy.denials.report).toEqual({
     denied: ['npm ci', 'ls'],
     ungrantable: [{ command: 'ls', cause: expect.stringContaining('outside the workspace') }],

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
-import { askingMode, offeredModel, selectorsIn } from '#work/executors/agent-cli/acp/session-options.ts';
+import { chooseMode, offeredModel, selectorsIn } from '#work/executors/agent-cli/acp/session-options.ts';
 
-test.each<{ why: string; modes: Record<string, string>; chosen?: string }>([
+const SANDBOXES = { auto: '', 'read-only': 'Requires approval to edit', write: 'Asks before it leaves the workspace' };
+
+test.each<{ why: string; modes: Record<string, string>; work?: 'reads'; chosen?: string; says?: string }>([
   {
     why: 'the description says so',
     modes: { auto: 'Approves safe actions', careful: 'Require approval for edits' },
@@ -15,10 +17,23 @@ test.each<{ why: string; modes: Record<string, string>; chosen?: string }>([
   },
   { why: 'a mode that never asks', modes: { build: '', bypass: 'Never ask for permission' } },
   { why: 'a mode for questions', modes: { code: '', ask: 'Answers questions' } },
-  { why: "the user's more restricted mode", modes: { '#plan': '', default: 'Prompts for approval' } },
-])('the mode that asks: $why', ({ chosen, modes }) => {
+  {
+    why: "the user's more restricted mode",
+    modes: { '#plan': '', default: 'Prompts for approval' },
+    says: 'choose another mode',
+  },
+  { why: 'a coder is not made read-only', modes: SANDBOXES, chosen: 'write', says: '"write" instead of "auto"' },
+  { why: 'a reviewer is', modes: SANDBOXES, work: 'reads', chosen: 'read-only' },
+  { why: 'a reviewer stays so', modes: { safe: 'Read-only mode', default: '' }, work: 'reads' },
+  { why: 'only a read-only mode asks', modes: { auto: '', default: 'Read-only; asks before edits' } },
+  { why: '`ask` may mean permission', modes: { code: '', ask: 'Requests permission first' }, chosen: 'ask' },
+  { why: "the agent's own", modes: { default: '', yolo: '' } },
+])('the mode that asks: $why', ({ chosen, modes, says = chosen, work }) => {
   const options = Object.entries(modes).map(([value, description]) => ({ value, name: '', description }));
-  expect(askingMode({ current: options[0]?.value ?? '', options })).toBe(chosen);
+  expect(chooseMode({ current: options[0]?.value ?? '', options }, work ?? 'edits')).toEqual({
+    value: chosen,
+    notice: says && expect.stringContaining(says),
+  });
 });
 
 test.each([
