@@ -22,6 +22,8 @@ type Ends = Pick<Transcript, 'end' | 'endAtErrorExit' | 'endAtExit'>;
 export function endIn(ends: Ends, run: Pick<ProgramResult, 'end'>): ClientEnd | undefined {
   const { end } = ends;
   if (run.end.kind === 'signalled' && end?.kind === 'done') return undefined;
+  // An `acp:` agent may react to the signal of a timeout by ending its turn without an answer.
+  if (run.end.kind === 'timed-out' && end?.kind === 'done' && end.needsMarker && end.isSilent) return undefined;
   if (end !== undefined || run.end.kind !== 'exited') return end;
   return run.end.exitCode === 0 ? ends.endAtExit : ends.endAtErrorExit;
 }

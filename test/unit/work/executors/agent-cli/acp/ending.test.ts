@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { endOfError, endOfTurn } from '#work/executors/agent-cli/acp/ending.ts';
 import { tokensSchema, usageOf } from '#work/executors/agent-cli/acp/usage.ts';
+import { endIn } from '#work/executors/agent-cli/outcome.ts';
 
 const LIMIT = 'Error: 429 The usage limit has been reached';
 const ABOUT = 'Handle rate limits in the client';
@@ -116,4 +117,9 @@ test.each([
 ])('the tokens of several turns: $why', ({ counts, inputTokens }) => {
   const tokens = counts.map((count) => tokensSchema.parse({ inputTokens: count }));
   expect(usageOf({ tokens, turns: 1, costMicros: undefined }, NO_USAGE)).toMatchObject({ inputTokens });
+});
+
+test('a turn that the agent cancels at a timeout is no result', () => {
+  const end = endOfTurn('cancelled', { text: '', lastChunk: '', lastCall: undefined }, { prompt: 'prune', title: '' });
+  expect(endIn({ end }, { end: { kind: 'timed-out' } })).toBeUndefined();
 });
