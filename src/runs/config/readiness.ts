@@ -1,4 +1,4 @@
-/** Checks whether a run could start in a repository. Changes nothing, and runs nothing from the repository. */
+/** Checks whether a run could start in a repository. Of its commands, only an allowed `acp:` agent is started. */
 
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -33,7 +33,7 @@ interface Readiness {
 
 type Caller = Pick<RunContext, 'cwd' | 'environment'>;
 /** The argument of each check, which adds to its `uses` and `findings`. */
-type Inspection = Caller & Readiness;
+type Inspection = Caller & Pick<RunContext, 'project'> & Readiness;
 
 function commandAdvice({ settings }: Readiness['uses']): string {
   const verb = settings === undefined ? 'creates' : 'then tries';
@@ -51,7 +51,7 @@ export async function examineProject(project: ProjectFolder, runtime: Runtime, c
   const checkup = isNew
     ? { state: project.state, swarms: 0, instances: 0, findings: checkRuntime(runtime) }
     : await examine(project, runtime);
-  const { findings, uses } = await checkReadiness(caller);
+  const { findings, uses } = await checkReadiness({ ...caller, project });
   // A swarm may run only scripts, or get its settings from flags, so guesses must not fail its health check.
   const isBinding = isNew || uses.settings !== undefined || findings.some(({ about }) => about === 'project-file');
   const graded = findings.map((finding): Finding => (isBinding ? finding : { ...finding, gravity: 'note' }));
@@ -62,7 +62,7 @@ export async function examineProject(project: ProjectFolder, runtime: Runtime, c
  * Checks git, the project file, the client, the agent files, the sandbox and the commands. A project file that is not
  * allowed is a finding, and its values are checked as if it were.
  */
-async function checkReadiness(caller: Caller): Promise<Readiness> {
+async function checkReadiness(caller: Omit<Inspection, keyof Readiness>): Promise<Readiness> {
   const readiness: Readiness = { uses: {}, findings: [] };
   const inspection = { ...caller, ...readiness };
   // The errors of a run's own checks include their fix.
@@ -82,7 +82,17 @@ async function checkReadiness(caller: Caller): Promise<Readiness> {
   await checkAgentFiles(inspection).catch(asFinding('agents'));
   if (keys.sandbox === 'strict') await requireConfinement(caller.environment, repository).catch(asFinding('sandbox'));
   if (repository !== undefined) await checkCommands(inspection, keys, repository).catch(asFinding('commands'));
+  await checkSession(inspection, keys).catch(asFinding('client'));
   return readiness;
+}
+
+/** Opens a session of the project's `acp:` agent, unless the project file is not allowed or the agent could not start. */
+async function checkSession({ findings, ...context }: Inspection, keys: ProjectKeys): Promise<void> {
+  const needed: readonly Finding['about'][] = ['project-file', 'git', 'client', 'variables', 'sandbox'];
+  const isBlocked = findings.some(({ about, gravity }) => gravity === 'wrong' && needed.includes(about));
+  if (isBlocked || !keys.executor?.startsWith('acp:')) return;
+  const { trySession } = await import('./trial-session.ts');
+  findings.push(...(await trySession(keys.executor, keys, context)));
 }
 
 async function checkProjectFile({ findings, uses, ...caller }: Inspection): Promise<ProjectKeys> {

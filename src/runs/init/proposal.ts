@@ -11,6 +11,7 @@ import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
 import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
 import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
+import { trialTaskFile } from '../config/trial-task.ts';
 import { checkLocalSettings, removeClientFiles } from '../planning/client-files.ts';
 import { chooseClient, choosePlanner, PLANNER_TIMEOUT_MS } from '../planning/draft.ts';
 import type { GoalRequest } from '../planning/goal-plan.ts';
@@ -19,7 +20,6 @@ import { askPlanner, type CheckedAnswer, type PlannerRequest } from '../planning
 import { plannerConfinement } from '../planning/planner-sandbox.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
-import { trialTaskFile } from './trial.ts';
 
 /** The longest string in a proposal. The user has to read all of it, and padding must not push a command off the screen. */
 const MAX_TEXT_CHARS = 1_000;

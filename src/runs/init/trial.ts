@@ -5,14 +5,13 @@ import { networkErrorIn } from '#base/shell/network-errors.ts';
 import { OutputTail } from '#base/shell/output.ts';
 import { present } from '#base/values/present.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
-import type { TaskFile } from '#definitions/task-file/admit.ts';
-import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
-import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { inWorktrees } from '#definitions/task-file/task-file.ts';
 import { firstLine } from '#work/merge-queue/output.ts';
 import type { CheckPhase } from '#work/merge-queue/port.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
+import { trialTaskFile } from '../config/trial-task.ts';
 import type { RunContext } from '../record/context.ts';
 import { verifyOnce } from '../result/verify-commit.ts';
 
@@ -38,11 +37,6 @@ interface TrialOptions {
   onPhase(line: string): void;
   /** Whether the user has just read the commands. `onPhase` then names them without quoting them. */
   readonly areShown?: boolean;
-}
-
-/** A task file with one task, which has the commands, variables and sandbox that `project` gives to every task. */
-export function trialTaskFile(project: ProjectKeys): TaskFile {
-  return parseTaskFile(PROJECT_FILE_NAME, 'workspace: worktree\ntasks: [{id: trial, prompt: trial}]', { project });
 }
 
 /**

@@ -27,9 +27,11 @@ export function defineDoctor(command: Command): void {
       'after',
       `
 Checks git, the client, the sandbox, raft-manager.yaml and the programs of setup
-and verify, without running them. If there is a swarm, it reads every log and
-snapshot in full; with a directory, it checks only that. It repairs nothing, and
-is safe to run while the swarm is running.
+and verify, without running those. If you have trusted a raft-manager.yaml with
+an acp: executor, it starts that agent as a run would, and opens a session
+without a prompt. If there is a swarm, it reads every log and snapshot in full;
+with a directory, it checks only that. It repairs nothing, and is safe to run
+while the swarm is running.
 
 Exit codes: 1 problems were found, 2 there is nothing to check.
 

@@ -46,7 +46,7 @@ async function unavailable(): Promise<never> {
   throw new SwarmError('BAD_INPUT', 'a reviewer, planner or tester has no access to the swarm');
 }
 
-const NO_SWARM: SwarmTools = {
+export const NO_SWARM: SwarmTools = {
   status: unavailable,
   submit: unavailable,
   note: unavailable,

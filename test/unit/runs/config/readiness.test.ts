@@ -1,9 +1,12 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { sha256Of } from '#base/shell/digest.ts';
 import { missingPrograms } from '#runs/config/missing-programs.ts';
+import { allowProjectFile } from '#runs/config/project-file.ts';
 import { examineProject } from '#runs/config/readiness.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { scriptedAgent } from '../../../support/executors/acp.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 function openRepository({ loggedIn }: { readonly loggedIn: boolean }) {
@@ -28,6 +31,33 @@ test('a logged-out client fails a new repository, but not the check of a swarm',
   expect((await examine()).findings).toMatchObject([{ about: 'client', gravity: 'wrong' }]);
   mkdirSync(project.state, { mode: 0o700 });
   expect((await examine()).findings).toMatchObject([{ about: 'client', gravity: 'note' }]);
+});
+
+test.each([
+  { why: 'opens a session', answer: { result: { sessionId: 's' } }, findings: [] },
+  {
+    why: 'lacks a login',
+    answer: { error: { code: -32000, message: 'Authentication required' } },
+    findings: [
+      {
+        gravity: 'wrong',
+        what: 'the agent is not logged in',
+        advice: expect.stringMatching(/envFrom in raft-manager.yaml$/),
+      },
+    ],
+  },
+])('an acp: agent that $why is started only if it is allowed, and gets no prompt', async ({ answer, findings }) => {
+  const { examine, repository } = openRepository({ loggedIn: true });
+  const { executor, received } = scriptedAgent(repository.folder, { answers: { 'session/new': answer } });
+  const text = JSON.stringify({ executor });
+  repository.commit({ 'raft-manager.yaml': text });
+  expect((await examine()).findings).toMatchObject([{ about: 'project-file' }]);
+  expect(received).toThrow('ENOENT');
+  await allowProjectFile({ path: join(repository.top, 'raft-manager.yaml'), sha256: sha256Of(text) }, {});
+  expect((await examine()).findings).toMatchObject(findings);
+  expect(received().map(({ method }) => method)).toEqual(['initialize', 'session/new']);
+  expect(repository.git('worktree', 'list').split('\n')).toHaveLength(1);
+  expect(repository.git('status', '--porcelain', '--ignored')).toBe('');
 });
 
 test('each problem has a fix, and no command of the project file runs', async () => {
