@@ -93,7 +93,12 @@ export const KIMI: AcpAgent = {
   run: (command) => ({ calls: { Bash: { command } } }),
 };
 
-export const CODEX_ACP: AcpAgent = { ...CODEX, command: 'codex-acp', program: process.env.CODEX_ACP_CLIENT, needsNewerNode: true };
+export const CODEX_ACP: AcpAgent = {
+  ...CODEX,
+  command: 'codex-acp',
+  program: process.env.CODEX_ACP_CLIENT,
+  needsNewerNode: true,
+};
 
 export const CLAUDE_ACP: AcpAgent = {
   command: 'claude-agent-acp',
@@ -103,6 +108,7 @@ export const CLAUDE_ACP: AcpAgent = {
   configure: ({ url }) => ({
     ANTHROPIC_BASE_URL: url,
     ANTHROPIC_API_KEY: 'made-up',
+    CLAUDE_CODE_MAX_RETRIES: '0',
     CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
   }),
   write: (file, content) => ({ calls: { Write: { file_path: file, content } } }),
@@ -115,7 +121,8 @@ export const CLAUDE_ACP: AcpAgent = {
  */
 export function installAgent(agent: AcpAgent, api: ModelApi, home: string): void {
   const [name = ''] = agent.command.split(' ');
-  if (agent.program === undefined) throw new Error(`expected the path of ${name} in ${name.toUpperCase().replaceAll('-', '_')}_CLIENT`);
+  if (agent.program === undefined)
+    throw new Error(`expected the path of ${name} in ${name.toUpperCase().replaceAll('-', '_')}_CLIENT`);
   const exports = Object.entries(agent.configure(api, home)).map(([key, value]) => `export ${key}='${value}'\n`);
   const node = agent.needsNewerNode ? `'${process.env.NEWER_NODE ?? process.execPath}' ` : '';
   mkdirSync(join(home, 'bin'), { recursive: true });
@@ -130,9 +137,18 @@ const PLAN = {
   tasks: [{ id: 'receipt', title: 'Print a receipt', prompt: 'In receipt.js, print "Thank you".' }],
 };
 
-interface Message {
-  readonly role: string;
-  readonly content: unknown;
+/** The results of tools in a request of any format, each as JSON. */
+function resultsIn(body: string): readonly string[] {
+  const results: string[] = [];
+  JSON.parse(body, (key, value) => {
+    const isResult =
+      key === 'functionResponse' ||
+      value?.role === 'tool' ||
+      ['tool_result', 'function_call_output'].includes(value?.type);
+    if (isResult) results.push(JSON.stringify(value));
+    return value;
+  });
+  return results;
 }
 
 /**
@@ -141,13 +157,12 @@ interface Message {
  */
 export function playGoal({ run, write }: AcpAgent): (body: string) => Promise<Turn> {
   return async (body) => {
-    const { messages } = JSON.parse(body) as { readonly messages: readonly Message[] };
-    const results = messages.filter(({ role }) => role === 'tool').map(({ content }) => JSON.stringify(content));
+    const results = resultsIn(body);
     if (body.includes('Plan the tasks that achieve this goal.')) return { says: JSON.stringify(PLAN) };
     const marker = /VERDICT [\w-]+:/.exec(body)?.[0];
     if (marker === undefined) {
-      // Each agent tells its model where it works.
-      const directory = /working[ a-z]* directory: (\/[^\\]+)\\n/i.exec(body)?.[1];
+      // The agents that need an absolute path tell their model where they work.
+      const directory = /working[ a-z]* directory: (\/[^\\]+)\\n/i.exec(body)?.[1] ?? '.';
       const steps = [write(`${directory}/receipt.js`, "console.log('Thank you');\n"), run('npm test')];
       return steps[results.length] ?? { says: 'Added receipt.js.\n\nDONE\nCOMMIT: Print a receipt' };
     }

@@ -36,5 +36,13 @@ export async function expectGoalToLand(agent: AcpAgent, sandbox: 'auto' | 'stric
     { id: 'receipt', state: 'completed', evidence: { reviews: [{ verdict: 'approve' }] } },
     { role: 'tester', state: 'completed', result: { check: { criteria: [{ id: 'receipt', status: 'met' }] } } },
   ]);
+  expect(
+    api.requests.some((body) => /(?:#|ℹ) pass \d/.test(body)),
+    'the coder has run verify',
+  ).toBe(true);
   expect(git('show', '--format=%s', '--name-only', 'main')).toBe('Print a receipt\n\nreceipt.js');
+
+  const asked = api.requests.length;
+  const checkup = await project.run(['doctor'], { cwd: top });
+  expect([checkup.exitCode, api.requests.length], checkup.stdout).toEqual([0, asked]);
 }

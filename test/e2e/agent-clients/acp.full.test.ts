@@ -6,7 +6,18 @@ import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
 import type { Execution } from '#work/executors/port.ts';
 import { executionOf, MemoryCheckpoint } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
-import { type AcpAgent, CLINE, COPILOT, installAgent, OPENCODE_ACP, QWEN } from './acp-agents.ts';
+import {
+  type AcpAgent,
+  CLAUDE_ACP,
+  CLINE,
+  CODEX_ACP,
+  COPILOT,
+  GEMINI_ACP,
+  installAgent,
+  KIMI,
+  OPENCODE_ACP,
+  QWEN,
+} from './acp-agents.ts';
 import { expectGoalToLand } from './acp-goal.ts';
 import { startModelApi, type Turn } from './model-api.ts';
 
@@ -27,20 +38,23 @@ async function setUpAgent(agent: AcpAgent, script: (body: string) => Turn) {
   };
 }
 
-test.each([QWEN, CLINE])('$command plans, codes, reviews and checks a goal', (agent) =>
-  expectGoalToLand(agent, 'auto'),
+test.each([QWEN, CLINE, GEMINI_ACP, KIMI, CODEX_ACP, CLAUDE_ACP])(
+  '$command plans, codes, reviews and checks a goal',
+  (agent) => expectGoalToLand(agent, 'auto'),
 );
 
 test('Copilot CLI does so in a strict sandbox, with a temporary home directory', () =>
   expectGoalToLand(COPILOT, 'strict'));
 
-describe.each([COPILOT, OPENCODE_ACP, QWEN, CLINE])('$command', (agent) => {
+describe.each([COPILOT, OPENCODE_ACP, QWEN, CLINE, GEMINI_ACP, KIMI, CODEX_ACP, CLAUDE_ACP])('$command', (agent) => {
   test('continues its session in a new process', async () => {
     const { api, execute } = await setUpAgent(agent, (body) => ({
       says: body.includes('The roses are dry.') ? 'Watered them.\nDONE' : 'Cut three stems.\nDONE',
     }));
     await execute();
-    expect(await execute({ followUp: 'The roses are dry.' })).toMatchObject({ output: 'Watered them.\nDONE' });
+    const { output } = await execute({ followUp: 'The roses are dry.' });
+    // codex-acp warns that it does not know the scripted model.
+    expect(output.replace(/^Warning: .*\n+/, '')).toBe('Watered them.\nDONE');
     expect(api.requests.find((body) => body.includes('The roses are dry.'))).toContain('Cut three stems.');
   });
 
@@ -60,10 +74,13 @@ test.each([COPILOT, OPENCODE_ACP, CLINE])('$command pauses its account at a usag
   expect(await execute()).toMatchObject({ outcome: 'failed', hold: { code: 'USAGE_LIMIT' } });
 });
 
-// OpenCode does not ask.
-test.each([COPILOT, QWEN, CLINE])('$command reports its result after two denials', async (agent) => {
-  const turns = [agent.run('touch first'), agent.run('touch second')];
-  const { cwd, execute } = await setUpAgent(agent, () => turns.shift() ?? { says: 'BLOCKED: I may not.' });
-  expect(await execute()).toMatchObject({ result: { status: 'blocked' } });
-  expect(['first', 'second'].filter((name) => existsSync(join(cwd, name)))).toEqual([]);
-});
+// OpenCode and codex-acp do not ask inside their worktree.
+test.each([COPILOT, QWEN, CLINE, GEMINI_ACP, KIMI, CLAUDE_ACP])(
+  '$command reports its result after two denials',
+  async (agent) => {
+    const turns = [agent.run('touch first'), agent.run('touch second')];
+    const { cwd, execute } = await setUpAgent(agent, () => turns.shift() ?? { says: 'BLOCKED: I may not.' });
+    expect(await execute()).toMatchObject({ result: { status: 'blocked' } });
+    expect(['first', 'second'].filter((name) => existsSync(join(cwd, name)))).toEqual([]);
+  },
+);

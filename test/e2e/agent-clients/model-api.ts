@@ -84,10 +84,7 @@ export function toolsIn(body: string): readonly string[] {
 
 function answer(
   response: ServerResponse,
-  {
-    body,format,
-    turn,
-  }: { readonly body: string; readonly format: Format; readonly turn: Turn | undefined },
+  { body, format, turn }: { readonly body: string; readonly format: Format; readonly turn: Turn | undefined },
 ): void {
   if (turn === undefined) return void response.writeHead(400).end('{"error":{"message":"no more turns"}}');
   if ('status' in turn) {
@@ -97,7 +94,8 @@ function answer(
   const tools = toolsIn(body);
   const [call] = 'calls' in turn ? Object.entries(turn.calls).filter(([name]) => tools.includes(name)) : [];
   const text = 'says' in turn ? turn.says : `none of the tools is offered, only ${tools.join(', ')}`;
-  if (format === 'messages') return void sendAnswer(response, JSON.parse(body), call ? wants(use(...call)) : says(text));
+  if (format === 'messages')
+    return void sendAnswer(response, JSON.parse(body), call ? wants(use(...call)) : says(text));
   response.writeHead(200, { 'content-type': 'text/event-stream' });
   const whole = { chat: chatEvents, gemini: geminiEvents, responses: responseEvents }[format];
   for (const event of 'cutOff' in turn ? cutOffEvents(format, turn.cutOff) : whole(text, call)) {
