@@ -106,6 +106,7 @@ export type { SwarmInstance } from '#surfaces/api/instance.ts';
 export { type JoinedInstance, type JoinSwarmOptions, joinSwarm } from '#surfaces/api/join-swarm.ts';
 export type { SwarmEvent } from '#surfaces/api/notices.ts';
 export type {
+  DecisionOptions,
   OpenRunOptions,
   ProjectOptions,
   Run,

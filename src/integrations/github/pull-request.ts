@@ -66,7 +66,7 @@ async function defaultBranch(gh: Tool, path: string): Promise<string> {
  * @throws SwarmError if git or `gh` fails, with a message that says which step failed.
  */
 export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<PullRequest> {
-  const { place, plan, prePush, signal, tasks } = work;
+  const { confirm, place, plan, prePush, signal, tasks } = work;
   const { base, remote } = plan;
   const branch = resultBranch(place.run);
   let step = 'open a pull request';
@@ -79,11 +79,13 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     const head = open?.headRefName ?? branch;
     const tip = open?.headRefOid ?? commit;
     const hasRepairs = work.isFollowed === true && tip !== commit && (await isAncestor(place, commit, tip));
-    if (!hasRepairs) await publish(place, { commit, prePush, ref: `refs/heads/${head}`, remote, signal });
+    if (!hasRepairs) await publish(place, { commit, confirm, prePush, ref: `refs/heads/${head}`, remote, signal });
     const describe = (before: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
       const title = titleOf(tasks, work.goal);
-      return { url: await pulls.create({ head, title, body: describe(await pulls.template()) }), change: 'opened' };
+      const body = describe(await pulls.template());
+      await confirm?.();
+      return { url: await pulls.create({ head, title, body }), change: 'opened' };
     }
     step = `update the description of pull request ${open.url}, whose commits were pushed`;
     await pulls.updateBody(open, describe);

@@ -95,12 +95,19 @@ async function updateExisting(
 }
 
 async function push(
-  { place, plan, prePush, signal }: PullRequestWork,
+  { confirm, place, plan, prePush, signal }: PullRequestWork,
   branch: SourceBranch,
   content: { readonly commit: string; readonly options?: readonly string[] },
 ): Promise<Answer> {
   const name = nameOf(branch);
-  const output = await publish(place, { ...content, prePush, ref: `refs/heads/${name}`, remote: plan.remote, signal });
+  const output = await publish(place, {
+    ...content,
+    confirm,
+    prePush,
+    ref: `refs/heads/${name}`,
+    remote: plan.remote,
+    signal,
+  });
   return readAnswer(output, name);
 }
 

@@ -25,9 +25,11 @@ export interface PullRequestWork extends Work {
   readonly isFollowed?: boolean;
   /** Aborts that hook and the push. */
   readonly signal?: AbortSignal;
+  /** Called before each push, and before the pull request is created. Throws if the result is no longer to be published. */
+  readonly confirm?: () => Promise<void>;
 }
 
-export interface Addition extends Pick<PullRequestWork, 'place' | 'prePush' | 'signal'> {
+export interface Addition extends Pick<PullRequestWork, 'confirm' | 'place' | 'prePush' | 'signal'> {
   readonly remote: string;
   readonly branch: string;
   /** The tip of `branch` in the remote. `commit` contains it, unless the branch has the same changes already. */

@@ -22,6 +22,8 @@ interface Push {
   /** False skips the user's pre-push hook. */
   readonly prePush?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Called just before the push, after the hook and the uploads, which may take minutes. Throws to prevent it. */
+  readonly confirm?: (() => Promise<void>) | undefined;
 }
 
 const MAX_HOOK_LINES = 20;
@@ -37,7 +39,7 @@ export async function commitToPublish(place: RunPlace): Promise<string> {
  * @throws SwarmError BAD_INPUT if the pre-push hook or the remote rejects the push; STOPPED after `signal`.
  */
 export async function publish(place: RunPlace, push: Push): Promise<string> {
-  const { commit, expected, options = [], prePush, ref, remote, signal } = push;
+  const { commit, confirm, expected, options = [], prePush, ref, remote, signal } = push;
   const lease = expected === undefined ? [] : [`--force-with-lease=${ref}:${expected}`];
   const target = ['--no-follow-tags', ...lease, '--', remote, `${commit}:${ref}`];
   const run = { settings: await pushSettings(place), signal };
@@ -45,6 +47,7 @@ export async function publish(place: RunPlace, push: Push): Promise<string> {
   await uploadLfsObjects(place, [{ ref, to: commit }], { remote, signal });
   // An option on the command line replaces all configured ones.
   const flags = [...(await keptPushOptions(place)), ...options].map((option) => `--push-option=${option}`);
+  await confirm?.();
   return (await gitAt(place, ['push', '--quiet', '--no-verify', ...flags, ...target], run)).output;
 }
 

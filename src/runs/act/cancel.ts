@@ -35,6 +35,7 @@ export async function cancelRun(run: NamedRun, by: string): Promise<RunJson> {
     const isUnhosted = hostOf(folder) === undefined;
     if (isUnhosted && existsSync(folder.root)) await followLog(context, record, store);
     const cancelled = await store.run();
+    await warnOfLanding(context, store);
     if (isUnhosted) await archiveRun(client, folder, cancelled);
     return cancelled;
   });
@@ -45,6 +46,15 @@ export async function cancelRun(run: NamedRun, by: string): Promise<RunJson> {
   const order = hostOf(folder) === undefined ? readRunOrder(folder) : undefined;
   if (order !== undefined) await releaseRun(folder, context, { keep: order.keep === true });
   return latest;
+}
+
+/** Tells the user of a landing that the log had decided before the cancel. A replaced host may have completed it, or still do so. */
+async function warnOfLanding({ warn }: RunContext, store: RunStore): Promise<void> {
+  const { landing } = (await store.queue()) ?? {};
+  if (landing === undefined) return;
+  warn(
+    `the landing of commit ${landing.to.slice(0, 12)} had already begun, so ${landing.into} may have it despite the cancel`,
+  );
 }
 
 /** Brings the branches of a run up to date with the log, whose last decision may be newer than they are. */

@@ -5,7 +5,7 @@ import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import { execute, recordOf } from '#swarm/client/task-requests.ts';
+import { executeOnVersion, recordOf } from '#swarm/client/task-requests.ts';
 import type { FoundTask } from '../project/project.ts';
 import type { AppliedChange } from '../project/run.ts';
 import { checkApproval } from '../record/own-work.ts';
@@ -23,7 +23,7 @@ export async function changeTask<C extends TaskCommand>(
 ): Promise<AppliedChange<ResultValues[C['kind']]>> {
   if (command.kind === 'approve') checkApproval(found.task, found.run.context.environment);
   return applyToTask(found, async (client) => {
-    const result = await execute(client, command);
+    const result = await executeOnVersion(client, command);
     await onApplied?.(result, () => recordOf(client, found.task.id));
     return result;
   });

@@ -1,11 +1,13 @@
 /** Applies a user's decision to a task, wherever its run is. */
 
 import { SwarmError } from '#base/errors/errors.ts';
+import type { TaskVersion } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { type Choice, choicesOf, commandFor, type Decision, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { whyOutdated } from '#consensus/tasks/task/version.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { UserDecisions } from '../host/start.ts';
@@ -26,7 +28,7 @@ export interface DecideResult {
  * Decides on a task that is parked or has failed. `by` names the user. A stopped run is resumed, and its other tasks stay as
  * they are.
  *
- * @throws SwarmError WRONG_STATE if the decision does not apply; NOT_RUNNING for a task without a run whose
+ * @throws SwarmError STALE_VERSION; WRONG_STATE if the decision does not apply; NOT_RUNNING for a task without a run whose
  *   swarm is down; the errors of resuming a run.
  */
 export async function decideTask(
@@ -35,6 +37,7 @@ export async function decideTask(
   by: string,
 ): Promise<DecideResult> {
   checkMayDecide(task, decision.choice, run.context.environment);
+  await checkVersion({ run, task }, decision);
   if (run.record !== undefined && hasEnded(run.record.state)) {
     throw new SwarmError('WRONG_STATE', `cannot ${decision.choice} ${task.id}: its run is ${run.record.state}`);
   }
@@ -59,10 +62,22 @@ async function applyReview(run: Run, review: UserDecisions): Promise<boolean> {
  * cancels or retries the task.
  */
 export async function decideOrChangeTask(found: FoundTask, decision: Decision, by: string): Promise<void> {
+  const command = commandFor(found.id, decision, by);
   if (waitsForPerson(found.task, 'run')) await decideTask(found, decision, by);
-  else if (decision.choice === 'drop')
-    await changeTask(found, { kind: 'cancel', taskId: found.id, reason: `cancelled by ${by}` });
-  else await changeTask(found, commandFor(found.id, decision, by));
+  else await changeTask(found, command.kind === 'cancel' ? { ...command, reason: `cancelled by ${by}` } : command);
+}
+
+/**
+ * Checks the version of a decision before anything is started for it. The log checks it again.
+ *
+ * @throws SwarmError STALE_VERSION if the task has changed since the user saw it.
+ */
+export async function checkVersion(
+  { run, task }: Pick<FoundTask, 'run' | 'task'>,
+  { version }: TaskVersion,
+): Promise<void> {
+  const refusal = version === undefined ? undefined : whyOutdated(version, task, await run.tasks());
+  if (refusal !== undefined) throw new SwarmError(refusal.code, refusal.message);
 }
 
 /**

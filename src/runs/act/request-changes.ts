@@ -1,6 +1,9 @@
 /** Sends a user's review of a diff to the agent of the task, and resumes the task if it waits. */
+
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS, MAX_UNDELIVERED_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskVersion } from '#consensus/tasks/commands/command.ts';
 import { choicesOf, isHeldBack, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { execute } from '#swarm/client/task-requests.ts';
@@ -8,10 +11,10 @@ import { type LineComment, lineCommentText } from '#views/line-comments.ts';
 import type { Project } from '../project/project.ts';
 import { checkSender } from '../record/own-work.ts';
 import { applyToTask } from './change-task.ts';
-import { decideOrChangeTask } from './decide.ts';
+import { checkVersion, decideOrChangeTask } from './decide.ts';
 import { type TellRequest, tellTask } from './tell.ts';
 
-export interface ChangeRequest extends Pick<TellRequest, 'by' | 'interrupt'> {
+export interface ChangeRequest extends Pick<TellRequest, 'by' | 'interrupt'>, TaskVersion {
   /** The comments of the review; at least one. */
   readonly comments: readonly LineComment[];
 }
@@ -23,9 +26,10 @@ export interface ChangeRequest extends Pick<TellRequest, 'by' | 'interrupt'> {
  * @throws SwarmError BAD_INPUT if the comments are too long; the errors of `tellTask` and `decideOrChangeTask`.
  */
 export async function requestChanges(project: Project, name: string, request: ChangeRequest): Promise<string> {
-  const { by, comments, interrupt } = request;
+  const { by, comments, interrupt, version } = request;
   checkSender(project.context.environment, project.context.project.state, 'all-tasks');
   const found = await project.task(name);
+  await checkVersion(found, request);
   const waiting = (found.task.messages ?? []).flatMap((one) => (one.deliveredAt === null ? [one.text] : []));
   const messages = reviewMessages(comments, found.task);
   const text = messages.at(-1) ?? '';
@@ -38,7 +42,7 @@ export async function requestChanges(project: Project, name: string, request: Ch
   }
   const current = earlier.length > 0 ? await project.task(name) : found;
   if (!takesAnswer(current.task)) return (await tellTask(project, name, { by, interrupt, text })).message;
-  await decideOrChangeTask(current, { choice: 'answer', text }, by);
+  await decideOrChangeTask(current, { choice: 'answer', text, ...present({ version }) }, by);
   return `${current.task.id} is queued again, and its agent receives the comments when it starts`;
 }
 

@@ -1,18 +1,20 @@
 /** Finds the tasks that need review, in all runs and in the running swarm, and applies decisions to them. */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import type { BareId } from '#base/values/ids.ts';
 import { type Choice, type Decision, dependentsOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { isParkedFor } from '#consensus/tasks/task/denial.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { versionOf, whyOutdated } from '#consensus/tasks/task/version.ts';
 import { ifUnanswered } from '#swarm/client/lost-quorum.ts';
 import { isUp } from '#swarm/data-dir/discovery.ts';
 import { findWork, type ShownWork } from '#work/worktree/diff/task-work.ts';
 import { repositoryOf } from '../inspect/task-patch.ts';
 import type { Project } from '../project/project.ts';
-import type { Run } from '../project/run.ts';
+import { Run } from '../project/run.ts';
 import { ambiguousTaskAmong, bestMatches } from '../read/names.ts';
-import { checkChoice, checkDecision, checkMayDecide, decideTask } from './decide.ts';
+import { checkChoice, checkDecision, checkMayDecide, checkVersion, decideTask } from './decide.ts';
 
 /** A task that needs review. */
 export interface ReviewItem {
@@ -22,6 +24,8 @@ export interface ReviewItem {
   /** The task's worktree and commits; undefined if it has none on this machine. */
   readonly work: ShownWork | undefined;
   readonly run: Run;
+  /** The version of the task, for a decision by a user who has seen this item. */
+  readonly version: number | undefined;
 }
 
 /** The review queue of a project: the tasks without a run, then those of running runs, then those of stopped runs. */
@@ -31,6 +35,8 @@ export class ReviewQueue {
   readonly #project: Project;
   readonly #runs: readonly Run[];
   readonly #preferredRun: string | null;
+  /** The full ids of the tasks that `items` does not yield again. */
+  readonly #shown = new Set<string>();
 
   /** The tasks of `preferredRun` take precedence when a bare id is resolved. */
   constructor(project: Project, runs: readonly Run[], preferredRun: string | null) {
@@ -51,15 +57,14 @@ export class ReviewQueue {
 
   /**
    * Yields each task once, with the number of tasks left. The queue is read again before each item, so it
-   * reflects earlier decisions.
+   * reflects earlier decisions. A task returns if the decision on it was outdated.
    */
   async *items(): AsyncGenerator<ReviewItem & { readonly remaining: number }> {
-    const seen = new Set<string>();
     for (;;) {
       const pending = await this.#pending();
-      const [next, ...others] = pending.filter(({ fullId }) => !seen.has(fullId));
+      const [next, ...others] = pending.filter(({ fullId }) => !this.#shown.has(fullId));
       if (next === undefined) return;
-      seen.add(next.fullId);
+      this.#shown.add(next.fullId);
       yield { ...(await withWork(await this.#itemOf(next, pending))), remaining: others.length };
     }
   }
@@ -92,17 +97,42 @@ export class ReviewQueue {
    * Applies a decision, or adds it to `deferred` if the run is stopped. `by` names the user. Returns the ids of the
    * unfinished tasks that depend on this one.
    *
-   * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, OWN_WORK, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
+   * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, OWN_WORK, STALE_VERSION, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
    */
   async decide({ run, task }: ReviewItem, decision: Decision, by: string): Promise<readonly string[]> {
     checkMayDecide(task, decision.choice, this.#project.context.environment);
     checkDecision(task, decision, by);
     const dependents = dependentsOf(task.id, await run.tasks());
-    if (run.id === null) await decideTask({ id: task.id, run, task }, decision, by);
-    else if (run.isStopped) this.deferred.set(run.id, (this.deferred.get(run.id) ?? new Map()).set(task.id, decision));
-    // The run may have stopped while the user was reading.
-    else await decideTask(await this.#project.task(run.fullId(task.id)), decision, by);
+    try {
+      // The run may have stopped or resumed while the user was reading.
+      const found = run.id === null ? { id: task.id, run, task } : await this.#project.task(run.fullId(task.id));
+      if (run.id !== null && run.isStopped && found.run.isStopped) {
+        await checkVersion(found, decision);
+        this.deferred.set(run.id, (this.deferred.get(run.id) ?? new Map()).set(task.id, decision));
+      } else await decideTask(found, decision, by);
+    } catch (error) {
+      if (hasCode(error, 'STALE_VERSION')) this.#shown.delete(run.fullId(task.id));
+      throw error;
+    }
     return dependents;
+  }
+
+  /** Removes the deferred decisions whose tasks have changed since, and returns a message for each. */
+  async withdrawOutdated(): Promise<readonly string[]> {
+    const messages: string[] = [];
+    for (const [runId, decisions] of this.deferred) {
+      const tasks = (await this.#runs.find(({ id }) => id === runId)?.tasks()) ?? [];
+      for (const task of tasks) {
+        const version = decisions.get(task.id)?.version;
+        const refusal = version === undefined ? undefined : whyOutdated(version, task, tasks);
+        if (refusal === undefined) continue;
+        messages.push(refusal.message);
+        decisions.delete(task.id);
+        this.#shown.delete(qualifiedId(runId, task.id));
+      }
+      if (decisions.size === 0) this.deferred.delete(runId);
+    }
+    return messages;
   }
 
   /** The commands that deferred decisions grant for the whole run. Tasks that are parked for them need no decision. */
@@ -127,9 +157,11 @@ export class ReviewQueue {
     const pending: Pending[] = [];
     for (const run of this.#runs) {
       const granted = this.#grantedIn(run);
-      for (const task of await run.tasks()) {
+      const tasks = await run.tasks();
+      for (const task of tasks) {
         const needsDecision = waitsForPerson(task, run.id === null ? 'service' : 'run') && !isParkedFor(task, granted);
-        if (needsDecision) pending.push({ run, id: task.id, fullId: run.fullId(task.id) });
+        if (needsDecision)
+          pending.push({ run, id: task.id, fullId: run.fullId(task.id), version: versionOf(task, tasks) });
       }
     }
     return pending;
@@ -142,16 +174,17 @@ export class ReviewQueue {
     return best[0]?.fullId === name ? best.slice(0, 1) : best;
   }
 
-  async #itemOf({ fullId, id, run }: Pending, pending: readonly Pending[]): Promise<Omit<ReviewItem, 'work'>> {
+  async #itemOf({ fullId, id, run, version }: Pending, pending: readonly Pending[]): Promise<Omit<ReviewItem, 'work'>> {
     const name = this.#named(id, pending).every((one) => one.fullId === fullId) ? id : fullId;
     const task = await run.task(id);
     if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${fullId} no longer exists`);
-    return { name, run, task };
+    // A check is shown with the verdicts in the record of its run, which must not be older than the version.
+    const current = task.role === 'tester' ? new Run(run.context, run.log, await run.refresh()) : run;
+    return { name, run: current, task, version };
   }
 }
 
-interface Pending {
-  readonly run: Run;
+interface Pending extends Pick<ReviewItem, 'run' | 'version'> {
   readonly id: string;
   readonly fullId: string;
 }

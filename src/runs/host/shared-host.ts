@@ -1,11 +1,10 @@
-/** The lease and the fence of the host of a shared run. */
+/** The lease of the host of a shared run. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { type Clock, every } from '#base/time/clock.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import { hostLeaseMs } from '#consensus/tasks/run/sharing.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import type { RunStore } from '../read/run-store.ts';
 
 const RENEWALS_PER_LEASE = 3;
 
@@ -27,12 +26,4 @@ export function renewHostLease(
     if (failures === 2 * RENEWALS_PER_LEASE) onSilence();
   };
   return every(clock, timeoutMs, () => void renew());
-}
-
-/** Wraps the store of a host that may be replaced, so that the host records no result once its fence is stale. */
-export function fencedStore(store: RunStore, { fence }: RunFence): RunStore {
-  const recordResult: RunStore['recordResult'] = async (result) => {
-    if ((await store.run()).fence === fence) await store.recordResult(result);
-  };
-  return { ...store, recordResult };
 }

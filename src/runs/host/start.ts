@@ -1,15 +1,15 @@
 /** Records a run and its tasks in the log. */
 
-import { ifSwarmError, invariant, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { hasCode, ifSwarmError, invariant, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
+import { executeOnVersion } from '#swarm/client/task-requests.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
@@ -139,13 +139,24 @@ export async function queueTasks(client: TaskClient, run: PlannedRun, options: Q
   await sendDecisions(client, review, LONG_TIMEOUT);
 }
 
-/** Executes the command for each decision of a review. `client` is scoped to the run. */
+/**
+ * Executes the command for each decision of a review. `client` is scoped to the run.
+ *
+ * @throws SwarmError STALE_VERSION for the tasks that have changed, after the other decisions were applied.
+ */
 export async function sendDecisions(
   client: TaskClient,
   { by, decisions }: UserDecisions,
   options?: ExecuteOptions,
 ): Promise<void> {
-  for (const [id, decision] of decisions) await client.execute(parseCommand(commandFor(id, decision, by)), options);
+  const rejections: string[] = [];
+  for (const [id, decision] of decisions) {
+    await executeOnVersion(client, commandFor(id, decision, by), options).catch((error: unknown) => {
+      if (!hasCode(error, 'STALE_VERSION')) throw error;
+      rejections.push(error.message);
+    });
+  }
+  if (rejections.length > 0) throw new SwarmError('STALE_VERSION', rejections.join('\n'));
 }
 
 async function submit(client: TaskClient, run: PlannedRun, options: QueueOptions): Promise<void> {

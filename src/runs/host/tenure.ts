@@ -14,13 +14,14 @@ import type { RunEvent } from '../record/events.ts';
 import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
+import { fencedClient } from './fenced-client.ts';
 import { type CheckAccess, renewCheck, startDueCheck } from './goal-checker.ts';
 import type { Alarm, AlarmEffect } from './machine/state.ts';
 import { RunMonitor } from './monitor.ts';
 import { OutageWatch } from './outage-watch.ts';
 import type { RunConnection, Workplace } from './port.ts';
 import type { HostLoopOptions } from './run-options.ts';
-import { fencedStore, renewHostLease } from './shared-host.ts';
+import { renewHostLease } from './shared-host.ts';
 import { type PushOptions, queueTasks, recordStart, shareBases, whyStartsPaused } from './start.ts';
 import type { TenureSteps } from './steps.ts';
 
@@ -30,7 +31,6 @@ type Result<Kind extends keyof TenureSteps> = ReturnType<TenureSteps[Kind]>;
 /** The run as this host has it in the log. */
 interface Hold extends RunConnection {
   readonly held: RunFence;
-  readonly isShared: boolean;
   readonly store: RunStore;
 }
 
@@ -99,14 +99,15 @@ export class Tenure implements TenureSteps {
     const interrupt = (): void => this.#alarm({ kind: 'interrupted' });
     if (signal.aborted) interrupt();
     else signal.addEventListener('abort', interrupt, { signal: this.#over.signal });
-    const { client, folder, held, sharing } = await this.#workplace.start(async (log, admission) => ({
+    const { folder, held, sharing, unfenced } = await this.#workplace.start(async (log, admission) => ({
       ...admission,
-      client: log,
+      unfenced: log,
       held: await recordStart(log, this.#run, { admission, budget, warn }),
     }));
     const { runId } = held;
     const isShared = sharing !== undefined;
-    this.#hold = { client, folder, held, isShared, runId, store: logStore(client, runId, clock) };
+    const client = fencedClient(unfenced, held, () => this.#alarm({ kind: 'replaced' }));
+    this.#hold = { client, folder, held, runId, store: logStore(client, runId, clock) };
     const { leaseMs } = this.#run.settings.roster;
     const onSilence = (): void => this.#alarm({ kind: 'cut-off' });
     if (isShared) this.#endLease = renewHostLease(client, held, { clock, leaseMs, onSilence });
@@ -222,10 +223,10 @@ export class Tenure implements TenureSteps {
   }
 
   async #queue(): Promise<void> {
-    const { client, folder, held, isShared, runId, store } = this.#log;
+    const { client, folder, held, runId, store } = this.#log;
     const run = this.#run;
     await this.#monitor.begin(held);
-    await this.#workplace.openResult(isShared ? fencedStore(store, held) : store);
+    await this.#workplace.openResult(store);
     await queueTasks(client, run, { ...this.#pushOptions, review: this.#options.review, runId });
     if (run.duty === undefined)
       await renewCheck(this.#checkAccess, run, async (tasks) =>

@@ -1,7 +1,9 @@
 /** Turns the changes of a run into events that report each state once. */
+
 import { SwarmError } from '#base/errors/errors.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { withVersion } from '#consensus/tasks/task/version.ts';
 import type { Notice } from '#swarm/port.ts';
 import type { NamedRun, Run } from '../project/run.ts';
 import type { RunChange } from '../read/watch.ts';
@@ -43,8 +45,8 @@ export async function taskAfter(run: Run, id: string, change: RunChange): Promis
 
 /** Filters out what was already reported. A swarm that restarts sends its entries again. */
 class ReportedProgress {
-  /** The log index at which each task entered its last reported state. */
-  readonly #tasks = new Map<string, number>();
+  /** Each task in its last reported state. */
+  readonly #tasks = new Map<string, TaskJson>();
   #run: string | undefined;
   #index = 0;
 
@@ -56,17 +58,23 @@ class ReportedProgress {
   }
 
   inTasks(tasks: readonly TaskJson[]): readonly RunProgress[] {
-    const changed = tasks.filter(({ changedIndex = 0, id }) => changedIndex > (this.#tasks.get(id) ?? -1));
-    for (const { changedIndex = 0, id } of changed) this.#tasks.set(id, changedIndex);
+    const changed = tasks.filter(
+      ({ changedIndex = 0, id }) => !this.#tasks.has(id) || changedIndex > this.#reportedIndex(id),
+    );
+    for (const task of changed) this.#tasks.set(task.id, task);
     return changed
       .toSorted((a, b) => (a.changedIndex ?? 0) - (b.changedIndex ?? 0))
-      .map((task) => ({ type: 'task', task }));
+      .map((task) => ({ type: 'task', task: withVersion(task, this.#tasks.values()) }));
+  }
+
+  #reportedIndex(taskId: string): number {
+    return this.#tasks.get(taskId)?.changedIndex ?? 0;
   }
 
   inNotice(notice: Notice): readonly RunProgress[] {
     if (notice.type !== 'applied' || notice.index <= this.#index) return [];
     this.#index = notice.index;
-    const isNew = (taskId: string): boolean => notice.index > (this.#tasks.get(taskId) ?? 0);
+    const isNew = (taskId: string): boolean => notice.index > this.#reportedIndex(taskId);
     const texts = notice.events.flatMap((event): RunProgress[] => {
       if (event.type === 'queue' && event.notice !== undefined) return [{ type: 'notice', text: event.notice }];
       return event.type === 'output' && isNew(event.taskId)

@@ -57,9 +57,16 @@ export async function landOnBranch(by: LandingActor, run: RunJson, port: BranchP
 }
 
 /**
- * Why only a user may land the head of `run`. The log accepts any landing of an ended run, and a host that was replaced during
- * its landing may not know yet that the run has ended under its successor.
+ * Why `by` may no longer push the result of a run to a pull request. `fence` is that of the run when its landing began. A
+ * forge knows no fences, so this is asked before each step that others can see.
  */
+export function proposalRefusal(by: LandingActor, fence: number, run: RunJson): Refusal | undefined {
+  if (by === 'user') return undefined;
+  if (run.state === 'cancelled') return { kind: 'cancelled' };
+  return run.fence === fence ? undefined : { kind: 'interrupted' };
+}
+
+/** Why only a user may land the head of `run`. The log accepts any landing of an ended run that has no `hostFence`. */
 function automaticRefusal(run: RunJson): Refusal | undefined {
   const { goal, queue, state } = run;
   if (state === 'cancelled') return { kind: 'cancelled' };

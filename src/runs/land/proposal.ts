@@ -4,6 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { openerFor } from '#integrations/forges.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan } from '#integrations/pull-request/port.ts';
+import { isUnanswered } from '#swarm/client/lost-quorum.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
@@ -12,6 +13,7 @@ import { hostWaitOptions } from '../record/host-wait.ts';
 import { fetchBase } from '../result/landing-base.ts';
 import { continuedRuns, describedWork } from '../result/result-work.ts';
 import type { RunEnding } from './landing-outcome.ts';
+import { proposalRefusal } from './landing-rule.ts';
 import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
 import { catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
@@ -64,7 +66,10 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     prePush,
     signal,
   };
-  return { notices: [...notices, ...included], value: await publish(options, (opener) => opener.open(work)) };
+  return {
+    notices: [...notices, ...included],
+    value: await publish(options, (opener, confirm) => opener.open({ ...work, confirm })),
+  };
 }
 
 async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<Delivery>> {
@@ -79,7 +84,7 @@ async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<D
   });
   if (value.kind !== 'current') return { notices, value: await failedAt('add', value, options) };
   if (signal.aborted) return { notices, value: await failedAt('add', INTERRUPTED, options) };
-  return { notices, value: await publish(options, (opener) => opener.add(value)) };
+  return { notices, value: await publish(options, (opener, confirm) => opener.add({ ...value, confirm })) };
 }
 
 /**
@@ -94,14 +99,27 @@ async function workAfterRevert(options: StepOptions, plan: PullRequestPlan): Pro
   return { ...(await describedWork(context, store)), baseCommits };
 }
 
-async function publish(options: StepOptions, push: (opener: Opener) => Promise<PullRequest>): Promise<Delivery> {
-  const { onEvent, signal, worktrees } = options;
+async function publish(
+  options: StepOptions,
+  push: (opener: Opener, confirm: () => Promise<void>) => Promise<PullRequest>,
+): Promise<Delivery> {
+  const { by, onEvent, run, signal, store, worktrees } = options;
+  let refusal: Blocker | undefined;
+  const confirm = async (): Promise<void> => {
+    refusal = proposalRefusal(by.kind, run.fence, await store.run());
+    if (refusal !== undefined) throw new SwarmError('STALE_FENCE', `this process no longer hosts run ${run.id}`);
+  };
   const opener = await openerFor(worktrees, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
   try {
-    const { change, url } = await waitOutOutage(() => push(opener), hostWaitOptions(options));
+    const { change, url } = await waitOutOutage(() => push(opener, confirm), hostWaitOptions(options));
     return { kind: 'proposed', change, url };
   } catch (error) {
-    if (!(error instanceof SwarmError)) throw error;
-    return failedAt('push', { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message }, options);
+    // A host that cannot reach the log leaves the run unfinished, so that its successor opens the pull request.
+    if (!(error instanceof SwarmError) || isUnanswered(error)) throw error;
+    return failedAt(
+      'push',
+      refusal ?? { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message },
+      options,
+    );
   }
 }

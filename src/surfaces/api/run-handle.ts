@@ -6,6 +6,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { withVersion } from '#consensus/tasks/task/version.ts';
 import { cancelRun } from '#runs/act/cancel.ts';
 import { decideTask } from '#runs/act/decide.ts';
 import { deleteRun } from '#runs/act/delete.ts';
@@ -27,6 +28,7 @@ import type { RunTiming } from '#views/timing.ts';
 import type { Hosting } from './run-hosting.ts';
 import { checkOptions, limitsFrom } from './run-options.ts';
 import type {
+  DecisionOptions,
   Run,
   RunLanding,
   RunOutcome,
@@ -91,7 +93,11 @@ export class RunHandle implements Run {
   async status(): Promise<RunStatus> {
     const run = await this.#run();
     const tasks = await run.tasks();
-    return { ...summaryOf(run.record), concerns: openConcerns(tasks, run.record.goal), tasks };
+    return {
+      ...summaryOf(run.record),
+      concerns: openConcerns(tasks, run.record.goal),
+      tasks: tasks.map((task) => withVersion(task, tasks)),
+    };
   }
 
   async timing(): Promise<RunTiming | null> {
@@ -120,12 +126,12 @@ export class RunHandle implements Run {
     }
   }
 
-  answer(taskId: string, text: string): Promise<TaskDetail> {
-    return this.#decide(taskId, { choice: 'answer', text });
+  answer(taskId: string, text: string, options?: DecisionOptions): Promise<TaskDetail> {
+    return this.#decide(taskId, { choice: 'answer', text }, options);
   }
 
-  approve(taskId: string): Promise<TaskDetail> {
-    return this.#decide(taskId, { choice: 'approve' });
+  approve(taskId: string, options?: DecisionOptions): Promise<TaskDetail> {
+    return this.#decide(taskId, { choice: 'approve' }, options);
   }
 
   async grant(taskId: string, commands: readonly string[], options: GrantOptions = {}): Promise<TaskDetail> {
@@ -133,21 +139,26 @@ export class RunHandle implements Run {
     if (!Array.isArray(commands) || commands.some((command) => typeof command !== 'string')) {
       throw new SwarmError('BAD_INPUT', 'grant: expected an array of commands');
     }
-    return this.#decide(taskId, { choice: 'grant', commands, scope: options.scope ?? 'task' });
+    return this.#decide(taskId, { choice: 'grant', commands, scope: options.scope ?? 'task' }, options);
   }
 
-  retry(taskId: string): Promise<TaskDetail> {
-    return this.#decide(taskId, { choice: 'retry' });
+  retry(taskId: string, options?: DecisionOptions): Promise<TaskDetail> {
+    return this.#decide(taskId, { choice: 'retry' }, options);
   }
 
-  drop(taskId: string): Promise<TaskDetail> {
-    return this.#decide(taskId, { choice: 'drop' });
+  drop(taskId: string, options?: DecisionOptions): Promise<TaskDetail> {
+    return this.#decide(taskId, { choice: 'drop' }, options);
   }
 
-  async #decide(taskId: string, decision: Decision): Promise<TaskDetail> {
+  async #decide(taskId: string, decision: Decision, options: DecisionOptions = {}): Promise<TaskDetail> {
+    checkOptions(decision.choice, options);
     const { context, project } = this.#hosting;
     const found = await project.task(taskId, { run: this.#key });
-    const { task } = await decideTask(found, decision, context.identity.name);
+    const { task } = await decideTask(
+      found,
+      { ...decision, ...present({ version: options.version }) },
+      context.identity.name,
+    );
     return { ...task, id: found.id, dependsOn: task.dependsOn.map(bareId) };
   }
 

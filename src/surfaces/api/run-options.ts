@@ -32,6 +32,7 @@ const budget = z
   })
   .partial();
 
+const decision = z.strictObject({ version: z.int().positive() });
 const project = z.strictObject({ cwd: text, dir: text, onWarning: callback });
 const open = project.extend({ executor: callback, signal, detach: z.boolean() });
 
@@ -55,7 +56,8 @@ const SCHEMAS = {
     notify,
   }),
   resume: z.strictObject({ budget, executor: executorName, hardBudget: z.boolean(), signal }),
-  grant: z.strictObject({ scope: z.enum(GRANT_SCOPES) }),
+  ...{ answer: decision, approve: decision, drop: decision, retry: decision },
+  grant: decision.extend({ scope: z.enum(GRANT_SCOPES) }),
   revert: z.strictObject({ signal }),
   follow: z.strictObject({ budget, followBots: z.array(text), hardBudget: z.boolean(), notify, signal }),
   land: z.strictObject({ into: text, pr: z.boolean(), prePush: z.boolean(), withBase: z.boolean(), signal }),

@@ -137,6 +137,11 @@ export type RunProgress =
   /** Live output of a running task: at most 4 KiB a second, and incomplete. */
   | { readonly type: 'output'; readonly taskId: string; readonly text: string };
 
+export interface DecisionOptions {
+  /** The `version` of the task on which the decision was made. Default: it applies to the task as it is. */
+  readonly version?: number | undefined;
+}
+
 export interface TellOptions {
   /** Aborts the agent's running tool, if its executor can; see `Told.interrupts`. Default: false. */
   readonly interrupt?: boolean;
@@ -167,7 +172,8 @@ export interface RunRevert {
  * A handle of one run. It holds no connection, so it needs no closing. Tasks are named by their ids in the plan.
  *
  * A decision applies to a task that is parked or has failed, and resumes the run if that has stopped. It returns the task in
- * its new state, and throws a `SwarmError` UNKNOWN_TASK, or WRONG_STATE with the decisions that apply.
+ * its new state, and throws a `SwarmError` UNKNOWN_TASK, WRONG_STATE with the decisions that apply, or STALE_VERSION if the task
+ * no longer has the given `version`.
  */
 export interface Run {
   /** Also names its branches: `raft/ID/result`. */
@@ -197,9 +203,9 @@ export interface Run {
   result(options?: { readonly signal?: AbortSignal }): Promise<RunOutcome>;
 
   /** Gives the agent of a prompt an answer of up to 4 KiB, and lets it continue. */
-  answer(taskId: string, text: string): Promise<TaskDetail>;
+  answer(taskId: string, text: string, options?: DecisionOptions): Promise<TaskDetail>;
   /** Opens a gate, or allows changes that were parked for review. */
-  approve(taskId: string): Promise<TaskDetail>;
+  approve(taskId: string, options?: DecisionOptions): Promise<TaskDetail>;
   /**
    * Allows exactly these commands of the task's `deniedCommands`, and lets its agent continue. With the scope `run` they are
    * allowed for all tasks of the run, and those that are parked for one of them continue too. Default: `task`.
@@ -209,11 +215,11 @@ export interface Run {
   grant(
     taskId: string,
     commands: readonly string[],
-    options?: { readonly scope?: 'task' | 'run' },
+    options?: DecisionOptions & { readonly scope?: 'task' | 'run' },
   ): Promise<TaskDetail>;
-  retry(taskId: string): Promise<TaskDetail>;
+  retry(taskId: string, options?: DecisionOptions): Promise<TaskDetail>;
   /** Cancels a parked or failed task. The run finishes without it and its dependents. */
-  drop(taskId: string): Promise<TaskDetail>;
+  drop(taskId: string, options?: DecisionOptions): Promise<TaskDetail>;
 
   /**
    * Sends a message of 1 to 4,096 characters to the agent of an unfinished task. Resolves once it is in the log, with when the

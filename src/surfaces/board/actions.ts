@@ -14,7 +14,7 @@ import { replaceKeys } from '#definitions/task-file/checks.ts';
 import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { changeTask } from '#runs/act/change-task.ts';
-import { decideOrChangeTask } from '#runs/act/decide.ts';
+import { checkVersion, decideOrChangeTask } from '#runs/act/decide.ts';
 import { requestChanges } from '#runs/act/request-changes.ts';
 import { submitTasks } from '#runs/act/submit.ts';
 import { tellTask } from '#runs/act/tell.ts';
@@ -32,6 +32,7 @@ import type { TaskDefaults } from './wire.ts';
 
 const priority = z.enum(['critical', 'high', 'medium', 'low']);
 const text = z.string().trim().min(1, 'must not be empty');
+const version = z.int().positive().exactOptional();
 const lineComment = z.strictObject({
   text,
   path: z.string().exactOptional(),
@@ -48,9 +49,10 @@ const SCHEMAS = {
     text: text.exactOptional(),
     commands: z.array(z.string()).min(1).exactOptional(),
     scope: z.enum(GRANT_SCOPES).exactOptional(),
+    version,
   }),
   comment: lineComment,
-  review: z.strictObject({ comments: z.array(lineComment).min(1), interrupt: z.boolean().default(false) }),
+  review: z.strictObject({ comments: z.array(lineComment).min(1), interrupt: z.boolean().default(false), version }),
   message: z.strictObject({ text, interrupt: z.boolean().default(false) }),
   revision: z.strictObject({ priority }),
   swarm: z.strictObject({ paused: z.boolean() }),
@@ -138,14 +140,14 @@ export async function decide(actor: Actor, run: ShownRun, id: string, body: unkn
   const { by, context } = actor;
   const request = parseBody('decision', body);
   const { choice } = request;
-  const task = await run.detail(id);
-  const choices = choicesFor(task);
+  const choices = choicesFor(await run.detail(id));
+  const found = await new Project(context).task(fullIdOf(run, id));
+  await checkVersion(found, request);
   if (!choices.includes(choice)) {
     const others = choices.length === 0 ? 'no actions are available' : `available actions: ${choices.join(', ')}`;
     throw new SwarmError('WRONG_STATE', `cannot ${choice} ${id} in its current state; ${others}`);
   }
-  const decision = decisionOf(request);
-  await decideOrChangeTask(await new Project(context).task(fullIdOf(run, id)), decision, by);
+  await decideOrChangeTask(found, { ...decisionOf(request), ...present({ version: request.version }) }, by);
 }
 
 /** `command` has a bare id. The swarm of a stopped run is started for it. */

@@ -5,6 +5,7 @@ import { choicesOf, type Choice as Decided, waitsForPerson } from '#consensus/ta
 import { markReverted, type RevertedTask } from '#consensus/tasks/task/reverts.ts';
 import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { tokensOf, type Usage, usdOf, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { withVersion } from '#consensus/tasks/task/version.ts';
 import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
 import type { Notice, ReservationJson } from '#swarm/port.ts';
 import { isMerging } from '#views/queue-text.ts';
@@ -80,7 +81,7 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
   return {
     id: task.id,
     title: (isUntitled(task) && summary) || task.title,
-    ...present({ role: task.role, verdict: verdictOf(task), revertedBy: task.revertedBy }),
+    ...present({ role: task.role, verdict: verdictOf(task), revertedBy: task.revertedBy, version: task.version }),
     column,
     state: task.state,
     phase: task.phase ?? null,
@@ -265,6 +266,8 @@ export class Cards {
   changes(): CardChanges {
     const changed: Card[] = [];
     const removed: string[] = [];
+    // The version of a check depends on other tasks.
+    for (const { id, role } of this.#tasks.values()) if (role === 'tester') this.#dirty.add(id);
     for (const id of this.#dirty) {
       const card = this.get(id);
       const json = card && JSON.stringify(card);
@@ -282,7 +285,7 @@ export class Cards {
   }
 
   #cardOf(task: CachedTask): Card {
-    const card = cardOf(task, {
+    const card = cardOf(withVersion(task, this.#tasks.values()), {
       kind: this.#isOver ? 'service' : this.#kind,
       hasMergeLock: [...this.#merging.values()].includes(task.id),
       activity: this.#activity.get(task.id),

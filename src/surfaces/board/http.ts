@@ -68,6 +68,7 @@ const STATUS: Partial<Record<ErrorCode, number>> = {
   UNKNOWN_RUN: 404,
   ALREADY_RUNNING: 409,
   WRONG_STATE: 409,
+  STALE_VERSION: 409,
   DUPLICATE_TASK: 409,
   UNAUTHORIZED: 403,
 };

@@ -159,7 +159,10 @@ const TASK_ROUTES: Routes = {
   'tasks/ID/output': { GET: sendOutput },
   'tasks/ID/changes': {
     async GET({ id, name, response }, { repository, runs }) {
-      return readReviewedChanges(await (await runs.find(name)).detail(id), repository, closing(response));
+      const run = await runs.find(name);
+      const task = await run.detail(id);
+      const { version } = run.board.cards.preview(task);
+      return { ...(await readReviewedChanges(task, repository, closing(response))), ...present({ version }) };
     },
   },
   'tasks/ID/base-file': {

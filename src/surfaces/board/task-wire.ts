@@ -214,7 +214,7 @@ export interface Finding {
 }
 
 /** The diff of a task, and what its reviewer has said. */
-export interface ReviewedChanges extends Changes {
+export interface ReviewedChanges extends Changes, Pick<Card, 'version'> {
   /** The latest verdict; null if there is none. */
   readonly review: {
     readonly verdict: 'approve' | 'request-changes' | 'escalate';
@@ -250,7 +250,7 @@ export interface BaseFile {
 }
 
 /** `text` applies only to the choice `answer`; `commands` and `scope` only to `grant`. */
-export interface Decision {
+export interface Decision extends Pick<Card, 'version'> {
   readonly choice: Choice;
   readonly text?: string;
   /** Exactly as in `OpenedTask.denied`. */
@@ -260,7 +260,7 @@ export interface Decision {
 }
 
 /** Comments that are sent together. They resume a task that is parked, has failed or was cancelled. */
-export interface Review extends Pick<Message, 'interrupt'> {
+export interface Review extends Pick<Message, 'interrupt'>, Pick<Card, 'version'> {
   readonly comments: readonly LineComment[];
 }
 

@@ -102,6 +102,8 @@ export interface Card {
   readonly branch: string | null;
   /** The actions that are currently available to the user. */
   readonly choices: readonly Choice[];
+  /** Names the state of a parked, failed or cancelled task. A decision with another version is rejected. */
+  readonly version?: number;
   /** Increases whenever a field that only `OpenedTask` has changes. */
   readonly changes: number;
 }

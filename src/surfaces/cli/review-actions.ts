@@ -1,5 +1,7 @@
 /** What `review` and the commands that decide on a task do. */
+
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
 import { type Choice, choicesOf, type Decision, type Decisions } from '#consensus/tasks/task/decision.ts';
 import { type GrantScope, grantableCommands } from '#consensus/tasks/task/denial.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -55,15 +57,25 @@ export async function reviewAll(options: ReviewOptions): Promise<void> {
   if (!options.json) await warnOfInterruptions(readProject(options));
   if (options.json || !process.stdin.isTTY || !process.stdout.isTTY) return listAll(options);
   const queue = await openReviewQueue(readProject(options), options.run);
-  const end = await reviewInteractively(queue);
+  const end = await reviewUntilCurrent(queue);
   const { deferred } = queue;
   if (end === 'empty') printLine(NOTHING_TO_REVIEW);
   if (end !== 'interrupted') await resumeWith(deferred, options);
   else printLine(deferred.size > 0 ? 'interrupted; the run was not changed' : 'interrupted');
 }
 
+/** Reviews the tasks, and then again those that have changed while their decisions waited for the end of the review. */
+async function reviewUntilCurrent(queue: ReviewQueue): Promise<ReviewEnd> {
+  for (;;) {
+    const end = await reviewInteractively(queue);
+    const rejections = end === 'interrupted' ? [] : await queue.withdrawOutdated();
+    for (const message of rejections) printLine(message);
+    if (end === 'quit' || rejections.length === 0) return end;
+  }
+}
+
 /** Errors that reject one decision. The user can still review the other tasks. */
-const REJECTIONS = ['BAD_INPUT', 'LIMIT_EXCEEDED', 'UNKNOWN_TASK', 'WRONG_STATE'] as const;
+const REJECTIONS = ['BAD_INPUT', 'LIMIT_EXCEEDED', 'STALE_VERSION', 'UNKNOWN_TASK', 'WRONG_STATE'] as const;
 
 function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
   const terminal = ownTerminal();
@@ -83,7 +95,7 @@ function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
     },
     async decide(item, decision) {
       try {
-        return await decide(queue, item, decision);
+        return await decide(queue, item, { ...decision, ...present({ version: item.version }) });
       } catch (error) {
         if (hasCode(error, ...REJECTIONS)) return [error.message];
         throw error;

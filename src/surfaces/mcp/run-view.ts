@@ -8,6 +8,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
+import { withVersion } from '#consensus/tasks/task/version.ts';
 import { thenFollow } from '#runs/read/following.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
@@ -59,7 +60,7 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   const isChanged = ({ changedIndex = 0, state }: TaskJson) => isSettled(state) && changedIndex > (after ?? cursor);
   const rank = (task: TaskJson) => (needsReview(task) ? 2 : Number(tasks.length > MAX_TASKS && isChanged(task)));
   const shown = tasks.toSorted((a, b) => rank(b) - rank(a)).slice(0, MAX_TASKS);
-  const rowFor = (task: TaskJson) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []);
+  const rowFor = (task: TaskJson) => taskRow(run, withVersion(task, tasks), needsReview(task) ? choicesOf(task) : []);
   const rows = shown.map(rowFor);
   const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);
   const next = nextStep(run, { cursor, pending: shown.find(needsReview) });
@@ -162,7 +163,7 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
   // The cut may split a character.
   const tail = output.slice(-MAX_OUTPUT_CHARS).replace(/^\p{Surrogate}/u, '');
   const denials = present({ deniedCommands: task.deniedCommands, ungrantable: task.ungrantable });
-  const review = choices.length === 0 ? {} : { choices, output: tail, ...denials };
+  const review = choices.length === 0 ? {} : { choices, version: task.version, output: tail, ...denials };
   const summary = task.result?.summary || (task.isPrompt && state === 'completed' ? output.trim() : '');
   const details = { title: clip(title, 200), reason: clip(reason, MAX_OUTPUT_CHARS), merged, verified };
   return {

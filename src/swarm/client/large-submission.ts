@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
 import { tolerate } from '#base/time/request-retry.ts';
+import { present } from '#base/values/present.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { SubmitCommand, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
@@ -44,19 +45,19 @@ export async function submitLarge(
   command: SubmitCommand,
   options: ExecuteOptions = {},
 ): Promise<ResultValues['submit']> {
-  const { key, tasks } = command;
+  const { hostFence, key, tasks } = command;
   const gate = gateOfSubmission(key);
   const ids = new Set(tasks.map(({ id }) => id));
   const gated = tasks.map((task) => {
     const canBegin = task.gate === undefined && !task.dependsOn.some((id) => ids.has(id));
     return canBegin ? { ...task, gate } : task;
   });
-  const submitted = await swarm.execute({ kind: 'submit', key, tasks: outlineOf(gated) }, options);
+  const submitted = await swarm.execute({ ...command, tasks: outlineOf(gated) }, options);
   // Under a repeated key the ids are those of the first time.
   const whole = gated.map((task, at) => ({ ...task, id: submitted.taskIds[at] ?? task.id }));
   const stored = new Map((await swarm.query({ kind: 'tasks' }, options)).map((task) => [task.id, task]));
   const outlined = whole.filter(({ id }) => stored.get(id)?.title === OUTLINE_TITLE);
-  await forEach(outlined, (task) => swarm.execute({ kind: 'revise', task }, options));
+  await forEach(outlined, (task) => swarm.execute({ kind: 'revise', task, ...present({ hostFence }) }, options));
   const waiting = whole.filter((task) => task.gate === gate && stored.has(task.id));
   await forEach(waiting, ({ id }) =>
     // Another client that continues this submission may have been faster, and the task has changed or is gone.

@@ -13,6 +13,15 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     test: 'a machine returns to a moved target',
   },
   {
+    id: 'host-lands-after-cancel',
+    bug: 'a cancel between the last check of a host and its decision does not stop the landing',
+    file: 'consensus/tasks/run/host-fence.ts',
+    find: "run.state === 'cancelled'",
+    replace: 'false',
+    killedBy: SIMULATOR,
+    test: 'a cancel follows the last check of a landing',
+  },
+  {
     id: 'base-of-repair-stays-local',
     bug: 'members cannot fetch the new commits of the target, on which a repair starts',
     file: 'runs/host/tenure.ts',

@@ -142,6 +142,16 @@ describe('the link', () => {
 });
 
 describe('the keyboard', () => {
+  test('approves the version of the diff on the screen, even if the card is newer', async () => {
+    const parked = card('login', { ...question, branch: 'login', choices: ['approve'], version: 9 });
+    const server = await serve([parked], { login: { changed: { ...CHANGES, version: 7 } } });
+    const page = await open(server.url);
+    await cardOf(page, 'login').locator('.face').click();
+    await page.locator('.changes .total').waitFor();
+    await page.keyboard.press('a');
+    await expect.poll(() => server.asked.map(({ body }) => body)).toEqual([{ choice: 'approve', version: 7 }]);
+  });
+
   test('is enough to find a task, answer it, and cancel another one', async () => {
     const server = await serve([question, card('docs', { title: 'Write the docs' })], { login: { prompt: 'Do it.' } });
     const page = await open(server.url);

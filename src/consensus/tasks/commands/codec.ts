@@ -144,6 +144,7 @@ const hold = record<Omit<command.AccountHold, 'runId'>>({
 
 const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive), hardBudget: truth };
 const runFence = { runId: text, fence: positive };
+const hostFence = record<command.RunFence>(runFence);
 const hosting = { host: text, helpers: oneOf('joined', 'all') };
 const sharing = record<Sharing>(hosting, { standsInFor: text });
 const runPlan = record<command.RunPlan>(
@@ -185,7 +186,7 @@ const base = record<BaseOutcome>({ commit: text }, { failure: text, taskId: text
 
 /** The required and the optional fields of each kind of command; the compiler checks that none is missing. */
 const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<command.CommandFields[Kind]> } = {
-  submit: [{ key: text, tasks: list(taskSpec) }],
+  submit: [{ key: text, tasks: list(taskSpec) }, { hostFence }],
   assign: [{ assignments: list(record({ taskId: text, instanceId: text })) }],
   claim: [
     { requestId: text, claimant: record({ id: text, capabilities: texts }) },
@@ -211,14 +212,14 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     { ...fenced, reason: text },
     { usage, hold },
   ],
-  cancel: [{ taskId: text, reason: text }],
-  retry: [{ taskId: text }, { pausedUntil: natural, answer: record({ by: text, text }) }],
-  revise: [{ task: taskSpec }],
+  cancel: [{ taskId: text, reason: text }, { version: positive }],
+  retry: [{ taskId: text }, { pausedUntil: natural, answer: record({ by: text, text }), version: positive, hostFence }],
+  revise: [{ task: taskSpec }, { hostFence }],
   prioritize: [{ taskId: text, priority: oneOf(...PRIORITIES) }],
   comment: [{ taskId: text, by: text, text }, { interrupt: isTrue }],
   'record-delivery': [{ ...fenced, commentsUpTo: natural }],
-  approve: [{ taskId: text, by: text }],
-  grant: [{ taskId: text, by: text, commands: texts, scope: oneOf(...GRANT_SCOPES) }],
+  approve: [{ taskId: text, by: text }, { version: positive }],
+  grant: [{ taskId: text, by: text, commands: texts, scope: oneOf(...GRANT_SCOPES) }, { version: positive }],
   expire: [{ ...fenced, renewedAt: positive }],
   register: [
     { instanceId: text, agent: text, capabilities: texts, capacity: natural, life: text },
@@ -234,8 +235,8 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     },
   ],
   unregister: [{ instanceId: text, life: text, cause: oneOf('stopped', 'lost') }],
-  pause: [{ reason: text }, { runId: text }],
-  resume: [{}, { runId: text }],
+  pause: [{ reason: text }, { runId: text, hostFence }],
+  resume: [{}, { runId: text, hostFence }],
   configure: [{}, { runId: text, maxActive: positive, attempts: positive, leaseMs: positive, ...limits }],
   reserve: [
     { reservationId: text, holder: text, paths: texts, mode: oneOf('exclusive', 'shared') },
@@ -265,7 +266,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'take-run': [{ ...runFence, ...hosting }, { isStandIn: isTrue }],
   'finish-run': [runFence],
   'cancel-run': [{ runId: text, reason: text }],
-  'land-run': [{ runId: text, result: runResult }],
+  'land-run': [{ runId: text, result: runResult }, { hostFence }],
   'follow-run': [{ runId: text, follow: followRecord }],
   'delete-run': [{ runId: text }],
   'report-phase': [{ ...fenced, phase: oneOf('setup', 'working', 'review') }, { waitsFor: text }],
@@ -284,7 +285,10 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   withdraw: [fenced],
   'start-queue': [{ queue: text, head: text }, { task: taskFence }],
-  'take-queue': [{ queue: text, holder: text }, { isLastResort: isTrue }],
+  'take-queue': [
+    { queue: text, holder: text },
+    { isLastResort: isTrue, hostFence },
+  ],
   'report-queue': [
     queueFence,
     { verifying: texts, waitsFor: text, base, verifyTime, splitReason: text, advice: text, output: text },
@@ -307,11 +311,12 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
       parentTests: testCounts,
       setupReused: truth,
       passesEarlierTests: (value) => value === true,
+      hostFence,
     },
   ],
   'record-merge': [{ ...queueFence, head: text }, { notice: text }],
   'reject-merge': [{ ...queueFence, ...requestId, rejection }],
-  'decide-landing': [{ ...queueFence, into: text, to: text }],
+  'decide-landing': [{ ...queueFence, into: text, to: text }, { hostFence }],
 };
 
 const shapeOf = record as (...shapes: readonly object[]) => Shape<command.TaskCommand>;

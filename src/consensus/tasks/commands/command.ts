@@ -9,7 +9,7 @@ import type { ReviewCommandFields } from '../task/review-record.ts';
 import type { SandboxSpec } from '../task/sandbox.ts';
 import type { Usage, UsageLimits } from '../task/usage.ts';
 import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
-import type { CapacityUse, QueueCommandFields, RequestedWork } from './queue-command.ts';
+import type { CapacityUse, HostFence, QueueCommandFields, RequestedWork } from './queue-command.ts';
 
 /**
  * The commands in the task log. `result.ts` has the machine's answers.
@@ -153,6 +153,12 @@ export interface RunFence {
   readonly fence: number;
 }
 
+/** The field of a decision that names what its user has seen. */
+export interface TaskVersion {
+  /** The decision is rejected unless the task still has this version; see `versionOf`. Since level 10. */
+  readonly version?: number;
+}
+
 export interface ReservationFence {
   readonly reservationId: string;
   readonly fence: number;
@@ -160,7 +166,7 @@ export interface ReservationFence {
 
 export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandFields<Id>, ReviewCommandFields<Id> {
   /** All tasks or none. Repeating a `key` returns the tasks of its first submission, whatever the command contains. */
-  readonly submit: { readonly key: string; readonly tasks: readonly TaskSpec<Id>[] };
+  readonly submit: HostFence & { readonly key: string; readonly tasks: readonly TaskSpec<Id>[] };
   /** Proposed by the coordinator. Assignments that are no longer possible are skipped. */
   readonly assign: { readonly assignments: readonly { readonly taskId: FullId; readonly instanceId: string }[] };
   /** An outside agent takes a task and starts at once. */
@@ -246,17 +252,18 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
     /** Applies to the account of the instance; never `FAILING` or `UNFIT`. Below level 8, the task waits as long. */
     readonly hold?: AccountHold;
   };
-  readonly cancel: { readonly taskId: Id; readonly reason: string };
+  readonly cancel: TaskVersion & { readonly taskId: Id; readonly reason: string };
   /** Requested by a person, it resets the counts of failures and losses, and ends the pause after a failure. */
-  readonly retry: {
-    readonly taskId: Id;
-    /** The `notBefore` of the pause to end. Set by the coordinator, whose clock decides, and keeps the counts. */
-    readonly pausedUntil?: number;
-    /** What a person tells the next attempt. */
-    readonly answer?: { readonly by: string; readonly text: string };
-  };
+  readonly retry: HostFence &
+    TaskVersion & {
+      readonly taskId: Id;
+      /** The `notBefore` of the pause to end. Set by the coordinator, whose clock decides, and keeps the counts. */
+      readonly pausedUntil?: number;
+      /** What a person tells the next attempt. */
+      readonly answer?: { readonly by: string; readonly text: string };
+    };
   /** Replaces the work of a task that is not completed; its dependencies stay. A running attempt ends. */
-  readonly revise: { readonly task: TaskSpec<Id> };
+  readonly revise: HostFence & { readonly task: TaskSpec<Id> };
   /** Changes when a task gets its turn. An attempt that runs goes on. */
   readonly prioritize: { readonly taskId: Id; readonly priority: Priority };
   /** A user's message to the task's agent. `interrupt`, since level 6: abort its running tool. */
@@ -267,9 +274,9 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
    * Opens a task's gate, even before its dependencies are completed. For a parked task with a commit: that commit may
    * be merged, once it is verified.
    */
-  readonly approve: { readonly taskId: Id; readonly by: string };
+  readonly approve: TaskVersion & { readonly taskId: Id; readonly by: string };
   /** Allows exactly these commands, which the task's latest attempt was denied, and resumes the tasks that wait for them. */
-  readonly grant: {
+  readonly grant: TaskVersion & {
     readonly taskId: Id;
     readonly by: string;
     readonly commands: readonly string[];
@@ -305,8 +312,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
     readonly cause: 'stopped' | 'lost';
   };
   /** Pauses a run. Without `runId`, `pause` and `resume` apply to the tasks without a run and to every run that is running. */
-  readonly pause: { readonly reason: string; readonly runId?: string };
-  readonly resume: { readonly runId?: string };
+  readonly pause: HostFence & { readonly reason: string; readonly runId?: string };
+  readonly resume: HostFence & { readonly runId?: string };
   /** Absent settings do not change; null removes a limit. */
   readonly configure: UsageLimits & {
     /** The run whose budget the limits are. Default: that of the tasks without a run. */
@@ -374,7 +381,7 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly 'finish-run': RunFence;
   readonly 'cancel-run': { readonly runId: string; readonly reason: string };
   /** Records an attempt to land. */
-  readonly 'land-run': { readonly runId: string; readonly result: RunResult };
+  readonly 'land-run': HostFence & { readonly runId: string; readonly result: RunResult };
   /** Replaces the record of the run's pull request, if that has the version before this one. */
   readonly 'follow-run': { readonly runId: string; readonly follow: FollowRecord };
   /** Removes a run that is not running, with its tasks. */

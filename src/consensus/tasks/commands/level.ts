@@ -127,6 +127,7 @@ export function levelOf(command: TaskCommand): number {
 }
 
 function usesLevel10Fields(command: TaskCommand): boolean {
+  if ('hostFence' in command || 'version' in command) return true;
   if (namesArea(command)) return true;
   if (command.kind === 'start-run' && command.plan.goal?.specification !== undefined) return true;
   const { check }: Partial<AgentResult> =

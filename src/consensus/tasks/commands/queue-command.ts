@@ -115,7 +115,7 @@ export interface QueueCommandFields<Id extends TaskId = TaskId> {
     readonly task?: { readonly taskId: Id; readonly fence: number };
   };
   /** Rejected with RESERVED while the queue has another holder, or is left to other machines. */
-  readonly 'take-queue': {
+  readonly 'take-queue': HostFence & {
     readonly queue: string;
     readonly holder: string;
     /** The machines to which the queue is left have not made progress with it. From level 8. */
@@ -141,6 +141,7 @@ export interface QueueCommandFields<Id extends TaskId = TaskId> {
   readonly 'expire-queue': QueueFence & { readonly renewedAt: number };
   /** The commit point of a merge: moves the head. Rejected unless all these requests still wait. */
   readonly 'decide-merge': QueueFence &
+    HostFence &
     Rewrite & {
       /** `commit`: the task's commit that `to` contains. */
       readonly tasks: readonly (RequestId<FullId> & { readonly commit: string })[];
@@ -170,7 +171,7 @@ export interface QueueCommandFields<Id extends TaskId = TaskId> {
    */
   readonly 'reject-merge': QueueFence & RequestId<Id> & { readonly rejection: Rejection };
   /** The commit point of a landing: `into` may move to `to`, which must be the head. */
-  readonly 'decide-landing': QueueFence & { readonly into: string; readonly to: string };
+  readonly 'decide-landing': QueueFence & HostFence & { readonly into: string; readonly to: string };
 }
 
 export interface QueueResultValues {
@@ -183,4 +184,10 @@ export interface QueueResultValues {
   readonly 'record-merge': QueueFence;
   readonly 'reject-merge': QueueFence;
   readonly 'decide-landing': QueueFence;
+}
+
+/** The field of a command that names the host which sends it. */
+export interface HostFence {
+  /** The command is rejected unless the run still has this fence; see `whyFenced`. Since level 10. */
+  readonly hostFence?: { readonly runId: string; readonly fence: number };
 }

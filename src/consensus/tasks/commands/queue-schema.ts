@@ -25,6 +25,7 @@ import {
 } from './field-schema.ts';
 import { REJECTION_CODES } from './queue-command.ts';
 
+export const hostFence = z.strictObject({ runId: id, fence: index }).exactOptional();
 const fencedQueue = { queue: id, fence: index };
 const rewrite = { from: commitId, to: commitId };
 export const queueCommands = [
@@ -84,6 +85,7 @@ export const queueCommands = [
   }),
   z.strictObject({
     kind: z.literal('take-queue'),
+    hostFence,
     queue: id,
     holder: key,
     isLastResort: z.literal(true).exactOptional(),
@@ -105,6 +107,7 @@ export const queueCommands = [
   z.strictObject({ kind: z.literal('expire-queue'), ...fencedQueue, renewedAt: index }),
   z.strictObject({
     kind: z.literal('decide-merge'),
+    hostFence,
     ...fencedQueue,
     ...rewrite,
     tasks: z.array(z.strictObject({ taskId, index, commit: commitId })).max(MAX_MERGE_BATCH),
@@ -134,5 +137,5 @@ export const queueCommands = [
       isUnchecked: z.literal(true).exactOptional(),
     }),
   }),
-  z.strictObject({ kind: z.literal('decide-landing'), ...fencedQueue, into: line.min(1), to: commitId }),
+  z.strictObject({ kind: z.literal('decide-landing'), hostFence, ...fencedQueue, into: line.min(1), to: commitId }),
 ] as const;

@@ -49,7 +49,7 @@ import {
 } from './field-schema.ts';
 import { followRecord } from './follow-schema.ts';
 import { LATEST_LEVEL } from './level.ts';
-import { queueCommands } from './queue-schema.ts';
+import { hostFence, queueCommands } from './queue-schema.ts';
 
 /** Validates client input completely, once. Commands from the log only get the cheap type checks of `codec.ts`. */
 
@@ -155,6 +155,7 @@ const budget = {
 };
 const fencedReservation = { reservationId: id, fence: index };
 const fencedRun = { runId: id, fence: index };
+const version = index.exactOptional();
 const sharing = { host: line.min(1), helpers: z.enum(['joined', 'all']) };
 
 const runPlan = z.strictObject({
@@ -179,6 +180,7 @@ const runResult = z.strictObject({
 const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('submit'),
+    hostFence,
     key,
     tasks: z.array(taskSpec).min(1).max(MAX_TASKS_PER_SUBMISSION),
   }),
@@ -241,14 +243,16 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     usage: usageSchema.exactOptional(),
     hold: accountHold.exactOptional(),
   }),
-  z.strictObject({ kind: z.literal('cancel'), taskId, reason: line.default('') }),
+  z.strictObject({ kind: z.literal('cancel'), taskId, version, reason: line.default('') }),
   z.strictObject({
     kind: z.literal('retry'),
+    hostFence,
     taskId,
+    version,
     pausedUntil: count.exactOptional(),
     answer: z.strictObject({ by: line.min(1), text: z.string().min(1).max(MAX_NOTE_CHARS) }).exactOptional(),
   }),
-  z.strictObject({ kind: z.literal('revise'), task: taskSpec }),
+  z.strictObject({ kind: z.literal('revise'), hostFence, task: taskSpec }),
   z.strictObject({ kind: z.literal('prioritize'), taskId, priority: z.enum(PRIORITIES) }),
   z.strictObject({
     kind: z.literal('comment'),
@@ -258,10 +262,11 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     interrupt: z.literal(true).exactOptional(),
   }),
   z.strictObject({ kind: z.literal('record-delivery'), ...fenced, commentsUpTo: count }),
-  z.strictObject({ kind: z.literal('approve'), taskId, by: line.min(1) }),
+  z.strictObject({ kind: z.literal('approve'), taskId, version, by: line.min(1) }),
   z.strictObject({
     kind: z.literal('grant'),
     taskId,
+    version,
     by: line.min(1),
     commands: z.array(z.string().min(1).max(MAX_GRANTED_CHARS)).min(1).max(MAX_DENIALS),
     scope: z.enum(GRANT_SCOPES),
@@ -289,8 +294,8 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     life: key,
     cause: z.enum(['stopped', 'lost']),
   }),
-  z.strictObject({ kind: z.literal('pause'), reason: line.default(''), runId: id.exactOptional() }),
-  z.strictObject({ kind: z.literal('resume'), runId: id.exactOptional() }),
+  z.strictObject({ kind: z.literal('pause'), hostFence, reason: line.default(''), runId: id.exactOptional() }),
+  z.strictObject({ kind: z.literal('resume'), hostFence, runId: id.exactOptional() }),
   z.strictObject({
     kind: z.literal('configure'),
     maxActive: z.int().positive().max(MAX_LIVE_TASKS).exactOptional(),
@@ -340,7 +345,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('take-run'), ...fencedRun, ...sharing, isStandIn: z.literal(true).exactOptional() }),
   z.strictObject({ kind: z.literal('finish-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
-  z.strictObject({ kind: z.literal('land-run'), runId: id, result: runResult }),
+  z.strictObject({ kind: z.literal('land-run'), hostFence, runId: id, result: runResult }),
   z.strictObject({ kind: z.literal('follow-run'), runId: id, follow: followRecord }),
   z.strictObject({ kind: z.literal('delete-run'), runId: id }),
   ...queueCommands,

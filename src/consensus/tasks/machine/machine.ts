@@ -46,6 +46,7 @@ import { accept, type Change, forgetOldest, refuse, type TaskEvent } from './cha
 import { configure, exhaustionOf, pause, resume } from './controls.ts';
 import { RunningHash } from './hash.ts';
 import { announce, enrol, register, retire, unregister } from './member.ts';
+import { whyStale } from './preconditions.ts';
 import { writeRecords } from './records.ts';
 import { expireReservation, releaseReservation, reserve } from './reservation.ts';
 import { assign, claim, claimKey, hasWork, nextWakeUp, plan, readyTasks } from './scheduler.ts';
@@ -390,7 +391,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   change.state.index.setClock(change.at);
   const handle = HANDLERS[command.kind] as (change: Change, command: TaskCommand) => TaskResult;
   const resolved = resolveTasks(change.state, command);
-  const result = 'ok' in resolved ? resolved : handle(change, resolved);
+  const result = 'ok' in resolved ? resolved : (whyStale(change.state, resolved) ?? handle(change, resolved));
   advanceRounds(change, command);
   endFinishedRepairs(change);
   grantCapacity(change);

@@ -185,9 +185,11 @@ function completeDecided(change: Change, runId: string): void {
   }
 }
 
-export function landRun(change: Change, { result, runId }: CommandOf<'land-run'>): TaskResult<'land-run'> {
+export function landRun(change: Change, { hostFence, result, runId }: CommandOf<'land-run'>): TaskResult<'land-run'> {
   const run = change.state.runs.get(runId);
   if (run === undefined) return unknownRun(runId);
+  // A user may have landed the cancelled run meanwhile, and the failure of its host must not replace that.
+  if (hostFence !== undefined && run.phase === 'cancelled' && result.error !== undefined) return accept({ runId });
   putRun(change, { ...run, result }, 'landed');
   return accept({ runId });
 }

@@ -1,5 +1,6 @@
 import { isHeldBackReason } from '#base/errors/reasons.ts';
-import type { CommandOf } from '../commands/command.ts';
+import { present } from '#base/values/present.ts';
+import type { CommandOf, TaskVersion } from '../commands/command.ts';
 import { type DeniedCommands, type GrantScope, grantableCommands } from './denial.ts';
 import { submissionStatus } from './submission-gate.ts';
 import { isFinished, type TaskJson } from './task.ts';
@@ -7,7 +8,10 @@ import { isFinished, type TaskJson } from './task.ts';
 /** What a person can decide on a task that waits for one. */
 export type Choice = 'approve' | 'grant' | 'answer' | 'retry' | 'drop';
 
-export type Decision =
+/** A choice with its arguments, and the version of the task if a surface has shown one. */
+export type Decision = ChoiceArguments & TaskVersion;
+
+type ChoiceArguments =
   | { readonly choice: Exclude<Choice, 'answer' | 'grant'> }
   /** Allows exactly these commands, which the agent was denied, and lets it continue. */
   | { readonly choice: 'grant'; readonly commands: readonly string[]; readonly scope: GrantScope }
@@ -62,17 +66,18 @@ export function commandFor(
   decision: Decision,
   by: string,
 ): CommandOf<'approve'> | CommandOf<'grant'> | CommandOf<'retry'> | CommandOf<'cancel'> {
+  const task = { taskId, ...present({ version: decision.version }) };
   switch (decision.choice) {
     case 'approve':
-      return { kind: 'approve', taskId, by };
+      return { kind: 'approve', ...task, by };
     case 'grant':
-      return { kind: 'grant', taskId, by, commands: decision.commands, scope: decision.scope };
+      return { kind: 'grant', ...task, by, commands: decision.commands, scope: decision.scope };
     case 'answer':
-      return { kind: 'retry', taskId, answer: { by, text: decision.text } };
+      return { kind: 'retry', ...task, answer: { by, text: decision.text } };
     case 'retry':
-      return { kind: 'retry', taskId };
+      return { kind: 'retry', ...task };
     case 'drop':
-      return { kind: 'cancel', taskId, reason: `dropped by ${by}` };
+      return { kind: 'cancel', ...task, reason: `dropped by ${by}` };
   }
 }
 

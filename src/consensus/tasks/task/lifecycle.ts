@@ -30,6 +30,7 @@ import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { hasMessageAfter } from './note.ts';
 import { withReviewsFor } from './review.ts';
 import { leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
+import { VERSION_LEVEL } from './version.ts';
 import type { WorktreeResult } from './worktree.ts';
 
 // Reports of workers on their tasks, and commands of people on any task.
@@ -239,7 +240,7 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   // A conversation about the former work is dropped.
   const { saved: _dropped, ...rest } = withoutRequest(change.state.tasks.get(task.id) ?? record);
   const kept = change.state.level >= REVISED_APPROVAL_LEVEL ? withApprovalFor(task, rest) : rest;
-  const revised = { ...withReviewsFor(task, withoutDeclines(kept)), spec: task };
+  const revised = withSpec(change, withReviewsFor(task, withoutDeclines(kept)), task);
   const { phase } = revised;
   const isWaiting = phase.state === 'queued' || (phase.state === 'parked' && phase.cause === 'gate');
   if (isWaiting) queueTask(change, revised, { notBefore: 'notBefore' in phase ? phase.notBefore : 0, reason: '' });
@@ -247,9 +248,20 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   return accept({ taskId: task.id });
 }
 
-function withApprovalFor({ prompt, run }: TaskSpec, record: TaskRecord): TaskRecord {
+/** The record with another spec. Opening a gate approves the work itself, so other work at a gate is a new version. */
+function withSpec({ index, state }: Change, record: TaskRecord, spec: TaskSpec<FullId>): TaskRecord {
+  const isGated = record.phase.state === 'parked' && record.phase.cause === 'gate';
+  const isNew = isGated && state.level >= VERSION_LEVEL && !isSameWork(spec, record.spec);
+  return { ...record, spec, ...(isNew && { changedIndex: index }) };
+}
+
+function withApprovalFor(task: TaskSpec, record: TaskRecord): TaskRecord {
   const { approvedCommit: _outdated, ...unapproved } = record;
-  return prompt === record.spec.prompt && run === record.spec.run ? record : unapproved;
+  return isSameWork(task, record.spec) ? record : unapproved;
+}
+
+function isSameWork(one: TaskSpec, other: TaskSpec): boolean {
+  return one.prompt === other.prompt && one.run === other.run;
 }
 
 export function prioritize(change: Change, { priority, taskId }: CommandOf<'prioritize'>): TaskResult<'prioritize'> {

@@ -130,7 +130,7 @@ export interface TaskRecord extends GoalMarks {
   readonly granted?: readonly string[];
   /** Absent: it belongs to no run. */
   readonly runId?: string;
-  /** The log index at which the task entered its state. Only a task of a run has one. */
+  /** The log index at which a task of a run entered its state, or at which a task got other work at its gate. */
   readonly changedIndex?: number;
   /** The stage of an attempt in a worktree, outside the merge queue. Absent if the attempt began below level 6. */
   readonly stage?: 'setup' | 'working' | 'review';
@@ -208,8 +208,13 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   /** Wall clock in ms. Absent in answers of the first release, as is `history`. */
   readonly submittedAt?: number;
   readonly finishedIndex: number | null;
-  /** The log index at which the task entered its state. Only a task of a run has one. */
+  /** The log index at which a task of a run entered its state, or at which a task got other work at its gate. */
   readonly changedIndex?: number;
+  /**
+   * Names the state of a parked, failed or cancelled task, for a decision on it. `Run.status`, `Run.result` and the event `task`
+   * have it.
+   */
+  readonly version?: number;
   /** The latest attempts, the oldest first, with the present one. */
   readonly history?: readonly AttemptJson[];
   /** Machine-readable outcome of the latest attempt. */

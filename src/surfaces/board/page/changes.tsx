@@ -11,6 +11,7 @@ import { Findings, Verdict } from './findings.tsx';
 import { visible } from './format.ts';
 import { useFetch } from './requests.ts';
 import { commentsOf, focusedComment, relocateComments } from './review-state.ts';
+import { useShownVersion } from './shown-version.ts';
 import { now, taskPath } from './state.ts';
 
 /** The diff is polled, because the server does not report file edits by a running agent. */
@@ -25,6 +26,7 @@ export function ChangesView({ card, takesComments }: { card: Card; takesComments
     version.current = `${card.state} ${card.changes} ${card.column === 'at-work' ? tick.value : ''}`;
   }
   const { error, value } = useFetch<ReviewedChanges>(taskPath(card.id, '/changes'), version.current, 2000);
+  useShownVersion(card.id, value?.version);
   useLayoutEffect(() => value && relocateComments(card.id, value), [value]);
   if (value === undefined && error === undefined) return <p class="empty" />;
   const isElsewhere = (path: string): boolean => !value?.files.some((file) => file.path === path);

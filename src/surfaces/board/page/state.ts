@@ -1,4 +1,5 @@
 /** The state of the page and the user actions on it. Components read the signals and call the functions. */
+
 import { batch, computed, effect, signal } from '@preact/signals';
 import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { Decision, Message, Review, Revision, ToldCard } from '../task-wire.ts';
@@ -18,6 +19,7 @@ import type {
 } from '../wire.ts';
 import { arrange, COLUMNS, type Columns, PRIORITIES } from './arrange.ts';
 import { hasToken, RequestError, request, storeToken, stream } from './requests.ts';
+import { shownVersion } from './shown-version.ts';
 
 /** The tabs of the panel, in order. */
 export const VIEWS = ['about', 'conversation', 'changes', 'evidence', 'output'] as const;
@@ -343,16 +345,17 @@ const DECIDED: Readonly<Record<Choice, string>> = {
 /** Resolves to false if the request fails. */
 export function decide(card: Card, choice: Choice, text?: string): Promise<boolean> {
   const done = choice === 'cancel' && card.column === 'needs-you' ? 'Dropped' : DECIDED[choice];
-  return change(card, '/decide', text === undefined ? { choice } : { choice, text }, done);
+  return change(card, '/decide', { choice, text, ...shownVersion(card) }, done);
 }
 
 export function grant(card: Card, body: Required<Pick<Decision, 'commands' | 'scope'>>): Promise<boolean> {
-  return change(card, '/decide', { choice: 'grant', ...body } satisfies Decision, DECIDED.grant);
+  return change(card, '/decide', { choice: 'grant', ...body, ...shownVersion(card) } satisfies Decision, DECIDED.grant);
 }
 
 /** Resolves as `tell` does. */
 export async function requestChanges(card: Card, body: Review): Promise<string | undefined> {
-  return (await post<ToldCard>(card, '/request-changes', body, 'Changes requested'))?.arrival;
+  return (await post<ToldCard>(card, '/request-changes', { ...body, ...shownVersion(card) }, 'Changes requested'))
+    ?.arrival;
 }
 
 /** Resolves to the sentence that says when the message arrives, or to undefined if the request fails. */
@@ -385,6 +388,8 @@ async function post<T extends Card>(card: Card, part: string, body: object, done
   const changed = await attempt(request<T>(taskPath(card.id, part), { body }), `${done}: ${card.title}`);
   pending.value = new Set([...pending.value].filter((id) => id !== card.id));
   if (changed !== undefined && cards.value.get(card.id) === card) put(changed);
+  // A connection that has died unnoticed, as on a phone that has slept, would keep the outdated task on the screen.
+  if (changed === undefined && 'version' in body) listening.abort();
   return changed;
 }
 

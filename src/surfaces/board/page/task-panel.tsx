@@ -18,6 +18,7 @@ import { focusSelected } from './keys.ts';
 import { Messages, Reply } from './messages.tsx';
 import { OutputView } from './output.tsx';
 import { type FetchState, useFetch } from './requests.ts';
+import { useShownVersion } from './shown-version.ts';
 import {
   cards,
   close,
@@ -49,7 +50,8 @@ export function TaskPanel(): JSX.Element | null {
 
 function Panel({ id, view: chosen }: { id: string; view: View }): JSX.Element {
   const known = cards.value.get(id);
-  const detail = useFetch<OpenedTask>(taskPath(id), known?.changes, 1000);
+  const detail = useFetch<OpenedTask>(taskPath(id), `${known?.changes} ${known?.version}`, 1000);
+  useShownVersion(id, detail.value?.version);
   const card = known ?? detail.value;
   const hasView = (one: View): boolean => card?.role === undefined || one !== 'changes';
   const view = hasView(chosen) ? chosen : 'about';

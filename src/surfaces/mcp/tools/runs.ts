@@ -103,12 +103,13 @@ export const runControlTools: readonly Tool[] = [
       taskId: taskIdSchema,
       action: z.enum(['answer', 'retry', 'tell', 'interrupt', 'approve', 'grant', 'grant-run', 'drop', 'revert']),
       text: z.string().optional().describe('answer, message or denied command'),
+      version: z.int().positive().optional().describe('always pass the one shown'),
     }),
     output: z.object({ taskId: z.string(), state: z.string(), next: z.string() }),
-    async run({ action, taskId, text }, call) {
+    async run({ action, taskId, text, version }, call) {
       if (action === 'revert') return revert(taskId, call);
       if (action === 'tell' || action === 'interrupt') return tell(taskId, { action, text }, call);
-      const decision = decisionOf(action, text);
+      const decision = { ...decisionOf(action, text), ...present({ version }) };
       const { delegated, project, warnings } = await call.session.runs();
       const { id, runId, state } = (await delegated.decide(taskId, decision)).task;
       const run = runId == null ? undefined : await showRun(project, runId, { call, warnings });

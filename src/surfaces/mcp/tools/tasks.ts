@@ -6,6 +6,7 @@ import { present } from '#base/values/present.ts';
 import { asData } from '#base/values/text.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
 import { TASK_STATES, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { withVersion } from '#consensus/tasks/task/version.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
 import { completeClaim, type OpenedClaim, openClaim, worktreeHint } from '#runs/act/claim.ts';
 import type { ClaimContext } from '#runs/act/claim-worktree.ts';
@@ -99,7 +100,8 @@ export const taskTools: readonly Tool[] = [
         // A run with a separate swarm has its tasks in another log.
         const logged = await session.query({ kind: 'task', id });
         const [marked] = await run.markInterrupted(logged === null ? [] : [logged]);
-        const task = marked ?? (await (await session.runs()).project.task(id)).task;
+        const task =
+          marked === undefined || marked.role === 'tester' ? await readInRun(session, id) : withVersion(marked, []);
         const data = { tasks: [detailOf(task)], total: 1 };
         return withInterruptions({ data, text: detailText(task) }, await session.interruptedRuns([task]));
       }
@@ -113,6 +115,12 @@ export const taskTools: readonly Tool[] = [
     },
   }),
 ];
+
+/** Reads a task through its run, whose other tasks are part of the version of a check. */
+async function readInRun(session: Call['session'], name: string): Promise<TaskDetail> {
+  const { run, task } = await (await session.runs()).project.task(name);
+  return withVersion(task, await run.tasks());
+}
 
 /** Only the end of the output is returned. The resource swarm://tasks/ID contains all of it. */
 const MAX_OUTPUT_SHOWN = 8_000;
@@ -166,8 +174,8 @@ function detailText(task: TaskDetail): string {
   return `${headOf(task)}: ${asData({ ...details, ...evidenceOf(task) })}`;
 }
 
-function evidenceOf({ deniedCommands, evidence, result }: TaskDetail) {
-  return present({ result, deniedCommands, evidence });
+function evidenceOf({ deniedCommands, evidence, result, version }: TaskDetail) {
+  return present({ result, deniedCommands, evidence, version });
 }
 
 /** What the plan and the user have told the agent besides its prompt. */

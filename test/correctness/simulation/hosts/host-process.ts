@@ -88,7 +88,7 @@ export const HOST_STEPS = [
     'archive',
     'stop',
   ],
-  ...['release', 'visit', 'fetch', 'follow', 'read target', 'update', 'verify', 'pin', 'advance', 'record'],
+  ...['release', 'visit', 'fetch', 'follow', 'read target', 'update', 'verify', 'pin', 'decide', 'advance', 'record'],
 ] as const;
 
 export type HostStep = (typeof HOST_STEPS)[number];
@@ -102,6 +102,8 @@ export class HostProcess {
   readonly world: HostWorld;
   readonly site: HostSite;
   readonly run: PlannedRun;
+  /** Whether this is the command `land`, which delivers an ended run also if that is not due. */
+  readonly isExplicit: boolean;
   readonly exited: Promise<Exit>;
   /** Resolves to true once the host has told its caller that the run has started, or to false if it exits before. */
   readonly started: Promise<boolean>;
@@ -115,12 +117,16 @@ export class HostProcess {
     world: HostWorld,
     site: HostSite,
     run: PlannedRun,
-    options: Partial<Pick<HostLoopOptions, 'budget' | 'review'>> = {},
+    {
+      isExplicit = false,
+      ...options
+    }: Partial<Pick<HostLoopOptions, 'budget' | 'review'> & { isExplicit: boolean }> = {},
   ) {
     this.id = nodeId(`${site.name}-host`);
     this.world = world;
     this.site = site;
     this.run = run;
+    this.isExplicit = isExplicit;
     const clock = createNodeClock(world.time, this.id, { offsetMs: 0, rate: 1 });
     this.clock = { ...clock, setTimer: (at, callback) => clock.setTimer(at, () => this.#isAlive && callback()) };
     this.exited = new Promise((resolve) => (this.#onExit = resolve));

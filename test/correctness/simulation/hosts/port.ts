@@ -53,10 +53,9 @@ export class SimulatedPort implements HostPort {
 
   async deliver(_run: PlannedRun, store: RunStore): Promise<LandingReport> {
     const process = this.#process;
-    const isDue = isLandingDue(await store.run(), { wantsPullRequest: false });
-    const lander = isDue
-      ? await openLander(process, { ...process, by: 'returned', signal: process.signal, store })
-      : undefined;
+    const by = process.isExplicit ? 'user' : 'returned';
+    const isDue = by === 'user' || isLandingDue(await store.run(), { wantsPullRequest: false });
+    const lander = isDue ? await openLander(process, { ...process, by, signal: process.signal, store }) : undefined;
     const outcome = await lander?.land('complete');
     return { tasks: await store.tasks(), ...present({ landing: outcome && landingOf(outcome) }) };
   }
@@ -69,12 +68,22 @@ interface LanderRequest extends Pick<WorkplaceOptions, 'onEvent' | 'signal'> {
 
 /** The real `Lander` on the model of git. Undefined for a run without worktrees. */
 async function openLander(process: HostProcess, request: LanderRequest): Promise<Lander | undefined> {
-  const { by: kind, onEvent, signal, store } = request;
+  const { by: kind, onEvent, signal } = request;
+  const store = withDecisionStep(request.store, process);
   const run = await store.run();
   const worktrees = worktreesOf(CONTEXT.project, run);
   if (worktrees === undefined) return undefined;
   const by = kind === 'stand-in' ? { kind, whyOtherLogin: async () => undefined } : { kind };
   return new Lander({ by, context: CONTEXT, onEvent, port: landingPort(process, kind), run, signal, store, worktrees });
+}
+
+/** Lets a fault occur between the last check of a landing and its decision in the log. */
+function withDecisionStep(store: RunStore, process: HostProcess): RunStore {
+  const hold: RunStore['hold'] = (use) =>
+    store.hold((queue) =>
+      use({ ...queue, decideLanding: (fields) => process.step('decide').then(() => queue.decideLanding(fields)) }),
+    );
+  return { ...store, hold };
 }
 
 class SimulatedWorkplace implements Workplace {

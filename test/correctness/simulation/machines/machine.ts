@@ -114,8 +114,8 @@ export class Machine implements HostSite {
     time.schedule({ at: this.#until.asleep, owner: undefined, run: () => ids.map((id) => time.resume(id)) });
   }
 
-  launch(run: PlannedRun): HostProcess {
-    this.#host = new HostProcess(this.#options.world, this, run);
+  launch(run: PlannedRun, options: { readonly isExplicit?: boolean } = {}): HostProcess {
+    this.#host = new HostProcess(this.#options.world, this, run, options);
     return this.#host;
   }
 

@@ -2,13 +2,14 @@ import { describe, expect, test } from 'vitest';
 import { SEED } from '../../../support/seed.ts';
 import type { HostStep } from '../hosts/host-process.ts';
 import { HOST_STEPS } from '../hosts/host-process.ts';
-import { INCIDENTS, type Incident, LONG_MS } from './plan.ts';
+import { CANCELS, INCIDENTS, type Incident, LONG_MS } from './plan.ts';
 import { simulateMachines } from './simulation.ts';
 
 const SEEDS_PER_PART = 15;
 
 const REQUIRED_EVENTS = [
   ...INCIDENTS,
+  ...CANCELS,
   ...HOST_STEPS.map((step) => `before ${step}`),
   ...['dead host', 'dead member', 'machine returns', 'stand-in', 'second stand-in', 'take-run STALE_FENCE'],
   ...['host launches a host', 'deliver launches a host', 'renew-run STALE_FENCE'],
@@ -52,6 +53,7 @@ interface Row {
   readonly script: readonly (readonly [HostStep, Incident['kind']])[];
   /** An event that shows that the night went as intended. */
   readonly event: string;
+  readonly userLands?: true;
 }
 
 /** The run starts on `beta`, which has joined `alpha` and has another client. */
@@ -99,13 +101,39 @@ const ROWS: readonly Row[] = [
     ],
     event: 'host interrupted',
   },
+  {
+    why: 'a cancel follows the last check of a landing',
+    script: [['decide', 'stop and cancel']],
+    event: 'host cancelled',
+  },
+  {
+    why: 'a cancel follows the decision of a landing',
+    script: [['advance', 'stop and cancel']],
+    event: 'landed by host',
+  },
+  {
+    why: 'the user cancels and lands while a replaced host sleeps',
+    script: [
+      ['decide', 'sleep'],
+      ['open', 'cancel'],
+    ],
+    userLands: true,
+    event: 'landed by user',
+  },
 ];
 
 const CASES = ROWS.flatMap((row) => [1, 3].map((areas) => ({ ...row, areas })));
 
-test.each(CASES)('with $areas testers, every property holds when $why', async ({ areas, event, script }) => {
+test.each(CASES)('with $areas testers, every property holds when $why', async (row) => {
+  const { areas, event, script, userLands = false } = row;
   const incidents = script.map(([at, kind]) => ({ at, kind, durationMs: LONG_MS }));
-  const plan = { areas, healthy: 'alpha', night: { focus: [], incidents, rate: 0 }, starter: 'beta', unmetCriteria: 0 };
+  const plan = {
+    areas,
+    healthy: 'alpha',
+    night: { focus: [], incidents, rate: 0, userLands },
+    starter: 'beta',
+    unmetCriteria: 0,
+  };
   const { counts, failure } = await simulateMachines({ seed: 1, isNight: true, plan });
   expect(failure, `${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
   expect([...counts.keys()]).toContain(event);

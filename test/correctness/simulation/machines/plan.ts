@@ -55,8 +55,11 @@ const COMMITS = [
 ] as const;
 export const INCIDENTS = [...FAULTS, ...COMMITS, 'interrupt', 'stop', 'resume'] as const;
 
+/** The log refuses to cancel a run that is landing, unless it is stopped first. */
+export const CANCELS = ['cancel', 'stop and cancel'] as const;
+
 export interface Incident {
-  readonly kind: (typeof INCIDENTS)[number];
+  readonly kind: (typeof INCIDENTS)[number] | (typeof CANCELS)[number];
   /** How long a fault lasts. */
   readonly durationMs: Millis;
   /** The step of a host just before which it strikes that host's machine. If absent, chance decides. */
@@ -70,7 +73,12 @@ interface Night {
   readonly rate: number;
   /** The steps at which it is much higher. Most steps are rare among the requests of a host. */
   readonly focus: readonly HostStep[];
+  /** Whether the user types `land` once the run has finished or was cancelled. */
+  readonly userLands?: boolean;
 }
+
+/** The steps at which a cancel competes with a landing, or with a host that was just replaced. */
+const LATE_STEPS: readonly HostStep[] = ['open', 'land', 'decide', 'advance'];
 
 /** The file in which changes conflict. */
 export const SHARED_FILE = 'a.ts';
@@ -125,6 +133,12 @@ export function nightOf(chance: Chance): MachinesPlan {
   const drawn = Array.from({ length: chance.integer(2, 7) }, () => chance.pick(kinds));
   const duration = (): Millis => (chance.happens(0.1) ? LONG_MS : chance.integer(500, 25_000));
   const tasks = tasksOf(chance).slice(0, chance.integer(1, 2));
+  const ending = chance.stream('ending');
+  const cancel = {
+    kind: ending.pick(CANCELS),
+    durationMs: 0,
+    ...(ending.happens(0.6) && { at: ending.pick(LATE_STEPS) }),
+  };
   return {
     ...planOf(chance),
     workers,
@@ -139,10 +153,15 @@ export function nightOf(chance: Chance): MachinesPlan {
     capacities: [...workers.map(() => 1), 1],
     unmetCriteria: chance.pick([0, 0, 0, 1]),
     night: {
-      incidents: [...chance.some([chance.pick(COMMITS)], 0.5), ...drawn].map((kind) => ({
-        kind,
-        durationMs: duration(),
-      })),
+      incidents: [...chance.some([chance.pick(COMMITS)], 0.5), ...drawn]
+        .map(
+          (kind): Incident => ({
+            kind,
+            durationMs: duration(),
+          }),
+        )
+        .concat(ending.some([cancel], 0.3)),
+      userLands: ending.happens(0.3),
       rate: chance.pick([0.02, 0.04, 0.1]),
       focus: chance.some(HOST_STEPS, 0.2),
     },

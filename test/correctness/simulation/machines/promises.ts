@@ -21,6 +21,8 @@ export class Promises {
   readonly #asked = new Set<HostSite>();
   /** Whether the target has moved since the latest check of the goal ended. */
   #hasMovedLate = false;
+  /** Present once the run is cancelled. `decided` is the commit whose landing the log had decided by then. */
+  #cancel: { readonly decided: string | undefined } | undefined;
 
   constructor(world: World, log: SharedLog) {
     this.#world = world;
@@ -29,6 +31,10 @@ export class Promises {
 
   onAsked(machine: Machine): void {
     this.#asked.add(machine);
+  }
+
+  onCancelled(): void {
+    this.#cancel = { decided: this.#log.machine.queues.get(QUEUE)?.landing?.to };
   }
 
   onCommit(): void {
@@ -47,24 +53,45 @@ export class Promises {
     throw new Violation('What decides is in the log', `${unable.name} cannot fetch ${base}, on which ${id} starts`);
   }
 
-  /** Checks a move of a target by a host. */
+  /** Checks a move of a target. Only a user may land a cancelled run, a part of the tasks, or an unchecked result. */
   onLanding({ by, from, process: { site }, to }: Landing): void {
     const { note, plan, repository } = this.#world;
     note(site.name, `landed by ${by}`);
     if (!this.#asked.has(site) || !repository.contains(to, from)) {
       throw new Violation("The user's repository is theirs", `the target of ${site.name} moves from ${from} to ${to}`);
     }
+    if (by !== 'user' && this.#cancel !== undefined && this.#cancel.decided !== to) {
+      throw new Violation('A cancel is final', `${to} lands on ${site.name} after the cancel`);
+    }
+    const due = plan.tasks.filter(
+      ({ id }) => by !== 'user' || this.#log.machine.tasks.get(`${QUEUE}/${id}`)?.phase.state === 'completed',
+    );
     const merged = repository.changesOf(to).flatMap(({ taskId }) => (taskId === undefined ? [] : bareId(taskId)));
-    if (new Set(merged).size < merged.length || !plan.tasks.every(({ id }) => merged.includes(id))) {
+    if (new Set(merged).size < merged.length || !due.every(({ id }) => merged.includes(id))) {
       throw new Violation('Completed means merged', `${to} lands with the tasks ${merged}`);
     }
     if (!repository.hasPassed(MAIN_VERIFY, to)) {
       throw new Violation('What lands is what was verified', `${to} lands without passing ${MAIN_VERIFY}`);
     }
-    if (!wasShownToWork(this.#world, to)) {
+    if (by !== 'user' && !wasShownToWork(this.#world, to)) {
       const message = `${to} lands on ${site.name} without a check, and with ${countUnmet(this.#world, to)} unmet criteria`;
       throw new Violation('The goal was shown to work', message);
     }
+  }
+
+  /** Checks that `land` has brought the merged work to `home`, unless its target has other commits, and that the run says so. */
+  checkExplicitLanding({ git: { clone }, name }: Machine): void {
+    const { repository } = this.#world;
+    const { head } = this.#log.ledger;
+    const { error, into } = this.#log.machine.runs.get(QUEUE)?.result ?? {};
+    if (head === repository.base) return;
+    const hasLanded = repository.contains(clone.target, head);
+    if (hasLanded ? into !== undefined : !repository.contains(head, clone.target) && (error ?? into) !== undefined)
+      return;
+    throw new Violation(
+      'One truth',
+      `after "land", ${name} ${hasLanded ? 'has' : 'lacks'} ${head}, and the run says: ${error ?? into}`,
+    );
   }
 
   /** Checks that a run which has stopped by itself has a reason to wait for the user. */

@@ -2,6 +2,7 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { startingMachineOf } from '#consensus/tasks/run/sharing.ts';
 import type { HostStep } from '../hosts/host-process.ts';
 import { MAIN_VERIFY, QUEUE, TARGET_TEST } from '../merge-queue/plan.ts';
@@ -54,7 +55,15 @@ export class SharedRun {
     this.log = log;
     this.#promises = promises;
     this.#machines = machines;
-    this.#user = new User({ log, machines, plan, promises, world, onStarted: () => this.#scheduleDeaths() });
+    this.#user = new User({
+      log,
+      machines,
+      plan,
+      promises,
+      world,
+      home: () => this.#home,
+      onStarted: () => this.#scheduleDeaths(),
+    });
   }
 
   get #run() {
@@ -67,16 +76,23 @@ export class SharedRun {
     return this.#machines.find(({ name }) => sharing && name === startingMachineOf(sharing)) ?? this.#user.machine;
   }
 
-  /** Whether the run has finished. After a night, all machines must also be back, and have nothing left to do. */
+  get #hasEnded(): boolean {
+    return this.#run !== undefined && hasEnded(this.#run.phase);
+  }
+
+  /** Whether the run has ended. After a night, all machines must also be back, and have nothing left to do. */
   get isOver(): boolean {
-    if (this.#run?.phase !== 'finished') return false;
+    if (!this.#hasEnded || this.#user.wantsLanding) return false;
     if (this.#plan.night === undefined) return true;
     if (this.#machines.some(({ host, isConnected }) => host !== undefined || !isConnected)) return false;
+    if (this.#run?.phase !== 'finished') return true;
     return this.#run.plan.sharing?.standsInFor === undefined || this.#home.order === undefined;
   }
 
   checkEnd(): void {
-    if (this.#plan.night !== undefined) this.#promises.checkMorning(this.#home, this.#machines);
+    const { night } = this.#plan;
+    if (night?.userLands) this.#promises.checkExplicitLanding(this.#home);
+    if (night !== undefined && this.#run?.phase === 'finished') this.#promises.checkMorning(this.#home, this.#machines);
     this.log.checkReplay();
   }
 
@@ -137,7 +153,7 @@ export class SharedRun {
       'death until morning': () => {
         // Only the machine that has the plan can submit the tasks.
         const mustReturn = machine.name === this.#plan.healthy || !this.#user.hasStarted;
-        if (mustReturn || this.#run?.phase === 'finished') return die();
+        if (mustReturn || this.#hasEnded) return die();
         this.#kill(machine);
         this.#lost.add(machine);
       },
@@ -154,6 +170,8 @@ export class SharedRun {
       interrupt: () => this.#user.interrupt(),
       stop: () => this.#user.stop().catch(fail),
       resume: () => this.#user.resume(),
+      cancel: () => this.#user.cancel('cancel'),
+      'stop and cancel': () => this.#user.cancel('stop and cancel'),
     };
     effects[kind]();
   }
@@ -171,14 +189,18 @@ export class SharedRun {
   #observe(event: TaskEvent): void {
     const { fail, note } = this.#world;
     if (event.type === 'account' && event.hold?.code === 'FAILING') note(event.account, 'stands aside');
-    if (event.type === 'run' && event.change === 'running') this.#onHost();
-    if (event.type === 'run' && event.change === 'finished') {
-      for (const machine of this.#lost) this.#after(this.#world.chance.integer(0, 3_000), () => this.#return(machine));
-    }
+    if (event.type === 'run') this.#onRun(event.change);
     if (event.type === 'queue' && event.baseFailure !== undefined) {
       fail(new Violation('A machine is not the base', `the run reports a failing base: ${event.baseFailure}`));
     }
     if (event.type === 'task') this.#onTask(event);
+  }
+
+  #onRun(change: Extract<TaskEvent, { readonly type: 'run' }>['change']): void {
+    if (change === 'running') this.#onHost();
+    if (change === 'cancelled') this.#promises.onCancelled();
+    if (change !== 'finished' && change !== 'cancelled') return;
+    for (const machine of this.#lost) this.#after(this.#world.chance.integer(0, 3_000), () => this.#return(machine));
   }
 
   #onTask(event: Extract<TaskEvent, { readonly type: 'task' }>): void {

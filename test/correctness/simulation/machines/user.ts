@@ -1,20 +1,20 @@
-/** The user of a shared run, who starts it, stops and resumes it on any machine, and makes the decisions that it asks for. */
+/** The user of a shared run, who starts it, stops, resumes, cancels and lands it on any machine, and makes the decisions that it asks for. */
 
 import { hasCode, ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import type { HostProcess } from '../hosts/host-process.ts';
-import { PLAIN_TASK, resumedRun, runSettings, TARGET } from '../hosts/planned-run.ts';
+import { continuedRun, PLAIN_TASK, resumedRun, runSettings, TARGET } from '../hosts/planned-run.ts';
 import { goalOf } from '../merge-queue/goal.ts';
 import { LEASE_MS, MAIN_VERIFY, QUEUE } from '../merge-queue/plan.ts';
 import type { SharedLog } from '../merge-queue/shared-log.ts';
 import type { World } from '../merge-queue/world.ts';
 import type { Machine } from './machine.ts';
-import { INVITER, type MachinesPlan } from './plan.ts';
+import { type CANCELS, INVITER, type MachinesPlan } from './plan.ts';
 import type { Promises } from './promises.ts';
 
 interface UserOptions {
@@ -25,12 +25,16 @@ interface UserOptions {
   readonly promises: Promises;
   /** Called when the user is first told that the run has started. */
   onStarted(): void;
+  /** The machine on which the result is to land. */
+  home(): Machine;
 }
 
 export class User {
   /** The machine on which the user has last typed `run` or `runs resume`. */
   machine: Machine;
   hasStarted = false;
+  /** Whether the user is yet to get an answer from `land`. */
+  wantsLanding: boolean;
   readonly #options: UserOptions;
   /** Whether the user stays at the keyboard until a host says that it has started. Only then do they resume a run unasked. */
   #insists = true;
@@ -40,6 +44,7 @@ export class User {
   constructor(options: UserOptions) {
     const { machines, plan } = options;
     this.#options = options;
+    this.wantsLanding = plan.night?.userLands === true;
     this.machine = machines.find(({ name }) => name === plan.starter) as Machine;
   }
 
@@ -47,9 +52,11 @@ export class User {
   attend(): void {
     const { log, world } = this.#options;
     const { phase } = log.machine.runs.get(QUEUE) ?? {};
-    if (phase === 'finished') return;
+    const isOver = phase !== undefined && hasEnded(phase);
+    if (isOver && !this.wantsLanding) return;
     if (phase === 'stopped' && !this.#insists && !this.#isWaiting) this.#review();
-    if (this.#insists && !this.#isWaiting) this.#startOrResume();
+    if (isOver) this.#land();
+    else if (this.#insists && !this.#isWaiting) this.#startOrResume();
     world.time.schedule({
       at: world.time.now + world.chance.integer(500, 4_000),
       owner: undefined,
@@ -83,6 +90,28 @@ export class User {
   /** `runs resume` on any machine, although the user has not stopped the run. */
   resume(): void {
     if (!this.#isWaiting) this.#startOrResume();
+  }
+
+  /** `runs cancel` on a machine without a host, after `runs stop` if `kind` says so. */
+  cancel(kind: (typeof CANCELS)[number]): void {
+    const { log } = this.#options;
+    if (kind === 'stop and cancel')
+      log.execute({ kind: 'stop-run', runId: QUEUE, fence: log.machine.runs.get(QUEUE)?.fence ?? 1 });
+    log.execute({ kind: 'cancel-run', runId: QUEUE });
+  }
+
+  /** `land`, once the lock of the run is free. The user repeats it after an interrupt, a crash or an error of the log. */
+  #land(): void {
+    const machine = this.#options.home();
+    const [run] = this.#options.log.machine.describeRuns(QUEUE);
+    if (run === undefined || !machine.isConnected || machine.host !== undefined) return;
+    const process = machine.launch(
+      { ...continuedRun(run, machine.order), duty: 'deliver', staleFence: run.fence },
+      { isExplicit: true },
+    );
+    void process.exited.then(({ kind }) => {
+      this.wantsLanding = kind !== 'reported' || process.signal.aborted;
+    });
   }
 
   #startOrResume(): void {

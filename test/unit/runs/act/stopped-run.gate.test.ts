@@ -1,11 +1,15 @@
 /** Which changes resume a stopped run. */
+
 import { expect, test } from 'vitest';
 import { changeTask } from '#runs/act/change-task.ts';
 import { decideTask } from '#runs/act/decide.ts';
 import { addFollowUp } from '#runs/act/follow-up.ts';
+import { openReviewQueue } from '#runs/act/review.ts';
 import { submitTasks } from '#runs/act/submit.ts';
 import { tellTask } from '#runs/act/tell.ts';
 import type { Project } from '#runs/project/project.ts';
+import { RunHandle } from '#surfaces/api/run-handle.ts';
+import { openHosting } from '#surfaces/api/run-hosting.ts';
 import { ASKS, FAILS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
 
 const CHANGES = {
@@ -77,4 +81,28 @@ test('an answer reaches its task, a drop ends the run, and an ended run takes no
     await expect(change(project.services, id)).rejects.toMatchObject({ code: 'WRONG_STATE' });
   }
   expect(project.calls.toSorted()).toEqual(['asks', 'asks', 'fails']);
+});
+
+test('a decision on an outdated version resumes nothing, and its task returns to the review', async () => {
+  const project = await HostedProject.open();
+  project.work.set('fails', FAILS);
+  const { run } = await project.run(project.writePlan({ tasks: [task('fails')] }));
+  const handle = new RunHandle(
+    run,
+    await openHosting({ cwd: project.context.cwd, dir: project.context.project.state }),
+  );
+  const version = (await handle.status()).tasks[0]?.version ?? 0;
+  const queue = await openReviewQueue(project.services, undefined);
+  const next = async () => (await queue.items().next()).value;
+  const item = await next();
+  await queue.decide(item, { choice: 'drop', version }, 'ann');
+  expect([item.version, await queue.withdrawOutdated(), await next()]).toEqual([version, [], undefined]);
+
+  await CHANGES.decision(project.services);
+  await project.idle();
+  expect([await queue.withdrawOutdated(), queue.deferred.size]).toEqual([[expect.stringContaining('has changed')], 0]);
+  expect((await next()).version).toBeGreaterThan(version);
+  await expect(queue.decide(item, { choice: 'drop', version }, 'ann')).rejects.toMatchObject({ code: 'STALE_VERSION' });
+  expect((await next()).version).toBeGreaterThan(version);
+  await expect(handle.drop('fails', { version })).rejects.toMatchObject({ code: 'STALE_VERSION' });
 });

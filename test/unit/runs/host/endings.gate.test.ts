@@ -345,7 +345,7 @@ const ROWS: readonly Row[] = [
     endings: [
       {
         roles: ['shared'],
-        steps: `${START} close-run close-run <stopping> [drain] ${SHUT_DOWN} [disconnect] [stop] <stopped>`,
+        steps: `${START} close-run close-run <stopping> [drain] land-run ${SHUT_DOWN} [disconnect] [stop] <stopped>`,
         outcome:
           'throws ALREADY_RUNNING: run RUN was resumed on another machine, which lands it; see "raft-manager runs show RUN"',
         left: 'running',

@@ -107,6 +107,8 @@ export class MergedRun {
   /** Called during each `verify` of a landing, with its number from 1. */
   onVerify: (count: number) => void = () => undefined;
   onOutage: (reason: string) => void = () => undefined;
+  /** Called before each read of the log. */
+  onQuery: () => void = () => undefined;
   readonly #plan: Plan;
   readonly #settings: RunSettings;
   #held: RunFence;
@@ -300,10 +302,14 @@ export class MergedRun {
         if (hasCrashed) throw new Error('crashed');
         return result as never;
       },
-      query: async (query) =>
-        (query.kind === 'tasks'
-          ? machine.tasksOfRun('r1').map(toJson)
-          : answerOf(query as never, { machine, node: undefined as never })) as never,
+      query: async (query) => {
+        this.onQuery();
+        return (
+          query.kind === 'tasks'
+            ? machine.tasksOfRun('r1').map(toJson)
+            : answerOf(query as never, { machine, node: undefined as never })
+        ) as never;
+      },
     };
   }
 }

@@ -1,4 +1,4 @@
-import { chmodSync } from 'node:fs';
+import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
@@ -6,7 +6,7 @@ import { reviewBase } from '#runs/result/landing-base.ts';
 import { GH_SCRIPT } from '../../../support/github.ts';
 import { addRemote } from '../../../support/worktree/queue.ts';
 import { read, type TestRepository, write } from '../../../support/worktree/repository.ts';
-import { amendSecretAway, commitSecret, mergedRun } from './merged-run.ts';
+import { amendSecretAway, commitSecret, mergedRun, RESULT } from './merged-run.ts';
 
 const pullRequest = { remote: 'origin', base: 'main' };
 
@@ -50,4 +50,19 @@ test('a commit that was force-pushed off the branch of a pull request does not r
   run.git('push', '--quiet', 'origin', 'main:topic');
   expect((await run.host()).record?.error).toBe('failed to update the pull request: topic was rewritten in origin');
   expect(run.git('ls-remote', 'origin', 'topic')).toContain(run.git('rev-parse', 'main'));
+});
+
+test.each([
+  { why: 'before the push', isPushed: false },
+  { why: 'between the push and the pull request', isPushed: true },
+])('a cancel $why stops a host, but not the user', async ({ isPushed }) => {
+  const run = await mergedRun({ into: null, before: withUnpushedSecret(pullRequest) });
+  install(run.repository, 'gh', GH_SCRIPT);
+  const hasBranch = (): boolean => run.git('ls-remote', 'origin', RESULT) !== '';
+  const cancel = () => run.swarm.log.ok({ kind: 'cancel-run', runId: 'r1' });
+  run.onQuery = () => (!isPushed || hasBranch()) && cancel();
+  expect(await (await run.lander()).land('incomplete')).toMatchObject({ refusal: { kind: 'cancelled' } });
+  expect([hasBranch(), existsSync(join(run.repository.folder, 'bin/pull-request'))]).toEqual([isPushed, false]);
+  run.onQuery = () => undefined;
+  expect((await run.land()).pullRequest).toBeDefined();
 });

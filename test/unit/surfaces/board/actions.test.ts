@@ -169,3 +169,16 @@ test('a project without a swarm has an empty board, and invalid requests start n
   }
   expect(readdirSync(context.cwd)).toEqual([]);
 });
+
+test('a decision or a review on an outdated card changes nothing', async () => {
+  const { ask, submit } = await serveSwarm();
+  await submit({ id: 'a', prompt: 'x' });
+  const decide = (body: object) => ask<Card>('/api/tasks/a/decide', body);
+  const { version } = await decide({ choice: 'cancel' });
+  expect(await ask('/api/tasks/a/changes')).toMatchObject({ version });
+  expect(await decide({ choice: 'retry', version })).toMatchObject({ state: 'queued' });
+  const stale = { code: 'STALE_VERSION' };
+  expect(await decide({ choice: 'answer', text: 'Yes.', version })).toMatchObject(stale);
+  expect(await ask('/api/tasks/a/request-changes', { comments: [{ text: 'No.' }], version })).toMatchObject(stale);
+  expect(await ask('/api/tasks/a')).toMatchObject({ messages: [] });
+});

@@ -136,3 +136,20 @@ describe('the workers of a run', () => {
     expect(optionsOf({}, play.project, { executor: 'gemini' })).toMatchObject({ ...inherited, executor: 'gemini' });
   });
 });
+
+test('an answer with the version of an earlier question is rejected', async () => {
+  const play = openPlayground();
+  await startSwarm(play);
+  const [worker, mcp] = [await connectClient(play, { sessionId: 'author' }), await connectClient(play)];
+  await mcp.call('task_submit', { tasks: [{ id: 'a', prompt: 'p' }] });
+  const park = async (): Promise<void> => {
+    const { task } = await worker.call<Taken>('task_next', { taskId: 'a' });
+    await worker.call('task_update', { taskId: 'a', fence: task?.fence, action: 'fail', next: 'park', text: 'why?' });
+  };
+  await park();
+  const { tasks } = await mcp.call<{ tasks: { version: number }[] }>('task_list', { taskId: 'a' });
+  const answer = { taskId: 'a', action: 'answer', text: 'Yes.', version: tasks[0]?.version };
+  await mcp.call('task_review', answer);
+  await park();
+  expect(await mcp.refusal('task_review', answer)).toBe('STALE_VERSION');
+});
