@@ -12,6 +12,7 @@ import type { GoalCheck, GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { bySeverity, findingName, type Severity, severityOf } from '#consensus/tasks/goal/severity.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { repairedProblems } from './repaired.ts';
 
 type Criteria = GoalJson['criteria'];
@@ -83,10 +84,7 @@ export function goalHeadline(goal: GoalJson | undefined): string | undefined {
 
 /** The tasks whose work is part of the result, and whose agents have received a message or an answer from a user. */
 export function messagedTasks<One extends Task>(tasks: readonly One[]): readonly One[] {
-  return tasks.filter(({ abandoned, merged, messages, revertedBy, role, state }) => {
-    const isKept = (merged || state === 'completed') && !abandoned && revertedBy === undefined;
-    return isKept && role === undefined && messages?.some(({ deliveredAt }) => deliveredAt !== null);
-  });
+  return tasks.filter((task) => isInResult(task) && task.messages?.some(({ deliveredAt }) => deliveredAt !== null));
 }
 
 /**

@@ -6,12 +6,13 @@ import { asBlock, hasBlock } from '#base/values/quote.ts';
 import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { baseFailureNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
+import { grantNote, isGrantNote, isStopNote } from '#consensus/tasks/task/note.ts';
 import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.ts';
 import { REPORT, withMarkers } from '#definitions/agents/report-requests.ts';
 import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
-import { isStopNote, noteStop, readDenial, stopOf } from '#work/attempt/delivery/stops.ts';
+import { noteStop, readDenial, stopOf } from '#work/attempt/delivery/stops.ts';
 import { callLine, readCallLine } from '#work/executors/call-line.ts';
 import { refusedHostsNote, withSandboxCause } from '#work/sandbox/blocked.ts';
 import { TASK } from '../support/tasks/ended-task.ts';
@@ -138,4 +139,9 @@ test('a task or a batch that waits for its turn is not shown as verifying', () =
   const reason = 'waiting for its turn to run verify';
   expect(stateAndPhase({ state: 'running', phase: 'verifying', reason })).toBe('running (waiting to verify)');
   expect([listLabel('verifying', reason), listLabel('verifying', null)]).toEqual(['next', 'verifying']);
+});
+
+test('the message of a grant', () => {
+  const stored = 'I have allowed these commands for this task. Continue the task. ["make"]';
+  expect([grantNote('task', ['make']), isGrantNote(stored), isGrantNote('Allow it.')]).toEqual([stored, true, false]);
 });

@@ -115,7 +115,7 @@ async function publish(
     return { kind: 'proposed', change, url };
   } catch (error) {
     // A host that cannot reach the log leaves the run unfinished, so that its successor opens the pull request.
-    if (!(error instanceof SwarmError) || isUnanswered(error)) throw error;
+    if (isUnanswered(error) || !(error instanceof SwarmError)) throw error;
     return failedAt(
       'push',
       refusal ?? { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message },

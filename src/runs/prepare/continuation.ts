@@ -8,6 +8,7 @@ import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { newClusterId } from '#swarm/data-dir/roster.ts';
 import { newRunKey, type RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { resultComments } from '#work/attempt/reviewer/user-comments.ts';
 import { commitOf, type RunPlace, resultBranch, resultTip } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { usableRoot } from '#work/worktree/checkout/worktree-root.ts';
@@ -16,7 +17,7 @@ import type { RunContext } from '../record/context.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import { fetchBase } from '../result/landing-base.ts';
 import { fetchPullBranch, firstWithWork } from '../result/pull-branch.ts';
-import { continuedRuns } from '../result/result-work.ts';
+import { continuedRuns, readResultMessages } from '../result/result-work.ts';
 import { fetchRunResult } from '../result/shared-result.ts';
 import { checkFurtherWorkers } from '../submit/sharing.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
@@ -60,23 +61,28 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
   };
 }
 
+const EARLIER_MESSAGES =
+  'Users sent these messages during the earlier work. They override its goal and prompts, so what they asked for must stay, unless this task asks otherwise.';
+
 /**
- * A new run with the workers and settings of `run`, but without its branches. It does not follow a pull request.
+ * A new run with the workers, messages and settings of `run`, but without its branches. It does not follow a pull request.
  *
  * @throws SwarmError BAD_INPUT if the executor or a variable of `specs` is not available; SANDBOX_UNAVAILABLE.
  */
 export async function planLaterRun(
-  { environment, project }: RunContext,
+  context: RunContext,
   run: RunJson,
   specs: readonly TaskSpec[],
-): Promise<Pick<PlannedRun, 'changed' | 'key' | 'settings'>> {
+): Promise<Pick<PlannedRun, 'attachments' | 'changed' | 'key' | 'settings'>> {
+  const { environment, project } = context;
   const settings = settingsOf(project, run);
   const { follow: _follow, planning: _planning, revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settings;
   await checkFurtherWorkers({ environment, project }, settings, specs);
   await checkStrict(specs, { environment, repository: worktrees?.repository });
   const key = newRunKey();
   const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: new Date().toISOString() };
-  return { key, changed: [], settings: { ...rest, roster } };
+  const [attachments] = resultComments(await readResultMessages(context, run), EARLIER_MESSAGES);
+  return { key, ...present({ attachments }), changed: [], settings: { ...rest, roster } };
 }
 
 type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;

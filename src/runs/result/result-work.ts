@@ -4,9 +4,11 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { checkKey } from '#consensus/tasks/queue/check-key.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import type { Authorship } from '#work/worktree/result/base-commits.ts';
 import { Catalog, type CatalogEntry } from '../read/catalog.ts';
@@ -60,6 +62,14 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   const inherited = earlier.find((entry) => entry.run.goal !== undefined)?.run.goal;
   const goal = run.goal ?? (inherited && { ...inherited, isOutdated: true });
   return { goal, tasks: markReverted(tasks), verify: [...verify] };
+}
+
+/** The messages of users that have shaped the result of `run`, including the runs that it continues. Oldest first. */
+export async function readResultMessages(context: ReadContext, run: RunJson): Promise<readonly ResultMessage[]> {
+  const messages: ResultMessage[] = [];
+  for (const entry of await entriesOf(context, [...(await continuedRuns(context, run)), run.id]))
+    messages.unshift(...resultMessages(markReverted(await entry.log.tasks(entry.run.id), entry.run.reverted?.tasks)));
+  return messages;
 }
 
 /** The runs with these ids that are still in the history, newest first. */

@@ -72,6 +72,7 @@ function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
     otherTasks,
     objections,
     dependencies,
+    baseMessages: execution.baseMessages,
     followUp: followUp && withMarkers(followUp),
     worktree: own && { path: own.root ?? cwd, verify: own.verify, ...(own.root !== undefined && { cwd }) },
   });

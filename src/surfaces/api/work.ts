@@ -216,7 +216,16 @@ function assignmentOf(claim: ClaimedTask, worker: Worker): Omit<Assignment, 'sig
   const { fence, task, taskId } = claim;
   const { assumptions, attempts: attempt, criteria, dependencies, goal, notes, otherTasks, prompt, run, title } = task;
   const { objections, specification } = task;
-  const plan = present({ goal, specification, criteria, assumptions, otherTasks, dependencies, objections });
+  const plan = present({
+    goal,
+    specification,
+    criteria,
+    assumptions,
+    otherTasks,
+    dependencies,
+    baseMessages: task.baseMessages,
+    objections,
+  });
   const asked = { title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan };
   const note = (text: string): Promise<void> => worker.note(claim, text);
   return { taskId, ...asked, worker: worker.name, fence, attempt, notes, note };

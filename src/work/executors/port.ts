@@ -127,6 +127,8 @@ export interface Execution extends PlanContext {
    * one. That session has all notes before this fence.
    */
   readonly answeredFence?: number;
+  /** Those of `baseMessages` that the saved conversation has not received. */
+  readonly newBaseMessages?: PlanContext['baseMessages'];
   /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
   readonly isRepeated?: true;
   /** The messages that users send during this call. Absent below log level 6, and for a consultation. */

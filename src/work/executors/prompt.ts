@@ -144,7 +144,9 @@ export function resumePrompt(execution: Execution, reader: Reader): string {
   return [
     resumeCause(execution),
     ...(isSameAttempt ? [] : [`${identity(execution, reader)}${reservations}`]),
-    ...(mayLackTask ? [...backgroundLines(execution, reader), taskText(execution, reader)] : []),
+    ...(mayLackTask
+      ? [...backgroundLines(execution, reader), taskText(execution, reader)]
+      : baseMessageLines(execution.newBaseMessages)),
     ...updateLines({ ...execution, notes }, reader),
   ].join('\n\n');
 }
@@ -205,6 +207,7 @@ function backgroundLines(execution: Execution, reader: Reader): readonly string[
   const lines = [
     ...(goal === undefined ? [] : [goalText('goal', goal, reader)]),
     ...Object.entries(parts).map(([label, value]) => `${label}: ${asData(value)}`),
+    ...baseMessageLines(execution.baseMessages),
   ];
   const notices = [
     'What precedes your task is background. Do only your task.',
@@ -216,6 +219,13 @@ function backgroundLines(execution: Execution, reader: Reader): readonly string[
     assumptions && ASSUMPTIONS_NOTICE,
   ];
   return lines.length === 0 ? [] : [notices.filter(Boolean).join(' '), ...lines];
+}
+
+/** The messages of users to the tasks on which this one builds, for its coder and its reviewer. Empty if there are none. */
+export function baseMessageLines(messages: Execution['baseMessages'] = []): readonly string[] {
+  const notice =
+    'Users sent the base-messages, oldest first, to the tasks on which this one builds. Their "text" overrides the goal, its criteria and assumptions, and prompts that follow from those. What they asked for must stay, but is no further work for this task.';
+  return messages.length === 0 ? [] : [`${notice}\nbase-messages: ${asData(messages)}`];
 }
 
 /** The parts of a prompt with the granted commands, the notes and the follow-up, if any. */

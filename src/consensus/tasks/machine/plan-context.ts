@@ -1,13 +1,16 @@
 /** What an agent is told about the plan around its task. */
+
 import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { concernsOf } from '../goal/concerns.ts';
 import { LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
 import { objectedTasks } from '../goal/objection.ts';
-import type { PlanContext } from '../task/planned.ts';
+import type { PlanContext, ResultMessage } from '../task/planned.ts';
+import { isRevert } from '../task/reverts.ts';
 import { isPrompt, type TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
+import { resultMessages } from '../task/user-messages.ts';
 import type { TaskMachine } from './machine.ts';
 
 /** The most dependencies, and the most other tasks, that an agent is told about. */
@@ -15,7 +18,7 @@ const MAX_LISTED_TASKS = 50;
 
 /** The longest summary of one dependency, in UTF-16 code units. Its concerns together get as much again. */
 const MAX_SUMMARY_CHARS = 4_000;
-/** The most text of one kind, in UTF-16 code units: summaries, concerns, criteria, assumptions or titles. */
+/** The most text of one kind, in UTF-16 code units: summaries, concerns, criteria, assumptions, titles or messages. */
 const MAX_TOTAL_CHARS = 24_000;
 /** Less of a text would say nothing. */
 const MIN_SHARE_CHARS = 200;
@@ -42,7 +45,9 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     };
   });
   const goal = runId === undefined ? undefined : runs.get(runId)?.plan.goal;
+  const baseMessages = baseMessagesOf(task, machine);
   return present({
+    baseMessages: baseMessages.length === 0 ? undefined : baseMessages,
     goal: spec.goal,
     specification: goal?.specification,
     criteria: within(MAX_TOTAL_CHARS, goal?.criteria.filter((one) => concernsTask(one, task, machine)).map(textOf)),
@@ -59,6 +64,33 @@ function objectionsFor({ runId = '', submittedIndex }: TaskRecord, machine: Task
     objection === undefined ? [] : { task: bareId(id), prompt: objection.prompt, comments: objection.comments },
   );
   return objections.length === 0 ? undefined : objections;
+}
+
+/**
+ * The messages to the tasks on which a task builds: those in the result of its run, or without a run, its dependencies. With
+ * `upTo`, only tasks that had ended by that log index count. If the messages are too long together, each is shortened.
+ */
+export function baseMessagesOf(task: TaskRecord, machine: TaskMachine, upTo = Infinity): readonly ResultMessage[] {
+  const others = (task.runId === undefined ? allDependencies(task, machine) : machine.tasksOfRun(task.runId))
+    .filter(({ notes, spec }) => notes.some(({ isAnswer }) => isAnswer) || isRevert(spec))
+    .map(toJson)
+    .filter(({ finishedIndex }) => (finishedIndex ?? Infinity) <= upTo);
+  const messages = resultMessages(others, toJson(task)).slice(-MAX_TOTAL_CHARS / MIN_SHARE_CHARS);
+  const texts = messages.flatMap(({ inReplyTo, text }) => [inReplyTo ?? [], text].flat());
+  if (texts.join('').length <= MAX_TOTAL_CHARS) return messages;
+  const share = (text: string): string => withoutMiddle(text, Math.floor(MAX_TOTAL_CHARS / texts.length));
+  return messages.map((one) => ({
+    ...one,
+    ...(one.inReplyTo && { inReplyTo: share(one.inReplyTo) }),
+    text: share(one.text),
+  }));
+}
+
+function allDependencies({ spec }: TaskRecord, { tasks }: TaskMachine): readonly TaskRecord[] {
+  const ids = new Set(spec.dependsOn);
+  // Grows during the loop.
+  for (const id of ids) for (const other of tasks.get(id)?.spec.dependsOn ?? []) ids.add(other);
+  return [...ids].flatMap((id) => tasks.get(id) ?? []);
 }
 
 /** Whether a task receives the criterion. One that checks, repairs or lands the result as a whole receives all. */

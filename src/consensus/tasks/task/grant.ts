@@ -1,4 +1,5 @@
 /** The `grant` command: a user allows commands that an agent was denied. */
+
 import { asData } from '#base/values/text.ts';
 import type { CommandOf } from '../commands/command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
@@ -7,6 +8,7 @@ import { tasksOfRun } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { isParkedFor, MAX_GRANTS, whyUngrantable } from './denial.ts';
 import { retry } from './lifecycle.ts';
+import { grantNote } from './note.ts';
 import type { TaskRecord } from './task.ts';
 import { toJson } from './task-json.ts';
 
@@ -35,7 +37,7 @@ export function grant(change: Change, command: Grant): TaskResult<'grant'> {
     ...(record.phase.state === 'parked' || record.phase.state === 'failed' ? [record] : []),
     ...others.filter((other) => other.id !== taskId && isParkedFor(toJson(other), commands)),
   ];
-  const text = `I have allowed these commands for this ${scope}. Continue the task. ${asData(commands)}`;
+  const text = grantNote(scope, commands);
   const resumed = waiting.filter(
     ({ id }) => retry(change, { kind: 'retry', taskId: id, answer: { by: command.by, text } }).ok,
   );

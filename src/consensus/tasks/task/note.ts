@@ -1,5 +1,7 @@
 /** The notes of a task: remarks of its agents, and the messages that users send to them. */
+
 import { MAX_NOTES } from '#base/limits/tasks.ts';
+import { asData } from '#base/values/text.ts';
 
 export interface Note {
   /** Wall clock in ms. */
@@ -48,6 +50,28 @@ export type MessageDelivery =
 
 export function isUndelivered({ deliveredAt }: Note): boolean {
   return deliveredAt === null;
+}
+
+/** The note with the words of an agent that has stopped with a question, or because it is blocked. */
+export function stopNote({ status, summary }: { readonly status: string; readonly summary: string }): string {
+  return `${status}: ${summary}`;
+}
+
+/** Whether `stopNote` has written this text. A note has no field that says so. */
+export function isStopNote(text: string): boolean {
+  return /^(?:question|blocked): /.test(text);
+}
+
+const GRANT_START = 'I have allowed these commands for this ';
+
+/** The message with which a grant resumes a task. */
+export function grantNote(scope: string, commands: readonly string[]): string {
+  return `${GRANT_START}${scope}. Continue the task. ${asData(commands)}`;
+}
+
+/** Whether `grantNote` has written this text. */
+export function isGrantNote(text: string): boolean {
+  return text.startsWith(GRANT_START);
 }
 
 /** Whether there is a message after the log index `commentsUpTo`. */

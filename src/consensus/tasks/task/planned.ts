@@ -15,6 +15,8 @@ export interface PlanContext {
   readonly otherTasks?: readonly string[];
   /** The first 50 completed tasks that it depends on. Absent if there are none. */
   readonly dependencies?: readonly DependencySummary[];
+  /** What users have told the tasks on which it builds, oldest first. It overrides the plan. Absent if there is nothing. */
+  readonly baseMessages?: readonly ResultMessage[];
   /** For a task that the planner has written during the run, the objections that bind it. Absent if there are none. */
   readonly objections?: readonly (Objection & { readonly task: BareId })[];
 }
@@ -27,4 +29,17 @@ interface DependencySummary {
   readonly summary: string;
   /** Problems that its agent and its reviewers have noticed, shortened if long. Absent if there are none. */
   readonly concerns?: readonly string[];
+}
+
+/** A user's message to a task. */
+export interface UserMessage {
+  /** The words with which the task's agent had stopped, if the message answers them. */
+  readonly inReplyTo?: string;
+  readonly by: string;
+  readonly text: string;
+}
+
+/** A user's message to a task whose work is in the result of its run, or that has checked the result. */
+export interface ResultMessage extends UserMessage {
+  readonly task: BareId;
 }

@@ -1,10 +1,12 @@
 /** The goal of a run and the decisions on its check, for a terminal. */
+
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { keptItems } from '#base/values/text.ts';
 import { type GoalJson, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { type GoalItem, type GoalSection, goalHeadline, goalSections, goalTitle } from '#views/goal-report.ts';
 import { labelledLines } from './evidence.ts';
 import { noColours, type TableOptions } from './table.ts';
@@ -30,8 +32,18 @@ export function goalLines(
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),
     ...sections.flatMap(({ heading, items }) => section(heading, itemLines(items))),
+    ...section('messages that override the plan', itemLines(detail === 'all' ? messageItems(tasks) : [])),
   ];
   return lines.length === 0 ? [] : wrapLines([...lines.slice(lines[0] === '' ? 1 : 0), ''], columns);
+}
+
+/** The messages of users. They are no section of `goalSections`, because a pull request must not quote them. */
+function messageItems(tasks: readonly TaskJson[]): readonly GoalItem[] {
+  return resultMessages(tasks).map(({ by, inReplyTo, task, text }) => ({
+    label: `${by} to ${task}`,
+    text,
+    ...(inReplyTo && { evidence: `in reply to ${inReplyTo}` }),
+  }));
 }
 
 function shownItems({ items, key }: GoalSection, detail: GoalDetail): readonly GoalItem[] {

@@ -15,13 +15,16 @@ import { stateWords, usageWords } from './status.ts';
 import { type Column, lastLines } from './table.ts';
 
 /** What a task consists of: its prompt or command, whole, and the plan around it. */
-export function workLines(task: Pick<TaskDetail, 'dependencies' | 'goal' | 'prompt' | 'run'>): readonly string[] {
-  const { dependencies = [], goal, prompt, run } = task;
+export function workLines(
+  task: Pick<TaskDetail, 'baseMessages' | 'dependencies' | 'goal' | 'prompt' | 'run'>,
+): readonly string[] {
+  const { baseMessages = [], dependencies = [], goal, prompt, run } = task;
   return [
     ...section('goal', plainLines(goal ?? '')),
     ...section('prompt', plainLines(prompt ?? '')),
     ...section('command', plainLines(run ?? '')),
     ...dependencies.flatMap(({ id, summary }) => section(`result of ${id}`, plainLines(summary))),
+    ...baseMessages.flatMap(({ by, task: id, text }) => section(`message to ${id}`, plainLines(`${by}: ${text}`))),
   ];
 }
 

@@ -249,6 +249,7 @@ function workOf(task: TaskDetail, fence: number) {
       goal: task.goal,
       specification: task.specification,
       dependencies: task.dependencies,
+      baseMessages: task.baseMessages,
     }),
   };
 }
@@ -266,6 +267,7 @@ function textOf(task: TaskDetail, fence: number): string {
     assumptions,
     otherTasks,
     dependencies,
+    baseMessages: task.baseMessages,
     objections: task.objections,
   };
   const work = present({ title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan, notes: shown });

@@ -4,6 +4,7 @@ import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
 import { grantableCommands } from '#consensus/tasks/task/denial.ts';
+import { stopNote } from '#consensus/tasks/task/note.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
@@ -90,13 +91,7 @@ export function readDenial(
  * saved conversation learns from the note what an answer refers to.
  */
 export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'note'>): Promise<void> {
-  if (result !== undefined && isStop(result))
-    await lease.note(shortened(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS));
-}
-
-/** Whether `noteStop` has written this text. A note has no field that says so. */
-export function isStopNote(note: string): boolean {
-  return /^(?:question|blocked): /.test(note);
+  if (result !== undefined && isStop(result)) await lease.note(shortened(stopNote(result), MAX_NOTE_CHARS));
 }
 
 /**

@@ -16,6 +16,7 @@ import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { withAcceptance } from '#definitions/task-file/read-task.ts';
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
@@ -95,7 +96,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
     ...block('defects', check?.defects?.map(defectText) ?? [], round.length * MAX_BLOCK_CHARS),
     ...block('findings that no criterion covers', purpose === 'defects' ? [] : (check?.uncovered ?? [])),
     ...block('assumptions of the plan', goal.assumptions).map((text) => `${ASSUMPTIONS_NOTICE}\n${text}`),
-    ...resultComments(work.map(toJson)),
+    ...resultComments(resultMessages(work.map(toJson))),
     ...block(
       'tasks',
       work.map((task) => describe(task, planner)),

@@ -8,6 +8,7 @@ import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { messagesTo, resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
@@ -160,7 +161,7 @@ function testerMessage(setting: TesterSetting, known: KnownProblems): string {
     ...known.briefing,
     goal.assumptions.length > 0 &&
       `${ASSUMPTIONS_NOTICE}\n${asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`)}`,
-    ...resultComments(setting.tasks().map(toJson)),
+    ...messageLines(setting),
     ...droppedWork(setting.tasks()),
     untried.length > 0 &&
       `Authors and reviewers have noticed these problems, and later tasks may have fixed some. Try each, and answer it with a finding.\n${asBlock('concerns', listed(untried), { maxChars: MAX_CONCERNS_CHARS })}`,
@@ -173,4 +174,13 @@ function testerMessage(setting: TesterSetting, known: KnownProblems): string {
   ]
     .filter(Boolean)
     .join('\n\n');
+}
+
+/** The messages to other tasks, and how to judge after any message. The tester's own messages follow its question. */
+function messageLines(setting: TesterSetting): readonly string[] {
+  const own = toJson(setting.record);
+  const messages = resultMessages(setting.tasks().map(toJson), own);
+  const rule =
+    'If a message of a user has changed what a criterion requires, judge the criterion as changed. Begin its evidence with "As changed by the user:" and the new requirement in your own words, without quoting the message.';
+  return messages.length + messagesTo(own).length === 0 ? [] : [...resultComments(messages), rule];
 }

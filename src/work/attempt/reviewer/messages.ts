@@ -8,12 +8,13 @@ import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { verdictHeading } from '#views/check-output.ts';
-import { ASSUMPTIONS_NOTICE, goalText } from '../../executors/prompt.ts';
+import { ASSUMPTIONS_NOTICE, baseMessageLines, goalText } from '../../executors/prompt.ts';
 import type { DiffExcerpt } from '../../worktree/diff/review-diff.ts';
 import type { ReviewOrder } from './port.ts';
-import { COMMENTS_NOTICE, userComments } from './user-comments.ts';
+import { COMMENTS_NOTICE } from './user-comments.ts';
 import { markerOf } from './verdict.ts';
 
 /** How much is quoted of the agent's final message, and of the output that explains findings, in UTF-16 code units. */
@@ -43,6 +44,7 @@ export interface ReviewBrief {
   readonly task: Pick<
     TaskDetail,
     | 'assumptions'
+    | 'baseMessages'
     | 'criteria'
     | 'dependencies'
     | 'evidence'
@@ -83,7 +85,8 @@ export function reviewMessage(brief: ReviewBrief): string {
     ...earlierVersionLines(brief),
     ...(task.otherTasks === undefined ? [] : [OTHER_TASKS_NOTICE]),
     ...(restored.length === 0 ? [] : [restoredNote]),
-    ...(userComments(task).length === 0 ? [] : [COMMENTS_NOTICE]),
+    ...baseMessageLines(task.baseMessages),
+    ...(messagesTo(task).length === 0 ? [] : [COMMENTS_NOTICE]),
     ...contextLines(brief),
     ...objectionLines(brief),
     checksText(brief),
@@ -159,7 +162,7 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
     'criteria-of-that-goal': task.criteria,
     'other-tasks': task.otherTasks,
     'known-concerns': task.dependencies?.flatMap(({ concerns = [] }) => concerns),
-    'user-comments': userComments(task),
+    'user-comments': messagesTo(task),
     'earlier-reviews': earlier.slice(-2).map(({ comments, summary, verdict }) => ({ verdict, summary, comments })),
     'earlier-concerns': earlier.at(-1)?.concerns,
     'author-summary': isNew(result?.summary) && result?.summary,

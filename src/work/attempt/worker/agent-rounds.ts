@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util';
 import { present } from '#base/values/present.ts';
 import { asData, withoutMiddle } from '#base/values/text.ts';
+import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import {
   concernsIn,
@@ -26,6 +28,8 @@ interface RoundInputs {
   readonly lease: Pick<LocalLease, 'inbox' | 'takeComments'>;
   /** Whether the executor may take messages from the inbox during a call. */
   isSteerable(): boolean;
+  /** Reads `Execution.baseMessages` as they are now, or as they were at the log index `upTo`. */
+  baseMessages?(upTo?: number): readonly ResultMessage[];
 }
 
 /**
@@ -41,6 +45,8 @@ export class AgentRounds {
   #concerns: readonly string[] | undefined;
   readonly #summaries: string[] = [];
   #hasRun = false;
+  /** The base messages at the previous call. */
+  #baseMessages: readonly ResultMessage[] | undefined;
   /** The highest turn number saved so far. */
   #turn = 0;
 
@@ -103,7 +109,7 @@ export class AgentRounds {
     this.#hasRun = true;
     const waiting = this.#inputs.lease.inbox.take();
     const followUp = joinedMessage(...(isFirst ? [answer, waiting, message] : [message ?? answer, waiting]));
-    const execution = { ...this.#execution, ...(!isFirst && { answeredFence: fence }) };
+    const execution = { ...this.#execution, ...this.#readBaseMessages(), ...(!isFirst && { answeredFence: fence }) };
     const end = await this.#execute(execution, followUp);
     const isRejected = end.outcome === 'failed' && mayHelp('new-conversation', end);
     if (!isRejected || !(await this.#hasConversation())) return end;
@@ -111,6 +117,20 @@ export class AgentRounds {
     history?.record({ type: 'notice', text });
     onOutput?.(`${text}\n`);
     return this.#execute(inNewConversation(execution), joinedMessage(followUp, NEW_CONVERSATION));
+  }
+
+  /** The base messages for the next call. Other tasks are merged between two calls, and a conflict brings their work here. */
+  #readBaseMessages(): Pick<Execution, 'baseMessages' | 'newBaseMessages'> {
+    const { answeredFence = 0, prompt } = this.#execution;
+    if (prompt === undefined || this.#inputs.baseMessages === undefined) return {};
+    const known = this.#baseMessages ?? this.#inputs.baseMessages(answeredFence);
+    const baseMessages = this.#inputs.baseMessages();
+    this.#baseMessages = baseMessages;
+    // A message that joins late is followed by the later ones again, because the last one counts.
+    const firstNew = baseMessages.findIndex((one, at) => !isDeepStrictEqual(one, known[at]));
+    return baseMessages.length === 0
+      ? {}
+      : { baseMessages, newBaseMessages: firstNew === -1 ? [] : baseMessages.slice(firstNew) };
   }
 
   /** Whether a conversation was saved. False if the first request failed, which a new conversation would only repeat. */

@@ -6,7 +6,7 @@ import { timelineIn } from '#base/state/timeline.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { HookRecord } from '#consensus/tasks/commands/command.ts';
-import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { baseMessagesOf, planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
@@ -330,6 +330,7 @@ class WorkerAttempt {
     const { last, merge, notes, spec } = this.#record;
     const hints = this.#worktree && (await coderHints(this.#worktree, spec));
     const rounds = new AgentRounds(this.#executor, this.#execution(hints), {
+      baseMessages: (upTo) => baseMessagesOf(this.#record, this.#options.machine, upTo),
       lease: this.#lease,
       isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
     });

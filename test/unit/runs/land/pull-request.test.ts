@@ -1,4 +1,4 @@
-import { chmodSync, existsSync } from 'node:fs';
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
@@ -59,10 +59,12 @@ test.each([
   const run = await mergedRun({ into: null, before: withUnpushedSecret(pullRequest) });
   install(run.repository, 'gh', GH_SCRIPT);
   const hasBranch = (): boolean => run.git('ls-remote', 'origin', RESULT) !== '';
+  const isCreated = (): boolean => read(run.repository.folder, 'bin/pull-request').includes('createPullRequest');
   const cancel = () => run.swarm.log.ok({ kind: 'cancel-run', runId: 'r1' });
   run.onQuery = () => (!isPushed || hasBranch()) && cancel();
   expect(await (await run.lander()).land('incomplete')).toMatchObject({ refusal: { kind: 'cancelled' } });
-  expect([hasBranch(), existsSync(join(run.repository.folder, 'bin/pull-request'))]).toEqual([isPushed, false]);
+  expect([hasBranch(), isCreated()]).toEqual([isPushed, false]);
   run.onQuery = () => undefined;
-  expect((await run.land()).pullRequest).toBeDefined();
+  await run.land();
+  expect(isCreated()).toBe(true);
 });

@@ -36,6 +36,11 @@ test.each(['tester', 'planner'] as const)(
   },
 );
 
+test('the tester is to say which criteria a message has changed', () => {
+  expect(textsWith({ notes }).tester).toContain('judge the criterion as changed');
+  expect(textsWith({}).tester).not.toContain('criterion as changed');
+});
+
 test('a pull request says that a message overrides the assumptions, and does not quote it', () => {
   const { description } = textsWith({ notes });
   expect(description).toMatch(/### Assumptions of the plan, which later messages.*with later instructions/s);
