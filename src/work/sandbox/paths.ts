@@ -36,6 +36,20 @@ export function entriesIn(directory: string): readonly Dirent[] {
   return orElse(() => readdirSync(directory, { withFileTypes: true }), ifInaccessible) ?? [];
 }
 
+/** Maximum number of paths that `pathsBelow` lists. A link may lead to a tree of any size. */
+const MAX_LISTED_PATHS = 5_000;
+
+/** `path` and the paths below it, parents first, without `.git` and `node_modules`. Follows links, except to a parent. */
+export function pathsBelow(path: string): readonly string[] {
+  const paths = [path];
+  for (const one of paths) {
+    const names = entriesIn(one).flatMap(({ name }) => (name === '.git' || name === 'node_modules' ? [] : name));
+    if (names.length === 0 || `${canonical(dirname(one))}/`.startsWith(join(canonical(one), '/'))) continue;
+    paths.push(...names.slice(0, MAX_LISTED_PATHS - paths.length).map((name) => join(one, name)));
+  }
+  return paths;
+}
+
 /** The bytes of a settings file. Undefined unless it is a readable regular file of a plausible size. */
 export function readSettings(path: string): Buffer | undefined {
   return orElse(() => {

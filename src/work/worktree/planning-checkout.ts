@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { endMarked, type Mark, processStart } from '#base/shell/processes.ts';
 import type { RunPlace, Worktree } from '../git/place.ts';
-import { copyLocalInstructions } from './checkout/include.ts';
+import { copyLocalInstructions } from './checkout/local-instructions.ts';
 import { recordMiseTrust } from './checkout/mise-trust.ts';
 import { cleanWorktrees, runsWithLeftovers } from './cleanup/clean-up.ts';
 import { openCheckout } from './open/merge-checkout.ts';

@@ -8,7 +8,7 @@ import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { Pauses } from '../../git/changes.ts';
 import { withoutNul } from '../../git/objects.ts';
 import { gitFolder } from '../../git/place.ts';
-import { LOCAL_INSTRUCTIONS } from '../../worktree/checkout/include.ts';
+import { LOCAL_INSTRUCTIONS } from '../../worktree/checkout/local-instructions.ts';
 import { isDependencyPath } from '../../worktree/files/dependency-folders.ts';
 import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
 import type { Match } from './tokens.ts';

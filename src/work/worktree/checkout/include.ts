@@ -1,18 +1,13 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { ifCode, isCode } from '#base/errors/errors.ts';
-import { cp, writeFile } from '#base/shell/files.ts';
+import { join } from 'node:path';
+import { isCode } from '#base/errors/errors.ts';
+import { cp } from '#base/shell/files.ts';
 import { type GitRun, gitFolderOf, runGit } from '#base/shell/git.ts';
-import type { Worktree } from '../../git/place.ts';
-import { canonical, readSettings } from '../../sandbox/paths.ts';
 import { COPY_OPTIONS } from '../isolation/shared-files.ts';
 
 /** The file that lists the ignored files to copy into new worktrees, in `.gitignore` syntax. */
 const INCLUDE_FILE = '.worktreeinclude';
-
-/** The user's private instructions for Claude Code. */
-export const LOCAL_INSTRUCTIONS = 'CLAUDE.local.md';
 
 /** The most copied files for which each pattern is checked for a match. With more, some pattern must have matched. */
 const MAX_CHECKED_FILES = 500;
@@ -54,20 +49,6 @@ export async function copyIncluded(
     }
   }
   return missing;
-}
-
-/** Copies the untracked `LOCAL_INSTRUCTIONS` of each directory that the worktree has too. A link becomes a file. */
-export async function copyLocalInstructions({ path, place }: Worktree, signal: AbortSignal | undefined): Promise<void> {
-  for (const file of await findNamedFiles(place.repository, [LOCAL_INSTRUCTIONS], {
-    selection: ['--others'],
-    signal,
-  })) {
-    const text = readSettings(join(place.repository, file));
-    const copy = join(canonical(path), file);
-    // A committed link could lead out of the worktree.
-    if (text === undefined || canonical(dirname(copy)) !== dirname(copy)) continue;
-    await writeFile(copy, text, { flag: 'wx', mode: 0o600 }).catch(ifCode('EEXIST', 'ENOENT', 'ENOTDIR'));
-  }
 }
 
 /**

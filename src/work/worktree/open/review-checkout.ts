@@ -1,9 +1,13 @@
 /** A disposable checkout in which a reviewer reads the work of a task. */
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { rm } from '#base/shell/files.ts';
+import { isBeyondLink } from '../../git/linked-paths.ts';
 import { gitAt, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
-import { copyLocalInstructions } from '../checkout/include.ts';
+import { pathsBelow } from '../../sandbox/paths.ts';
+import { CLIENT_DIRECTORY, instructionNames, isAtOrBelow } from '../checkout/instruction-files.ts';
+import { copyLocalInstructions, findLocalInstructions } from '../checkout/local-instructions.ts';
 import { recordMiseTrust } from '../checkout/mise-trust.ts';
+import { changesAt, redirectImports } from './base-instructions.ts';
 import { makeClean } from './clean-checkout.ts';
 import { openCheckout } from './merge-checkout.ts';
 
@@ -48,24 +52,58 @@ export async function resetReviewCheckout(checkout: Worktree, request: Request):
   const { commit, signal } = request;
   await makeClean(checkout, commit, { signal });
   const restored = await restoreClientFiles(checkout, request);
-  await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
+  await recordMiseTrust(checkout, signal);
   return restored;
 }
 
-async function restoreClientFiles(
+/** Gives the checkout the settings and instructions of the user, and returns the paths whose changes that undoes. */
+async function restoreClientFiles(checkout: Worktree, request: Request): Promise<readonly string[]> {
+  const [{ base, commit, signal, trusted }, { path: top, place }] = [request, checkout];
+  const [diff, tree, local] = await Promise.all([
+    gitAt(place, ['diff-tree', '-r', '-z', '--no-renames', '--name-status', base, commit, '--'], { signal }),
+    gitAt(place, ['ls-tree', '-r', '-z', '--name-only', base], { signal }),
+    findLocalInstructions(place.repository, signal),
+  ]);
+  const changes = new Map(
+    [...diff.stdout.matchAll(/([A-Z])\0([^\0]+)\0/g)].map(([, status, path = '']) => [path, status]),
+  );
+  const { isLoaded, isSetup } = instructionNames(place.repository);
+  const roots = [...tree.stdout.split('\0').filter((path) => isSetup(path) || CLIENT_DIRECTORY.test(path)), ...local];
+  const instructions = () => roots.flatMap((root) => pathsBelow(join(top, root))).map((path) => relative(top, path));
+  const restored: string[] = [];
+  const named = [...changes.keys()].filter(
+    (path) => CLIENT_FILES.test(path) || isLoaded(path) || trusted.includes(path),
+  );
+  let paths = [...changes.keys()].filter((path) =>
+    named.some((one) => isAtOrBelow(one, path) || isAtOrBelow(path, one)),
+  );
+  // A link that is restored may lead to further changes.
+  do {
+    await restore(
+      checkout,
+      request,
+      paths.map((path) => ({ path, isAdded: changes.get(path) === 'A' })),
+    );
+    for (const path of paths) changes.delete(path);
+    restored.push(...paths);
+    paths = [...new Set(instructions().flatMap((path) => changesAt(checkout, path, [...changes.keys()])))];
+  } while (paths.length > 0);
+  if (local.length > 0) await copyLocalInstructions(checkout, signal);
+  await redirectImports(checkout, { base, changed: [...changes.keys()], loaded: instructions().filter(isLoaded) });
+  return restored;
+}
+
+async function restore(
   checkout: Worktree,
-  { base, commit, signal, trusted }: Request,
-): Promise<readonly string[]> {
-  const args = ['diff-tree', '-r', '-z', '--no-renames', '--name-status', base, commit, '--'];
-  const { stdout } = await gitAt(checkout.place, args, { signal });
-  const changes = [...stdout.matchAll(/([A-Z])\0([^\0]+)\0/g)]
-    .map(([, status, path = '']) => ({ isAdded: status === 'A', path }))
-    .filter(({ path }) => CLIENT_FILES.test(path) || trusted.includes(path));
+  { base, signal }: Request,
+  changes: readonly { readonly isAdded: boolean; readonly path: string }[],
+): Promise<void> {
   for (const { isAdded, path } of changes) {
-    if (isAdded) await rm(join(checkout.path, path), { recursive: true, force: true });
+    // An earlier call may have replaced the file's parent with a link of `base`.
+    if (isAdded && !isBeyondLink(checkout.path, path))
+      await rm(join(checkout.path, path), { recursive: true, force: true });
   }
   const input = changes.flatMap(({ isAdded, path }) => (isAdded ? [] : path)).join('\0');
-  const restore = ['checkout', '--pathspec-from-file=-', '--pathspec-file-nul', base];
-  if (input !== '') await gitIn(checkout, ['--literal-pathspecs', ...restore], { input, signal });
-  return changes.map(({ path }) => path);
+  const args = ['checkout', '--pathspec-from-file=-', '--pathspec-file-nul', base];
+  if (input !== '') await gitIn(checkout, ['--literal-pathspecs', ...args], { input, signal });
 }

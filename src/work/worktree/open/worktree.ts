@@ -26,7 +26,8 @@ import {
 } from '../../git/place.ts';
 import { checkOutHead } from '../checkout/checkout-files.ts';
 import { directoryName } from '../checkout/directory-names.ts';
-import { copyIncluded, copyLocalInstructions, LOCAL_INSTRUCTIONS } from '../checkout/include.ts';
+import { copyIncluded } from '../checkout/include.ts';
+import { copyLocalInstructions, LOCAL_INSTRUCTIONS } from '../checkout/local-instructions.ts';
 import { recordMiseTrust } from '../checkout/mise-trust.ts';
 import { type CurrentRecord, forgetLostWorktree, lockSlots, readCurrentRecord } from '../checkout/moved.ts';
 import { recoverSubmodules } from '../checkout/moved-submodules.ts';

@@ -1,5 +1,5 @@
-import { existsSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, realpathSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
 import { withReviewCheckout } from '#work/worktree/open/review-checkout.ts';
@@ -47,4 +47,85 @@ test("a copy of CLAUDE.local.md, as in an agent's earlier commit, is held back",
   const text = 'Never touch the billing tables.\n'.repeat(3);
   write(top, { [FILE]: text });
   expect((await readUserSecrets(top, undefined)).originalOf('notes.md', text)).toBe(FILE);
+});
+
+test.each(['.gitignore', '.git/info/exclude'])(
+  'instructions that %s hides are copied, and not committed',
+  async (list) => {
+    const repository = await startedRun({
+      'web/CLAUDE.md': 'See @../private/a.md, and @../.env',
+      'opencode.json': '{"instructions": ["*.rules"]}',
+    });
+    const copied = [
+      'AGENTS.md',
+      'web/GEMINI.md',
+      '.claude/CLAUDE.md',
+      '.claude/rules/db/a.md',
+      'private/b.md',
+      'db.rules',
+    ];
+    const left = ['.env', 'private/c.md', '.claude/worktrees/x/CLAUDE.md', '.codex/auth.json', 'CLAUDE.md'];
+    write(repository.top, {
+      ...Object.fromEntries([...copied, ...left].map((name) => [name, 'text'])),
+      'private/a.md': '@b.md @a.md',
+      [list]: 'AGENTS.md\nGEMINI.md\n.claude\n.codex\n.env\nprivate\n*.rules\n',
+    });
+    bash(
+      repository.top,
+      'mkdir ../kit; echo true >../kit/run; chmod +x ../kit/run; ln -s . ../kit/loop; ln -s ../../kit .codex/skills',
+    );
+    const { path, worktree } = await openTask(repository);
+    expect([...copied, ...left].filter((name) => existsSync(join(path, name)))).toEqual(copied);
+    bash(path, '.codex/skills/run && echo more >>AGENTS.md && echo b >b.txt && git add --force .');
+    expect(repository.git('diff', '--name-only', 'HEAD', await committed(worktree))).toBe('b.txt');
+  },
+);
+
+/** The text of a file with its imports in place, as a client loads it. */
+function loaded(file: string): string {
+  if (!existsSync(file)) return '';
+  return read(file)
+    .trim()
+    .replaceAll(/@(\S+)/g, (_, name) => loaded(join(dirname(realpathSync(file)), name)));
+}
+
+test.each([
+  { why: 'an import', user: 'echo @d/a.md >CLAUDE.md', task: 'echo task @../code >d/a.md', restored: [] },
+  { why: 'a nested import', user: 'echo @d/b.md >CLAUDE.md', task: 'echo task >d/a.md', restored: [] },
+  { why: 'the middle of a chain', user: 'echo @d/b.md >CLAUDE.md', task: 'rm d/b.md', restored: [] },
+  { why: 'a missing import', user: 'echo user @new.md >CLAUDE.md', task: 'echo task >new.md', restored: [] },
+  { why: 'a new link', user: 'echo @d/a.md >CLAUDE.md', task: 'mv d e; ln -s e d; echo task >e/a.md', restored: [] },
+  { why: 'an imported link', user: 'ln -s d/a.md l; echo @l >CLAUDE.md', task: 'echo task >d/a.md', restored: [] },
+  { why: 'the target of a link', user: 'ln -s d/a.md CLAUDE.md', task: 'ln -sf ../code d/a.md', restored: ['d/a.md'] },
+  {
+    why: 'linked rules',
+    user: 'cp d/a.md CLAUDE.md; mkdir .claude; ln -s ../d .claude/rules',
+    task: 'echo task >d/c.md',
+    restored: ['d/c.md'],
+  },
+  {
+    why: 'an import of an ignored file',
+    user: 'echo CLAUDE.md >.gitignore; echo @d/a.md >CLAUDE.md',
+    task: 'echo task >d/a.md',
+    restored: [],
+  },
+  {
+    why: 'an ignored import',
+    user: 'echo p.md >.gitignore; echo @p.md >CLAUDE.md; cp d/a.md p.md',
+    task: 'echo task >p.md; git add -f p.md',
+    restored: ['p.md'],
+  },
+])('a task cannot instruct its reviewer through $why', async ({ restored, task, user }) => {
+  const repository = await startedRun({ 'd/a.md': 'user\n', 'd/b.md': '@a.md\n', code: 'old' });
+  const save = 'git add --all; git commit -qm change';
+  bash(repository.top, `${user}; ${save}; git worktree add -q ../work; cd ../work; ${task}; printf new >code; ${save}`);
+  const [base, commit] = [repository.git('rev-parse', 'HEAD'), repository.git('rev-parse', 'work')];
+  const request = { base, commit, trusted: [], signal: new AbortController().signal };
+  await withReviewCheckout(repository.place, request, async ({ checkout: { path }, ...opened }) => {
+    expect([loaded(join(path, 'CLAUDE.md')).trim(), read(path, 'code'), opened.restored]).toEqual([
+      'user',
+      'new',
+      restored,
+    ]);
+  });
 });

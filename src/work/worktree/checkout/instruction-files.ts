@@ -1,0 +1,61 @@
+/** The files of a checkout from which the clients of agents read instructions. All paths are relative to its top. */
+import { dirname, join, relative } from 'node:path';
+import { canonical, readSettings } from '../../sandbox/paths.ts';
+
+/** Matches the files whose text a client loads, together with the files that they import. */
+const LOADED = /(?:^|\/)(?:(?:AGENTS(?:\.override)?|CLAUDE(?:\.local)?|GEMINI)\.md|\.claude\/rules\/.*\.md)$/;
+
+/** Matches the directory of a client. It may also have state, such as logins and other worktrees. */
+export const CLIENT_DIRECTORY = /(?:^|\/)\.(?:agents|claude|codex|gemini|opencode)$/;
+
+/** Matches the skills of all clients, and the rest of a setup of Claude Code. */
+const SETUP =
+  /(?:^|\/)\.(?:(?:agents|claude|codex|gemini|opencode)\/skills?|claude\/(?:commands|hooks|output-styles|rules|scripts|settings\.json))(?:\/|$)/;
+
+/** Matches an import, as in `@docs/style.md`, and captures its path. A space in it has a backslash. */
+export const IMPORT = /(?<![\w`])@((?:\\ |[^\s`#*])*[\p{L}\p{N}])/gu;
+
+const SETTINGS_FILES = ['.codex/config.toml', '.gemini/settings.json', 'opencode.json', 'opencode.jsonc'];
+
+/** Matches a key in `SETTINGS_FILES` that names further files with instructions, and captures its value. */
+const FILE_SETTING =
+  /(?:"instructions"|"fileName"|project_doc_fallback_filenames|model_instructions_file)\s*[:=]\s*(\[[^\]]*\]|"[^"]*")/g;
+
+export interface InstructionNames {
+  /** Whether a client loads the text of the file. */
+  isLoaded(path: string): boolean;
+  /** Whether the path is loaded, or belongs to a skill, command or hook. */
+  isSetup(path: string): boolean;
+}
+
+/** Recognizes instructions by their usual names, and by those in the clients' settings in the user's `checkout`. */
+export function instructionNames(checkout: string): InstructionNames {
+  const settings = SETTINGS_FILES.map((name) => readSettings(join(checkout, name)) ?? '').join('\n');
+  const patterns = [...settings.matchAll(FILE_SETTING)]
+    .flatMap(([, value = '']) => [...value.matchAll(/["'](?:\.+\/)*([^"']+)["']/g)])
+    .map(([, glob = '']) => expressionOf(glob));
+  const isLoaded = (path: string): boolean => LOADED.test(path) || patterns.some((one) => one.test(path));
+  return { isLoaded, isSetup: (path) => isLoaded(path) || SETUP.test(path) };
+}
+
+/** Matches the paths that end as `glob` does. */
+function expressionOf(glob: string): RegExp {
+  const literal = glob.replaceAll(/[.+?^${}()|[\]\\]/g, '\\$&');
+  return new RegExp(`(?:^|/)${literal.replaceAll(/(\*\*+\/?)+|\*/g, (stars) => (stars === '*' ? '[^/]*' : '.*'))}$`);
+}
+
+/** The path that `importer` imports as `written`; undefined if it is outside the checkout. */
+export function importedPath({ importer, written }: Record<'importer' | 'written', string>): string | undefined {
+  const path = join(dirname(importer), written.replaceAll('\\ ', ' '));
+  return /^[/~]/.test(written) || path.startsWith('../') ? undefined : path;
+}
+
+/** `path` without symbolic links. It starts with `../` if one of them leaves the checkout. */
+export function realPathIn(top: string, path: string): string {
+  return relative(canonical(top), canonical(join(top, path)));
+}
+
+/** Whether `path` is `parent` or below it. */
+export function isAtOrBelow(path: string, parent: string): boolean {
+  return path === parent || path.startsWith(`${parent}/`);
+}

@@ -1,0 +1,71 @@
+/** Gives a worktree the instructions that the user keeps out of git. */
+import { existsSync, statSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { ifCode } from '#base/errors/errors.ts';
+import { mkdir, writeFile } from '#base/shell/files.ts';
+import { gitFolderOf, runGit } from '#base/shell/git.ts';
+import type { Worktree } from '../../git/place.ts';
+import { canonical, entriesIn, pathsBelow, readSettings } from '../../sandbox/paths.ts';
+import { isDependencyPath } from '../files/dependency-folders.ts';
+import {
+  CLIENT_DIRECTORY,
+  IMPORT,
+  importedPath,
+  instructionNames,
+  isAtOrBelow,
+  realPathIn,
+} from './instruction-files.ts';
+
+/** The user's private instructions for Claude Code, which count as ignored. */
+export const LOCAL_INSTRUCTIONS = 'CLAUDE.local.md';
+
+/** Matches the imports that are copied. Any other ignored file may hold secrets. */
+const DOCUMENT = /\.(?:md[cx]?|markdown|rst|txt)$/i;
+
+/** The instructions in the user's `checkout` that git ignores, and the ignored documents that any instructions import. */
+export async function findLocalInstructions(
+  checkout: string,
+  signal: AbortSignal | undefined,
+): Promise<readonly string[]> {
+  if (gitFolderOf(checkout) === undefined) return [];
+  const list = async (...options: readonly string[]): Promise<readonly string[]> =>
+    (await runGit(['ls-files', '-z', ...options], { cwd: checkout, signal })).stdout.split(/\/?\0/).slice(0, -1);
+  const excludes = ['--exclude-standard', `--exclude=${LOCAL_INSTRUCTIONS}`];
+  const ignored = await list('--others', '--ignored', '--directory', ...excludes);
+  if (ignored.length === 0) return [];
+  const { isLoaded, isSetup } = instructionNames(checkout);
+  const listed = new Set(ignored);
+  const setup = ignored
+    // Git also lists the content of an untracked directory that has only ignored files.
+    .filter((path) => !listed.has(dirname(path)))
+    .flatMap((path) =>
+      CLIENT_DIRECTORY.test(path) ? entriesIn(join(checkout, path)).map(({ name }) => join(path, name)) : path,
+    )
+    .filter(isSetup)
+    .flatMap((path) => pathsBelow(join(checkout, path)).map((one) => relative(checkout, one)));
+  const loaded = new Set([...setup, ...(await list('--', '*.md'))].filter(isLoaded));
+  for (const importer of loaded) {
+    loaded.add(realPathIn(checkout, importer));
+    for (const [, written = ''] of readSettings(join(checkout, importer))?.toString().matchAll(IMPORT) ?? []) {
+      const path = importedPath({ importer, written });
+      if (path !== undefined && DOCUMENT.test(path)) loaded.add(path);
+    }
+  }
+  const documents = [...loaded].filter((path) => DOCUMENT.test(path) && ignored.some((one) => isAtOrBelow(path, one)));
+  return [...new Set([...setup, ...documents])].filter(
+    (path) => !isDependencyPath(path) && existsSync(join(checkout, path)),
+  );
+}
+
+/** Copies the files of `findLocalInstructions` that the worktree lacks. A link becomes a file. */
+export async function copyLocalInstructions({ path, place }: Worktree, signal: AbortSignal | undefined): Promise<void> {
+  for (const file of await findLocalInstructions(place.repository, signal)) {
+    const [original, copy] = [join(place.repository, file), join(canonical(path), file)];
+    const text = readSettings(original);
+    // A committed link could lead out of the worktree.
+    if (text === undefined || canonical(dirname(copy)) !== dirname(copy)) continue;
+    await mkdir(dirname(copy), { recursive: true })
+      .then(() => writeFile(copy, text, { flag: 'wx', mode: 0o600 | (statSync(original).mode & 0o100) }))
+      .catch(ifCode('EEXIST', 'ENOENT', 'ENOTDIR'));
+  }
+}
