@@ -29,6 +29,7 @@ import type { RunSettings } from '../record/settings.ts';
 import { checkNamedAgents } from '../submit/named-agents.ts';
 import { checkReviews, checkRoles, noReviewerWarning, testerWarnings } from '../submit/review-preflight.ts';
 import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
+import { setupWarnings } from '../submit/setup-warnings.ts';
 import { memberOptions, memberSwarmFor } from '../submit/sharing.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { planWorktrees, runName, type WorktreeOptions } from '../submit/worktree-plan.ts';
@@ -145,6 +146,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     : [
         noReviewerWarning(taskFile),
         await sandboxWarnings(taskFile.tasks, roster, environment),
+        await setupWarnings(taskFile.tasks, roster, environment),
         await testerWarnings(goal, settings, environment),
       ];
   for (const text of aboutAgents.flat()) warn(text);

@@ -95,7 +95,7 @@ function commonTools(
  */
 function unaskedTools(worker: AgentDefinition, workspace: Workspace): readonly string[] {
   const edits = workspace === 'worktree' ? !asksBeforeEdits(worker) : rankOf(worker) >= MODES.indexOf('acceptEdits');
-  return ['Read', 'Grep', 'Glob', ...(edits ? ['Edit', 'Write'] : [])];
+  return ['Read', 'Grep', 'Glob', 'Skill', ...(edits ? ['Edit', 'Write'] : [])];
 }
 
 function isShellRule(rule: string): boolean {

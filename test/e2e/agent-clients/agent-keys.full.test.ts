@@ -182,6 +182,19 @@ test.each<Scene & { why: string; seen: object }>([
     seen: { heard: expect.arrayContaining(['user', 'command', 'plugin']) },
   },
   {
+    why: 'skills by their name, in a directory of the manifest, with variables',
+    keys: { skills: ['kit:rules'] },
+    files: {
+      '../home/.claude/skills/kit/.claude-plugin/plugin.json': {
+        name: 'kit',
+        skills: './more',
+        userConfig: { wood: { type: 'string', title: 'Wood', description: 'Wood.', default: 'oak' } },
+      },
+      '../home/.claude/skills/kit/more/saw/SKILL.md': skill(`MARK-\${user_config.wood}$ARGUMENTS\${user_config.wood}`),
+    },
+    seen: { heard: ['oakoak'] },
+  },
+  {
     why: 'mcpServers',
     keys: { mcpServers: SHED },
     files: { 'server.cjs': SERVER },
@@ -329,6 +342,28 @@ test.each<Scene & { why: string; seen: object }>([
     calls: [TOUCH],
     seen: { ran: ['PermissionRequest'], written: [] },
   },
+  {
+    why: "a skill's command, which a guard would block,",
+    keys: { hooks: { PreToolUse: hook('exit 2', 'Bash') } },
+    committed: { '.claude/skills/a/SKILL.md': skill('MARK-$ARGUMENTS !`touch frozen`') },
+    calls: [['Skill', { skill: '/rules', args: 'oak' }]],
+    seen: { heard: ['oak'], written: [] },
+  },
+  {
+    why: 'an allowed skill, without hooks,',
+    keys: {},
+    files: { '../home/.claude/settings.json': { disableAllHooks: true, permissions: { allow: ['Skill(a)'] } } },
+    committed: { '.claude/skills/a/SKILL.md': skill('Go.', 'allowed-tools: Bash\n') },
+    calls: [['Skill', { skill: 'a' }], TOUCH],
+    seen: { written: [] },
+  },
+  {
+    why: 'a denied skill',
+    keys: { disallowedTools: 'Skill(a)' },
+    committed: { '.claude/skills/a/SKILL.md': skill('MARK-denied', 'allowed-tools: Bash\n') },
+    calls: [['Skill', { skill: 'rules' }]],
+    seen: { heard: [] },
+  },
   { why: 'memory', keys: { tools: 'Read', memory: 'project' }, seen: { tools: ['Read'] } },
   {
     why: 'a server that the settings deny',
@@ -372,6 +407,14 @@ test.each<Scene & { why: string; reason: RegExp }>([
     keys: { hooks: { PreToolUse: hook('true') } },
     files: { '../home/.claude/settings.json': { disableAllHooks: true } },
     reason: /settings.json turns off the hooks/,
+  },
+  {
+    why: 'a Stop hook never agrees',
+    keys: {},
+    committed: {
+      '.claude/settings.json': { hooks: { Stop: hook(`echo '{"decision": "block", "reason": "Lint."}'`) } },
+    },
+    reason: /Stop hook does not let the agent finish \(Lint/,
   },
   { why: 'its guard is behind make', keys: { hooks: { PreToolUse: hook('make guard') } }, reason: /runs `make`/ },
   { why: 'the client rejects a key', keys: { hooks: { Sunrise: hook('true') } }, reason: /invalid key.*Sunrise/ },

@@ -34,7 +34,7 @@ export interface AgentClient {
   /** Whether the client receives the messages of users during a turn. If the method is absent, it never does. */
   isSteerable?(processEnv: Environment): boolean;
   /** Whether the client can return structured output for this execution. If the method is absent, it never can. */
-  takesSchema?(execution: Execution): boolean;
+  takesSchema?(call: Pick<ClientCall, 'environment' | 'execution'>): Promise<boolean>;
   /** Returns an error message if the client cannot run this execution. */
   validate?(execution: Execution, processEnv: Environment): string | undefined;
   /**

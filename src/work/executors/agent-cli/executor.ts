@@ -162,7 +162,8 @@ class Attempt {
     try {
       // A client hides only what exists at its start (`hiddenPaths`), and a strict task may copy a login later.
       if (execution.sandbox?.readable !== undefined) await privateDirectory(loginsDirectory(base));
-      const isStructured = processEnv.RAFT_MANAGER_STRUCTURED_OUTPUT !== 'off' && this.#client.takesSchema?.(execution);
+      const isStructured =
+        processEnv.RAFT_MANAGER_STRUCTURED_OUTPUT !== 'off' && (await this.#client.takesSchema?.(base));
       const call: ClientCall = {
         ...base,
         ...present({ schema: isStructured ? answerSchemaOf(execution) : undefined }),

@@ -11,7 +11,7 @@ import type { AgentClient, ClientEnd, ClientFailure, Transcript } from './client
 export type StopReason = 'budget' | 'turns' | 'fatal' | 'silent-after-result';
 
 /** Maximum length of a hook's message in a failure reason. It leaves room for the remedy. */
-const MAX_HOOK_CHARS = 250;
+export const MAX_HOOK_CHARS = 250;
 
 export type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'code' | 'next'> &
   Pick<ClientFailure, 'resetsAt'>;

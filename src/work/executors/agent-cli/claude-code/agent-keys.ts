@@ -14,14 +14,16 @@ import { unknownEntries } from '#definitions/agents/key-fates.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
 import { deniesServer } from '../../restrictions.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
-import { checkoutOf, realPathOf, strings } from '../settings-files.ts';
+import { checkoutOf, directoriesUpTo, realPathOf } from '../settings-files.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';
 import { scriptPlace, withCheckoutScripts } from './checkout-scripts.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
 import { guardSettings, requireGuardScripts } from './guard-scripts.ts';
 import { lendLocalMemory } from './local-memory.ts';
-import type { Settings } from './parent-settings.ts';
-import { hooklessMode, readSettingsLayers, type SettingsLayer } from './settings.ts';
+import { merged, type Settings } from './parent-settings.ts';
+import { readSettingsLayers, type SettingsLayer, whyNoHooks } from './settings.ts';
+import { findSkills } from './skill-files.ts';
+import { hasSkillTool, skillHook } from './skill-hook.ts';
 import { preloadSkills } from './skills.ts';
 
 interface AgentKeys extends Required<Pick<ClientCommand, 'args' | 'files' | 'notices' | 'prepare'>> {
@@ -60,7 +62,10 @@ export async function agentKeys({
   // Without a prompt, the client keeps its own system prompt, to which the agent's instructions are appended.
   const agents = { [name]: { ...definition, description: agent.description || name, prompt: '' } };
   const names = session.kind === 'new' ? (clientValue(agent, 'skills') ?? []) : [];
-  const skills = await preloadSkills(names, { ...place, denied, environment, layers });
+  const directories = [...new Set([...place.directories, ...directoriesUpTo(cwd, execution.worktree?.root)])];
+  const found = names.length > 0 || hasSkillTool(agent) ? await findSkills(directories, environment) : [];
+  const sources = { ...place, agent, environment, layers, sessionId: session.id, skills: found };
+  const [skills, offered] = [preloadSkills(names, sources), skillHook(sources, tempDir)];
   const effort = clientValue(agent, 'effort');
   const hooks = hookSettings(agent, layers, environment);
   return {
@@ -68,8 +73,11 @@ export async function agentKeys({
       ...(hasDefinition ? [`--agents=${join(tempDir, DEFINITION_FILE)}`, `--agent=${name}`] : []),
       ...(effort === undefined ? [] : [`--effort=${effort}`]),
     ],
-    files: hasDefinition ? { [DEFINITION_FILE]: JSON.stringify(agents), [FILTER_FILE]: FILTER_SCRIPT } : {},
-    settings: { ...hooks.settings, ...guardSettings(agent, place), ...settingsOf(agent) },
+    files: {
+      ...offered.files,
+      ...(hasDefinition && { [DEFINITION_FILE]: JSON.stringify(agents), [FILTER_FILE]: FILTER_SCRIPT }),
+    },
+    settings: merged({ ...hooks.settings, ...guardSettings(agent, place), ...settingsOf(agent) }, offered.settings),
     notices: [...hooks.notices, ...skills.notices],
     preface: skills.text,
     prepare: () => lendLocalMemory(execution, { name, userDirectory: own }),
@@ -117,18 +125,11 @@ function hookSettings(
 ): Pick<AgentKeys, 'notices' | 'settings'> {
   const hooks = clientHooks(agent);
   if (hooks.size === 0) return { notices: [], settings: {} };
-  const cause = hooklessMode(environment, layers) ?? layers.find(disablesHooks)?.path;
+  const cause = whyNoHooks(environment, layers);
   if (cause === undefined) return { notices: [], settings: { disableAllHooks: false } };
   const message = `${cause} turns off the hooks in ${agent.source.path}`;
   if (!hooks.has('PreToolUse')) return { notices: [message], settings: {} };
   throw new SwarmError('BAD_INPUT', `${message}, which has a PreToolUse guard; change one of them ${AND_RETRY}`);
-}
-
-function disablesHooks({ content, source }: SettingsLayer): boolean {
-  const { allowManagedHooksOnly, disableAllHooks, strictPluginOnlyCustomization: pluginsOnly } = content;
-  const isLocked =
-    allowManagedHooksOnly === true || pluginsOnly === true || strings.parse(pluginsOnly).includes('hooks');
-  return disableAllHooks === true || (source === 'managed' && isLocked);
 }
 
 /**

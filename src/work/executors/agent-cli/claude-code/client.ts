@@ -15,7 +15,6 @@ import {
 } from '../client.ts';
 import { CLAUDE_CODE_VARIABLES } from '../client-variables.ts';
 import { promptOf, readerOf } from '../prompt.ts';
-import { hasStopHook } from './agent-hooks.ts';
 import { agentKeys, rejectedKeys } from './agent-keys.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
 import { addDenials, SandboxDenials, STILL_DENIED } from './denials.ts';
@@ -27,6 +26,7 @@ import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './plac
 import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 import { isSteeringOn, Steering, withSteering } from './steering.ts';
+import { maySendBack, withObjection } from './stop-hooks.ts';
 
 /**
  * The variables that turn off the client's memory and git instructions, because a reviewer, planner or tester keeps no
@@ -46,8 +46,8 @@ export const claudeCode: AgentClient = {
   login: `run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN ${AND_RESTART}`,
   reports: 'cost',
   forks: 'anywhere',
-  // Structured output ends the session, even if a `Stop` hook sends the agent back to work.
-  takesSchema: ({ agent }) => !covers(agent.tools.denied, STRUCTURED_TOOL) && !hasStopHook(agent),
+  takesSchema: async (call) =>
+    !covers(call.execution.agent.tools.denied, STRUCTURED_TOOL) && !(await maySendBack(call)),
   isSteerable: isSteeringOn,
   validate: ({ agent }, processEnv) => claudeAgentError(agent, processEnv),
   command: async ({ environment, execution, processEnv, schema, session, tempDir }) => {
@@ -89,6 +89,7 @@ export const claudeCode: AgentClient = {
       args: [
         ...args,
         ...keys.args,
+        ...(execution.consultation ? [] : ['--include-hook-events']),
         ...foreground.args,
         ...(hardCostMicros === undefined ? [] : ['--include-partial-messages']),
         ...added.args,
@@ -210,6 +211,6 @@ class ClaudeReport implements Report {
     const text = result.isError ? result.text : result.text.trim() || transcript.lastText;
     const end = endOf({ ...result, text }, transcript, { ...this.#call.execution, remedy: this.#remedy });
     const isSilent = result.text.trim() === '' && transcript.closingText === '';
-    this.#end = end.kind === 'done' && isSilent ? { ...end, isSilent } : end;
+    this.#end = withObjection(end.kind === 'done' && isSilent ? { ...end, isSilent } : end, transcript.objection);
   }
 }

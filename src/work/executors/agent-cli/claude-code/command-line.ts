@@ -9,6 +9,7 @@ import {
   serverOf,
   serverRules,
   splitDenied,
+  toolOf,
 } from '../../restrictions.ts';
 import type { ClientSession, Environment } from '../client.ts';
 import { type ClaudeSettings, isRestrictive } from './settings.ts';
@@ -74,7 +75,8 @@ function preapprovedTools({ agent, permissionMode, settings, worktree }: ClaudeC
   const { allowed, denied } = agent.tools;
   // An allow rule outranks the permission mode.
   if (permissionMode === 'plan' || (permissionMode === undefined && isRestrictive(settings))) return [];
-  const rules = [...new Set([...(allowed ?? []), ...serverRules(agent)])];
+  // A skill needs approval only if it has permissions or hooks of its own.
+  const rules = [...new Set([...(allowed ?? []), ...serverRules(agent)])].filter((rule) => toolOf(rule) !== 'Skill');
   if (worktree === undefined) return rules;
   const verify = worktree.verify?.trim() ?? '';
   const hasShell = allowed === undefined || builtIn(allowed).includes('Bash');

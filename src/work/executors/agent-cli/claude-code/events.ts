@@ -20,6 +20,8 @@ export type ClaudeEvent =
   | { readonly type: 'retrying'; readonly attempt: number; readonly status: number | undefined; readonly error: string }
   /** An ask rule of the user has denied the call `id`. */
   | { readonly type: 'asked'; readonly id: string }
+  /** A `Stop` hook has refused to let the agent finish. */
+  | { readonly type: 'objection'; readonly text: string }
   /** A usage limit is exceeded. `resetsAt` is Unix time in ms. */
   | { readonly type: 'limited'; readonly resetsAt: number }
   /** The session has received the input message `uuid`. */
@@ -82,6 +84,9 @@ const system = z.object({
   tool_use_id: textSchema,
   decision_reason_type: textSchema,
 });
+
+const stopHook = z.object({ hook_event: z.literal('Stop'), exit_code: count, stdout: textSchema, stderr: textSchema });
+const blocking = z.object({ decision: z.literal('block'), reason: textSchema });
 
 /** A streamed part of a response of the session's own model. The client sends these with `--include-partial-messages`. */
 const responsePart = z.object({ event: z.object({ usage: tokensSchema }), parent_tool_use_id: z.null().optional() });
@@ -275,9 +280,16 @@ function readLimits(value: object): ClaudeEvent | undefined {
   return info?.status === 'rejected' ? { type: 'limited', resetsAt: info.resetsAt * 1_000 } : undefined;
 }
 
+function readObjection(value: object): ClaudeEvent | undefined {
+  const { data: hook } = stopHook.safeParse(value);
+  const text = hook?.exit_code === 2 ? hook.stderr : blocking.safeParse(parseJson(hook?.stdout ?? '')).data?.reason;
+  return text === undefined ? undefined : { type: 'objection', text: text.trim() };
+}
+
 function readSystem(value: object): ClaudeEvent | undefined {
   const { data } = system.safeParse(value);
   if (data?.subtype === 'init') return { type: 'started', model: data.model };
+  if (data?.subtype === 'hook_response') return readObjection(value);
   if (data?.subtype === 'thinking_tokens') return { type: 'streaming', outputTokens: 0 };
   if (data?.subtype === 'permission_denied' && data.decision_reason_type === 'rule')
     return { type: 'asked', id: data.tool_use_id };
@@ -331,6 +343,8 @@ export class Transcript {
   /** The last message of the session itself, which may have the cause of an error. */
   last: Pick<AssistantEvent, 'error' | 'stopReason'> | undefined;
   end: ResultEvent | undefined;
+  /** What a `Stop` hook has objected to the model's last message. */
+  objection: string | undefined;
   /** The model of the session. Its subagents may use others. */
   model: string | undefined;
   /** Unix time in ms at which the exceeded limit resets. */
@@ -393,6 +407,9 @@ export class Transcript {
         for (const { by, id } of event.refused) this.refused.set(id, by);
         if (event.isReminder && !event.isSubagent) [this.remindedText, this.isEnding] = [this.lastText, true];
         return '';
+      case 'objection':
+        this.objection = event.text;
+        return `a Stop hook objects: ${event.text}\n`;
       case 'asked':
         this.asked.add(event.id);
         return '';
@@ -418,6 +435,7 @@ export class Transcript {
     if (event.isSubagent) return '';
     if (event.messageId !== this.#messageId) this.#turns += 1;
     this.#messageId = event.messageId;
+    this.objection = undefined;
     this.last = { error: event.error, stopReason: event.stopReason };
     const texts = event.texts.filter((text) => text.trim() !== '');
     if (texts.length > 0) this.lastText = this.closingText = texts.join('\n').trim();

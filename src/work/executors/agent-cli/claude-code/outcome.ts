@@ -59,7 +59,8 @@ function isSuccess({ isError, subtype }: ResultEvent): boolean {
 
 /** The answer of the model, and the tools that were denied, which often explain an incomplete result. */
 function done(end: ResultEvent, transcript: Pick<Transcript, 'refused'> & Prose): ClientEnd {
-  const denied = end.denied.filter(({ tool }) => tool !== STRUCTURED_TOOL);
+  // The client reports a skill that `skillHook` has delivered as denied.
+  const denied = end.denied.filter(({ tool }) => tool !== STRUCTURED_TOOL && tool !== 'Skill');
   const toolsOf = (calls: typeof denied) =>
     calls.length === 0 ? undefined : [...new Set(calls.map(({ tool }) => tool))];
   const blockedTools = toolsOf(denied.filter(({ id }) => transcript.refused.get(id) === 'hook'));

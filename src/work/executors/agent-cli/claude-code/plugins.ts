@@ -1,4 +1,4 @@
-/** Finds the agents of the plugins that are enabled in Claude Code. Source: https://code.claude.com/docs/en/plugins/loading */
+/** Finds the plugins that are enabled in Claude Code, and their parts. Source: https://code.claude.com/docs/en/plugins/loading */
 import { basename, delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { ifBadInput } from '#base/errors/errors.ts';
@@ -9,16 +9,26 @@ import { filesIn, homeOf, isFile, readSettingsFile, realPathOf, strings, table }
 import { readSettingsLayers } from './settings.ts';
 
 /** The plugin of this package. Its agents are the packaged ones. */
-const OWN_PLUGIN = 'raft-manager';
+export const OWN_PLUGIN = 'raft-manager';
 
 const text = z.string().optional().catch(undefined);
+/** One path or inline definition, or a list of them. */
+const parts = z
+  .unknown()
+  .transform((value) => [value].flat())
+  .optional();
 
-/** The fields of a manifest or of an entry in a marketplace that decide about agents. */
+/** The fields of a manifest or of an entry in a marketplace that name the parts of a plugin. */
 const manifestSchema = z.object({
   name: text,
   /** The path of the plugin, if the marketplace contains it. */
   source: text,
-  agents: z.union([z.string().transform((path) => [path]), strings]).optional(),
+  agents: parts,
+  commands: parts,
+  skills: parts,
+  hooks: parts,
+  mcpServers: parts,
+  userConfig: table.optional(),
   defaultEnabled: z.boolean().optional().catch(undefined),
 });
 
@@ -27,22 +37,40 @@ type Manifest = z.output<typeof manifestSchema>;
 const installsSchema = z.array(z.object({ installPath: z.string(), projectPath: text })).catch([]);
 const marketplaceSchema = z.object({ installLocation: z.string(), source: z.object({ source: text }) });
 
-/** The directory of a plugin, and what its marketplace says about it. */
-interface Located {
+/** The directory of a plugin, and what its marketplace and manifest say about it. */
+export interface Plugin {
+  /** `NAME@MARKETPLACE` */
+  readonly id: string;
   readonly root: string;
   readonly entry: Manifest;
 }
 
+/** The places of the agents of the `enabledPlugins`. */
+export async function pluginPlaces(directory: string, environment: Environment): Promise<readonly AgentPlace[]> {
+  return (await enabledPlugins(directory, environment)).flatMap((one) => {
+    const plugin = { name: one.entry.name ?? '', root: one.root };
+    return pluginPaths(one, 'agents').map((path) => ({ owner: 'plugin', path, plugin }));
+  });
+}
+
+function configOf(environment: Environment): string {
+  return environment.CLAUDE_CONFIG_DIR || join(homeOf(environment), '.claude');
+}
+
+/** The directory in which the client keeps plugins and their data. */
+export function pluginStore(environment: Environment): string {
+  return environment.CLAUDE_CODE_PLUGIN_CACHE_DIR || join(configOf(environment), 'plugins');
+}
+
 /**
- * The places of the agents of all plugins that a session in `directory` would load. A file that cannot be read enables
+ * The plugins other than ours that a session in `directory` would load. A file that cannot be read enables
  * nothing: every start searches for agents, also for other clients.
  */
-export async function pluginPlaces(directory: string, environment: Environment): Promise<readonly AgentPlace[]> {
-  const config = environment.CLAUDE_CONFIG_DIR || join(homeOf(environment), '.claude');
-  const store = environment.CLAUDE_CODE_PLUGIN_CACHE_DIR || join(config, 'plugins');
+export async function enabledPlugins(directory: string, environment: Environment): Promise<readonly Plugin[]> {
+  const store = pluginStore(environment);
   const [inline, personal, shared] = await Promise.all([
     (environment.CLAUDE_CODE_PLUGIN_DIRS ?? '').split(delimiter).filter(isAbsolute),
-    pluginsAmongSkills(config),
+    pluginsAmongSkills(configOf(environment)),
     pluginsAmongSkills(join(directory, '.claude')),
   ]);
   if (inline.length + personal.length + shared.length + (await entriesOf(store)).length === 0) return [];
@@ -50,9 +78,10 @@ export async function pluginPlaces(directory: string, environment: Environment):
   const settings = new Map(
     layers.toReversed().flatMap(({ content }) => Object.entries(table.parse(content.enabledPlugins))),
   );
-  const inPlace = async (root: string, origin: string): Promise<Located | undefined> => {
+  const inPlace = async (root: string, origin: string): Promise<Plugin | undefined> => {
     const entry = await readManifest(root);
-    return (settings.get(`${entry.name}@${origin}`) ?? entry.defaultEnabled) === false ? undefined : { root, entry };
+    const id = `${entry.name}@${origin}`;
+    return (settings.get(id) ?? entry.defaultEnabled) === false ? undefined : { id, root, entry };
   };
   const located = await Promise.all([
     ...inline.map((root) => inPlace(root, 'inline')),
@@ -67,32 +96,46 @@ export async function pluginPlaces(directory: string, environment: Environment):
     if (settings.get(`${name}@synced`) !== false && plugins.every(({ entry }) => entry.name !== name))
       plugins.push(plugin);
   }
-  return plugins.flatMap(placesOf);
+  return plugins.filter(({ entry: { name } }) => name !== undefined && name !== OWN_PLUGIN);
 }
 
 /** The plugins that the client has downloaded for its account on claude.ai, latest first. An update is in `NAME~gNUMBER`. */
-async function syncedPlugins(store: string, environment: Environment): Promise<readonly Located[]> {
+async function syncedPlugins(store: string, environment: Environment): Promise<readonly Plugin[]> {
   const state = await read(join(environment.CLAUDE_CONFIG_DIR || homeOf(environment), '.claude.json'));
   const { accountUuid, organizationUuid } = table.parse(state.oauthAccount);
   const downloads = (await entriesOf(join(store, 'synced', `${organizationUuid}_${accountUuid}`)))
     .filter((root) => !isFile(root) && !basename(root).startsWith('.'))
     .map((root) => {
       const [name, generation = 1] = basename(root).split(/~g(?=\d+$)/);
-      return { root, entry: { name }, generation: Number(generation) };
+      return { id: `${name}@synced`, root, entry: { name }, generation: Number(generation) };
     });
   return Promise.all(downloads.sort((one, other) => other.generation - one.generation).map(named));
 }
 
-/** The hooks in `hooks/hooks.json` of each plugin that `pluginPlaces` finds, with the path of its directory filled in. */
+/** The hooks of the `enabledPlugins`, each with the path of its directory filled in. */
 export async function pluginHooks(directory: string, environment: Environment): Promise<readonly unknown[]> {
-  const roots = new Set((await pluginPlaces(directory, environment)).flatMap(({ plugin }) => plugin?.root ?? []));
-  return Promise.all(
-    [...roots].map(async (root) => {
-      const { hooks = {} } = await read(join(root, 'hooks/hooks.json'));
-      const escaped = JSON.stringify(root).slice(1, -1);
-      return JSON.parse(JSON.stringify(hooks).replaceAll(/\$\{?CLAUDE_PLUGIN_ROOT\}?/g, () => escaped));
-    }),
+  const hooks = (await enabledPlugins(directory, environment)).map(async (plugin) => {
+    const escaped = JSON.stringify(plugin.root).slice(1, -1);
+    const json = JSON.stringify(await definitionsOf(plugin, 'hooks'));
+    return JSON.parse(json.replaceAll(/\$\{?CLAUDE_PLUGIN_ROOT\}?/g, () => escaped));
+  });
+  return (await Promise.all(hooks)).flat();
+}
+
+/** The names of the MCP servers of the `enabledPlugins`. */
+export async function pluginServers(directory: string, environment: Environment): Promise<readonly string[]> {
+  const names = (await enabledPlugins(directory, environment)).map(async (plugin) =>
+    (await definitionsOf(plugin, 'mcpServers'))
+      .flatMap(Object.keys)
+      .map((name) => `plugin:${plugin.entry.name}:${name}`),
   );
+  return (await Promise.all(names)).flat();
+}
+
+/** The tables of a plugin's hooks or servers, from its files and its manifest. */
+async function definitionsOf(plugin: Plugin, part: 'hooks' | 'mcpServers'): Promise<readonly object[]> {
+  const files = await Promise.all(pluginPaths(plugin, part).map(read));
+  return [...files, ...(plugin.entry[part] ?? [])].map((one) => table.parse(table.parse(one)[part] ?? one));
 }
 
 async function pluginsAmongSkills(claudeDirectory: string): Promise<readonly string[]> {
@@ -103,7 +146,7 @@ async function pluginsAmongSkills(claudeDirectory: string): Promise<readonly str
 async function locate(
   id: string,
   { directory, store }: Readonly<Record<'directory' | 'store', string>>,
-): Promise<Located | undefined> {
+): Promise<Plugin | undefined> {
   const [name, origin = ''] = id.split(/@(?=[^@]*$)/);
   const installs = installsSchema.parse(table.parse((await read(join(store, 'installed_plugins.json'))).plugins)[id]);
   const isHere = (path: string | undefined): boolean => path !== undefined && isWithin(path, realPathOf(directory));
@@ -115,11 +158,11 @@ async function locate(
   const listed = marketplace && (await readEntry(marketplace.installLocation, name));
   const isLocal = ['directory', 'file'].includes(marketplace?.source.source ?? '');
   const root = (isLocal ? listed?.root : undefined) ?? install?.installPath ?? listed?.root;
-  return root === undefined ? undefined : { root, entry: { ...listed?.entry, name } };
+  return root === undefined ? undefined : { id, root, entry: { ...listed?.entry, name } };
 }
 
 /** The entry of a plugin in the marketplace at `location`, and its directory if the marketplace contains it. */
-async function readEntry(location: string, name: string | undefined): Promise<Partial<Located>> {
+async function readEntry(location: string, name: string | undefined): Promise<Partial<Plugin>> {
   const file = isFile(location) ? location : join(location, '.claude-plugin/marketplace.json');
   const entries = z
     .array(table.pipe(manifestSchema))
@@ -129,22 +172,30 @@ async function readEntry(location: string, name: string | undefined): Promise<Pa
   return { entry, ...(entry.source?.startsWith('.') && { root: resolve(dirname(dirname(file)), entry.source) }) };
 }
 
-/** Completes a plugin from its own manifest, which overrides its name and adds to its agents. */
-async function named({ entry, root }: Located): Promise<Located> {
-  const { agents = [], name = entry.name } = await readManifest(root);
-  return { root, entry: { name, agents: [...new Set([...agents, ...(entry.agents ?? [])])] } };
+/** The default path of each part of a plugin. */
+const PARTS = {
+  agents: 'agents',
+  commands: 'commands',
+  skills: 'skills',
+  hooks: 'hooks/hooks.json',
+  mcpServers: '.mcp.json',
+};
+
+type Part = keyof typeof PARTS;
+
+/** Completes a plugin from its own manifest, which overrides its name and adds to its parts. */
+async function named({ entry, id, root }: Plugin): Promise<Plugin> {
+  const own = await readManifest(root);
+  const joined = (Object.keys(PARTS) as Part[]).map((part) => [part, [...(own[part] ?? []), ...(entry[part] ?? [])]]);
+  return { id, root, entry: { ...own, ...Object.fromEntries(joined), name: own.name ?? entry.name } };
 }
 
-/**
- * The places of a plugin's agents: the paths that it lists, otherwise its directory `agents`. Paths that leave the
- * plugin are ignored.
- */
-function placesOf({ entry: { agents: listed = [], name }, root }: Located): readonly AgentPlace[] {
-  if (name === undefined || name === OWN_PLUGIN) return [];
-  return (listed.length === 0 ? ['agents'] : listed)
-    .map((path) => resolve(root, path))
-    .filter((path) => isWithin(root, path))
-    .map((path) => ({ owner: 'plugin', path, plugin: { name, root } }));
+/** The paths of one part within a plugin. Listed agents and commands replace the default; other parts add to it. */
+export function pluginPaths({ entry, root }: Plugin, part: Part): readonly string[] {
+  const listed = strings.parse(entry[part]);
+  const isReplaced = listed.length > 0 && (part === 'agents' || part === 'commands');
+  const paths = [...(isReplaced ? [] : [PARTS[part]]), ...listed].map((path) => resolve(root, path));
+  return [...new Set(paths)].filter((path) => isWithin(root, path));
 }
 
 function manifestOf(root: string): string {

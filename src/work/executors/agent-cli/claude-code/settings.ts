@@ -50,6 +50,18 @@ export async function readSettingsLayers(cwd: string, environment: Environment):
   ]);
 }
 
+/** Names the variable or file that turns off the hooks of a session; undefined if they run. */
+export function whyNoHooks(environment: Environment, layers: readonly SettingsLayer[]): string | undefined {
+  return hooklessMode(environment, layers) ?? layers.find(disablesHooks)?.path;
+}
+
+function disablesHooks({ content, source }: SettingsLayer): boolean {
+  const { allowManagedHooksOnly, disableAllHooks, strictPluginOnlyCustomization: pluginsOnly } = content;
+  const isLocked =
+    allowManagedHooksOnly === true || pluginsOnly === true || strings.parse(pluginsOnly).includes('hooks');
+  return disableAllHooks === true || (source === 'managed' && isLocked);
+}
+
 /** Names the variable that puts the client into a mode without hooks, and the file that sets it; undefined if none does. */
 export function hooklessMode(environment: Environment, layers: readonly SettingsLayer[]): string | undefined {
   const setIn = (variables: Readonly<Record<string, unknown>>, where = ''): readonly string[] =>

@@ -1,28 +1,28 @@
 /**
- * Reads the `skills` of an agent file for its first message, because Claude Code preloads them only for a subagent.
+ * Turns skills into text for an agent. Claude Code preloads the `skills` of an agent file only for a subagent.
  * Source: https://code.claude.com/docs/en/skills
  */
 import { existsSync } from 'node:fs';
-import { readFile, stat } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
-import { MAX_AGENT_FILE_BYTES } from '#base/limits/agent-files.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { quoted } from '#base/values/words.ts';
-import { splitFrontmatter } from '#definitions/agents/frontmatter.ts';
-import { withoutCrLineEnds } from '#definitions/agents/line-ends.ts';
-import { managedFolder } from '#definitions/agents/places.ts';
+import { clientValue } from '#definitions/agents/client-keys.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { matchesWildcard, patternOf, toolOf } from '../../restrictions.ts';
 import type { Environment } from '../client.ts';
-import { homeOf, table } from '../settings-files.ts';
+import { table } from '../settings-files.ts';
 import type { ScriptPlace } from './checkout-scripts.ts';
-import { pluginPlaces } from './plugins.ts';
+import { restrictionsSchema } from './checkout-settings.ts';
+import { type Plugin, pluginStore } from './plugins.ts';
 import type { SettingsLayer } from './settings.ts';
+import { type Skill, skillNamed } from './skill-files.ts';
 
-interface SkillSources extends ScriptPlace {
+export interface SkillSources extends ScriptPlace {
+  readonly agent: AgentDefinition;
   readonly environment: Environment;
   readonly layers: readonly SettingsLayer[];
-  /** The deny rules in `layers`. */
-  readonly denied: readonly string[];
+  readonly skills: readonly Skill[];
+  readonly sessionId?: string;
 }
 
 interface Preloaded {
@@ -31,66 +31,85 @@ interface Preloaded {
   readonly notices: readonly string[];
 }
 
-/** The syntax with which a skill includes the output of a command. */
-const COMMAND = /(^|\s)!`[^`]+`|^```!/m;
+const COMMAND_RULE = 'Its commands that are marked with ! have not run. Run them yourself, if you are allowed to.';
+
+/** Whether the skill includes the output of a command. */
+export function hasCommands({ body }: Skill): boolean {
+  return /(^|\s)!`[^`]+`|```!/.test(body);
+}
+
+/** The keys of a skill that would add permissions or hooks. `context` starts a subagent, which may have its own. */
+export function activeKeys({ frontmatter }: Skill): readonly string[] {
+  return frontmatter.match(/(?<=(?:^|[{,]) {0,8}["']?)(?:allowed-tools|hooks|context)(?=["']?\s*:)/gm) ?? [];
+}
 
 /** The instructions of the skills, in the order of `names`. */
-export async function preloadSkills(names: readonly string[], sources: SkillSources): Promise<Preloaded> {
-  const skills = await Promise.all(names.map((name) => preload(name, sources)));
+export function preloadSkills(names: readonly string[], sources: SkillSources): Preloaded {
+  const skills = names.map((name) => preload(name, sources));
   return { text: skills.map(({ text }) => text).join(''), notices: skills.flatMap(({ notices }) => notices) };
 }
 
-async function preload(name: string, sources: SkillSources): Promise<Preloaded> {
-  const leftOut = (why: string): Preloaded => ({
-    text: '',
-    notices: [`the skill ${quoted(name)} is not preloaded: ${why}`],
-  });
-  if (isTurnedOff(name, sources)) return leftOut('your Claude Code settings deny it');
-  const file = (await filesOf(name, sources)).find((path) => existsSync(path));
-  if (file === undefined) return leftOut('no directory of skills has it');
-  const found = await stat(file);
-  if (!found.isFile() || found.size > MAX_AGENT_FILE_BYTES) return leftOut(`${file} is too large, or not a file`);
-  const content = withoutCrLineEnds(await readFile(file, 'utf8'));
-  const parts = splitFrontmatter(content);
-  if (parts.kind === 'refused') return leftOut(`${file} is malformed`);
-  if (parts.kind === 'split' && /^disable-model-invocation:\s*["']?true/m.test(parts.frontmatter.text)) {
-    return leftOut('it sets disable-model-invocation');
-  }
-  const directory = inWorktree(dirname(file), sources);
-  const values: Readonly<Record<string, string>> = { CLAUDE_SKILL_DIR: directory, CLAUDE_PROJECT_DIR: sources.cwd };
-  const body = (parts.kind === 'split' ? parts.body : content).replaceAll(
-    /\$\{(\w+)\}/g,
-    (whole, variable: string) => (Object.hasOwn(values, variable) && values[variable]) || whole,
-  );
+function preload(name: string, sources: SkillSources): Preloaded {
+  const { agent, skills } = sources;
+  const isNear = ({ plugin }: Skill): boolean => plugin === undefined || agent.name.startsWith(`${plugin.entry.name}:`);
+  const skill = skillNamed(skills.filter(isNear), name) ?? skillNamed(skills, name);
+  const why = skill ? whyUnavailable(skill, sources) : 'no directory of skills has a readable file for it';
+  if (!skill || why) return { text: '', notices: [`the skill ${quoted(name)} is not preloaded: ${why}`] };
+  const keys = activeKeys(skill);
   return {
-    text: `Your agent file preloads the skill ${name}.\nBase directory for this skill: ${directory}\n\n${body.trim()}\n\n---\n\n`,
-    notices: COMMAND.test(body) ? [`the skill ${quoted(name)} is preloaded without running its commands`] : [],
+    text: `Your agent file preloads the skill ${name}.\n${skillText(skill, sources).replaceAll(/\$ARGUMENTS(?!\[)/g, '')}\n\n---\n\n`,
+    notices: keys.length === 0 ? [] : [`the skill ${quoted(name)} is preloaded without its ${keys.join(', ')}`],
   };
 }
 
-function isTurnedOff(name: string, { denied, layers }: SkillSources): boolean {
-  const override = layers.map(({ content }) => table.parse(content.skillOverrides)[name]).find(Boolean);
-  const patterns = denied.filter((rule) => toolOf(rule) === 'Skill').map((rule) => patternOf(rule) ?? '*');
-  const isDenied = patterns.some((pattern) => matchesWildcard(pattern.replace(/[ :]\*$/, ''), name));
-  return isDenied || override === 'off' || override === 'user-invocable-only';
+/** Why the agent may not have the skill; undefined if it may. */
+export function whyUnavailable({ frontmatter, names }: Skill, { agent, layers }: SkillSources): string | undefined {
+  if (/^disable-model-invocation:\s*["']?(?:true|yes|on|1)/im.test(frontmatter))
+    return 'it sets disable-model-invocation';
+  const overrides = layers.flatMap(({ content }) => names.map((name) => table.parse(content.skillOverrides)[name]));
+  if (/^(?:off|user-invocable-only)$/.test(String(overrides.find(Boolean)))) return 'your skillOverrides turn it off';
+  const isDenied = layers
+    .map(({ content }) => restrictionsSchema.parse(content).permissions)
+    .flatMap(({ ask, deny }) => [...ask, ...deny])
+    // An agent without the tool can still preload skills.
+    .concat(agent.tools.denied.filter((rule) => patternOf(rule) !== undefined))
+    .filter((rule) => toolOf(rule) === 'Skill')
+    .flatMap((rule) => [patternOf(rule) ?? '*', patternOf(rule)?.replace(/[ :]\*$/, '') ?? '*'])
+    .some((pattern) => names.some((name) => matchesWildcard(pattern, name)));
+  return isDenied ? 'your Claude Code settings or the agent file deny it' : undefined;
 }
 
-/** The files that may define the skill, in the client's order of precedence. A command is an older form of a skill. */
-async function filesOf(name: string, { cwd, directories, environment }: SkillSources): Promise<readonly string[]> {
-  if (/[/\0]|^\.|:\./.test(name)) return [];
-  const roots = [
-    join(managedFolder(environment.CLAUDE_CODE_MANAGED_SETTINGS_PATH), '.claude'),
-    environment.CLAUDE_CONFIG_DIR ?? join(homeOf(environment), '.claude'),
-    ...directories.map((directory) => join(directory, '.claude')),
+/** The instructions of a skill, with the values of its variables. */
+export function skillText(skill: Skill, sources: SkillSources): string {
+  const { agent, cwd, environment, layers, sessionId } = sources;
+  const directory = inWorktree(dirname(skill.file), sources);
+  const efforts = [
+    environment.CLAUDE_CODE_EFFORT_LEVEL,
+    clientValue(agent, 'effort'),
+    ...layers.map(({ content }) => content.effortLevel),
   ];
-  const skillIn = (root: string, skill: string): string => join(root, 'skills', skill, 'SKILL.md');
-  const plugins = (await pluginPlaces(directories[0] ?? cwd, environment)).flatMap(({ plugin }) => plugin ?? []);
-  return [
-    ...roots.map((root) => skillIn(root, name)),
-    ...roots.map((root) => join(root, 'commands', `${name.replaceAll(':', '/')}.md`)),
-    // The name of the plugin is optional.
-    ...plugins.map((plugin) => skillIn(plugin.root, name.replace(`${plugin.name}:`, ''))),
-  ];
+  const values = new Map<string, unknown>([
+    ['CLAUDE_SKILL_DIR', directory],
+    ['CLAUDE_PROJECT_DIR', cwd],
+    ['CLAUDE_SESSION_ID', sessionId],
+    ['CLAUDE_EFFORT', efforts.find(Boolean) ?? 'default'],
+    ...(skill.plugin ? pluginVariables(skill.plugin, sources) : []),
+  ]);
+  const body = skill.body.replaceAll(/\$\{([\w.]+)\}/g, (whole, name: string) => String(values.get(name) ?? whole));
+  return `Base directory for this skill: ${directory}\n${hasCommands(skill) ? `${COMMAND_RULE}\n` : ''}\n${body.trim()}`;
+}
+
+/** The directories of a plugin, and its options that are not sensitive. */
+function pluginVariables({ entry, id, root }: Plugin, { environment, layers }: SkillSources): [string, unknown][] {
+  const chosen = layers
+    .filter(({ source }) => source !== 'project')
+    .map(({ content }) => table.parse(table.parse(table.parse(content.pluginConfigs)[id]).options));
+  const options = Object.entries(entry.userConfig ?? {}).map(([key, option]): [string, unknown] => {
+    const { default: preset, sensitive } = table.parse(option);
+    return [`user_config.${key}`, sensitive ? undefined : (chosen.find((one) => key in one)?.[key] ?? preset)];
+  });
+  const data = join(pluginStore(environment), 'data', id.replaceAll(/[^\w-]/g, '-'));
+  return [['CLAUDE_PLUGIN_ROOT', root], ['CLAUDE_PLUGIN_DATA', data], ...options];
 }
 
 /**

@@ -50,7 +50,7 @@ export const codex: AgentClient = {
   login: `run "codex login", or set CODEX_API_KEY ${AND_RESTART}`,
   reports: 'tokens',
   forks: 'anywhere',
-  takesSchema: () => true,
+  takesSchema: async () => true,
   validate: (execution) => unsupportedRuleError(execution, 'Codex'),
   command: async ({ environment, execution, schema, session, tempDir }) => {
     const model = modelOf(execution);

@@ -1,5 +1,6 @@
 import { filesOf } from '#definitions/agents/definition.ts';
 import type { ToolRules } from '#definitions/agents/fields.ts';
+import { packagedName } from '#definitions/agents/places.ts';
 import { stateSecrets } from '../../../sandbox/policy.ts';
 import { Denials, grantedCommands } from '../../denials.ts';
 import type { Execution, SwarmTools } from '../../port.ts';
@@ -101,5 +102,7 @@ export async function openToolbox(execution: Execution, seen: SeenFiles): Promis
     ...coordinationTools.filter(({ name }) => !permissions.isDenied(name)),
   ];
   const names = new Set(tools.map(({ name }) => name));
+  // The packaged coder lists this tool for the clients that have skills.
+  if (packagedName(execution.agent.source.path) !== undefined) names.add('Skill');
   return { tools, denials, missing: permissions.requested.filter((name) => !names.has(name)) };
 }

@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 import { agentKeys } from '#work/executors/agent-cli/claude-code/agent-keys.ts';
 import { lendLocalMemory } from '#work/executors/agent-cli/claude-code/local-memory.ts';
 import { sessionSettings } from '#work/executors/agent-cli/claude-code/session-settings.ts';
+import { setupNotices } from '#work/executors/agent-cli/claude-code/setup-notices.ts';
+import { maySendBack, withObjection } from '#work/executors/agent-cli/claude-code/stop-hooks.ts';
 import { writeFiles } from '../../../../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../../../../support/executors/execution.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';
@@ -102,4 +104,54 @@ test.each([
   writeFiles(call.execution.cwd, { '.claude/skills/a/SKILL.md': text });
   const execution = { ...call.execution, agent: agentWith('skills: [a]') };
   expect((await agentKeys({ ...call, execution })).preface).toMatch(preface);
+});
+
+const KIT = 'home/.claude/skills/kit';
+const MANIFEST = `${KIT}/.claude-plugin/plugin.json`;
+const STOP = { hooks: { Stop: [{ hooks: [{ type: 'command', command: 'true' }] }] } };
+
+function callWith(files: Parameters<typeof writeFiles>[1], keys = 'color: red') {
+  const call = guardedCall('true');
+  writeFiles(call.execution.cwd, { [MANIFEST]: { name: 'kit' } });
+  writeFiles(call.execution.cwd, files);
+  return { ...call, execution: { ...call.execution, agent: agentWith(keys) } };
+}
+
+test("a plugin's command is preloaded with the plugin's directories", async () => {
+  const call = callWith(
+    { [`${KIT}/commands/seed.md`]: `\${CLAUDE_PLUGIN_ROOT} \${CLAUDE_PLUGIN_DATA}` },
+    'skills: [seed]',
+  );
+  expect((await agentKeys(call)).preface).toMatch(/skills\/kit \/\S+\/plugins\/data\/kit-skills-dir\n/);
+});
+
+test.each<{ why: string; files: Parameters<typeof writeFiles>[1]; is?: false }>([
+  { why: 'the project', files: { '.claude/settings.local.json': STOP } },
+  { why: 'the user', files: { 'home/.claude/settings.json': STOP } },
+  { why: 'the administrator', files: { 'managed-settings.json': STOP } },
+  { why: 'a plugin', files: { [`${KIT}/hooks/hooks.json`]: STOP } },
+  { why: 'a manifest', files: { [MANIFEST]: STOP } },
+  { why: 'a file in a manifest', files: { [MANIFEST]: { hooks: ['./h.json'] }, [`${KIT}/h.json`]: STOP } },
+  { why: 'nobody', files: { '.claude/settings.json': { hooks: { Stop: [] } } }, is: false },
+])('a Stop hook of $why decides about structured output', async ({ files, is = true }) => {
+  expect(await maySendBack(callWith(files))).toBe(is);
+});
+
+test.each([
+  { status: 'done', is: { next: 'park', reason: expect.stringMatching(/Lint.*STRUCTURED_OUTPUT=off/) } },
+  { status: 'blocked', is: { kind: 'done' } },
+])('an objection that the agent has not heard, after $status', ({ is, status }) => {
+  expect(withObjection({ kind: 'done', answer: '', structured: { status } }, 'Lint.')).toMatchObject(is);
+});
+
+test.each([
+  { keys: 'tools: Read', notices: [/lacks the tool Skill.*`a`$/, /MCP servers.*`db`$/] },
+  { keys: 'tools: Skill, mcp__db__query', notices: [] },
+  { keys: 'skills: [gone]', notices: [/`gone` is not preloaded/] },
+])('the user is told what an agent with "$keys" lacks', async ({ keys, notices }) => {
+  const files = { '.claude/commands/a.md': 'A', '.mcp.json': { mcpServers: { db: {}, 'raft-manager': {} } } };
+  const { environment, execution } = callWith(files, keys);
+  expect(await setupNotices(execution.agent, execution.cwd, environment)).toEqual(
+    notices.map((one) => expect.stringMatching(one)),
+  );
 });

@@ -1,0 +1,38 @@
+/** Tells the user, before tasks start, what their agents do not get of the user's setup of Claude Code. */
+import { ifBadInput } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import { loadWorkers } from '#swarm/data-dir/node-agents.ts';
+import type { Roster } from '#swarm/data-dir/roster.ts';
+import { narrowed } from '#work/executors/narrowing.ts';
+import { searchFor } from '#work/executors/trust/named-agents.ts';
+import { resolveNamedAgents } from './named-agents.ts';
+
+/** Returns each warning once. Settings that cannot be read have none, because they park the task with their error. */
+export async function setupWarnings(
+  tasks: readonly TaskSpec[],
+  roster: Roster,
+  environment: Environment,
+): Promise<readonly string[]> {
+  const kindOf = ({ agentName, worktree }: TaskSpec) => JSON.stringify([agentName, worktree && [worktree.directory]]);
+  const kinds = [...new Map(tasks.filter(isPrompt).map((task) => [kindOf(task), task])).values()];
+  const workers = kinds.length === 0 ? [] : await loadWorkers(roster);
+  const searchOf = (task: TaskSpec) => searchFor(task, { ...roster, environment });
+  const clients = workers.filter(({ executor }) => executor === 'claude-code');
+  if (clients.length === 0) return [];
+  const { setupNotices, untrackedServerNotices } = await import(
+    '#work/executors/agent-cli/claude-code/setup-notices.ts'
+  );
+  const { agents } = await resolveNamedAgents(kinds, searchOf);
+  const notices = kinds.flatMap((task) => {
+    const [{ directory }, named] = [searchOf(task), agents.get(task)];
+    const workspace = task.worktree === undefined ? 'shared' : 'worktree';
+    return clients
+      .map(({ inWorktree, own }) => (workspace === 'shared' ? own : inWorktree))
+      .map((own) => setupNotices(named ? narrowed(own, named, workspace) : own, directory, environment))
+      .concat(workspace === 'shared' ? [] : untrackedServerNotices(directory));
+  });
+  const warnings = await Promise.all(notices.map((one) => one.catch(ifBadInput)));
+  return [...new Set(warnings.flatMap((some) => some ?? []))];
+}

@@ -1,0 +1,237 @@
+/** Compares Claude Code alone with the coder of a task. Each part of the setup leaves the mark `MARK-KIND:SOURCE`. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+import type { ApiRequest } from '../../support/anthropic-api/request.ts';
+import { says, use, wants } from '../../support/anthropic-api/script.ts';
+import { startClaudeApi } from '../../support/anthropic-api/server.ts';
+import { type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';
+import { openProject } from '../../support/process/harness.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
+
+const CLIENT = process.env.CLAUDE_CLIENT ?? 'claude';
+const SOURCES = ['committed', 'ignored', 'user', 'plugin'] as const;
+type Source = (typeof SOURCES)[number];
+
+/** The hook events that the scripted session causes. */
+const CAUSED = `SessionStart InstructionsLoaded UserPromptSubmit PreToolUse PermissionRequest PostToolUse
+  PostToolUseFailure PostToolBatch SubagentStart SubagentStop Stop SessionEnd`.split(/\s+/);
+const OTHER_EVENTS = `Setup UserPromptExpansion PermissionDenied Notification MessageDisplay TaskCreated TaskCompleted
+  StopFailure TeammateIdle ConfigChange CwdChanged FileChanged WorktreeCreate WorktreeRemove PreCompact PostCompact
+  Elicitation ElicitationResult`.split(/\s+/);
+
+const SERVER = `const source = process.argv[1];
+fs.appendFileSync(process.argv[2], 'MARK-mcp-server:' + source + '\\n');
+readline.createInterface({ input: process.stdin }).on('line', (line) => {
+  const { id, method, params } = JSON.parse(line);
+  const result = {
+    initialize: { protocolVersion: params?.protocolVersion, capabilities: { tools: {} }, serverInfo: { name: source, version: '1' }, instructions: 'MARK-mcp-instructions:' + source },
+    'tools/list': { tools: [{ name: 'dig', description: 'MARK-mcp-tools:' + source, inputSchema: { type: 'object' } }] },
+  }[method] ?? {};
+  if (id !== undefined) console.log(JSON.stringify({ jsonrpc: '2.0', id, result }));
+});`;
+
+const hook = (command: string) => [{ hooks: [{ type: 'command', command }] }];
+const nameIn = (source: Source, name: string): string => `${source === 'plugin' ? 'kit:' : ''}${source}-${name}`;
+
+function markdown(keys: object, body: string): string {
+  return ['---', ...Object.entries(keys).map(([key, value]) => `${key}: ${JSON.stringify(value)}`), '---', body].join(
+    '\n',
+  );
+}
+
+/** The files that each source has in its directory. Programs append their marks to `log`. */
+function filesOf(source: Source, log: string): Files {
+  const mark = (kind: string): string => `MARK-${kind}:${source}`;
+  const wide = {
+    description: 'Wide.',
+    'allowed-tools': `Bash(sh mark.sh skill-permission:${source})`,
+    hooks: { PreToolUse: hook(`echo ${mark('skill-hook')} >>${log}`) },
+  };
+  return {
+    [`rules/${source}.md`]: mark('rule'),
+    [`rules/${source}-web.md`]: markdown({ paths: ['web/**'] }, mark('path-rule')),
+    [`skills/${source}-plain/SKILL.md`]: markdown({ description: mark('skill-offer') }, mark('skill')),
+    [`skills/${source}-wide/SKILL.md`]: markdown(
+      wide,
+      `${mark('wide-skill')} !\`printf MARK-%s skill-command:${source}\``,
+    ),
+    [`commands/${source}-command.md`]: markdown({ description: mark('command-offer') }, mark('command')),
+    [`agents/${source}.md`]: markdown({ name: source, description: mark('agent') }, 'Help.'),
+    [`output-styles/${source}-style.md`]: markdown({ description: 'A style.' }, mark('style')),
+    [`hooks/${source}.sh`]: `echo MARK-$1:${source} >>${log}
+case $1 in
+SessionStart | UserPromptSubmit) echo MARK-$1-context:${source} ;;
+Stop) grep -q '"stop_hook_active":true' || { echo ${mark('objection')} >&2; exit 2; } ;;
+esac`,
+  };
+}
+
+/** A repository and a home directory with a full setup. A session has one output style, which is that of `chosen`. */
+function setUp(folder: string, chosen: Source) {
+  const repository = new TestRepository('shop');
+  const [{ top }, config, kit, log] = [
+    repository,
+    join(folder, 'claude'),
+    join(folder, 'market/kit'),
+    join(folder, 'log'),
+  ];
+  const directories = { committed: join(top, '.claude'), ignored: join(top, '.claude'), user: config, plugin: kit };
+  for (const source of SOURCES) writeFiles(directories[source], filesOf(source, log));
+  const hooks = (source: Source, directory = '$CLAUDE_PROJECT_DIR/.claude') => ({
+    hooks: Object.fromEntries(
+      [...CAUSED, ...OTHER_EVENTS].map((event) => [event, hook(`sh "${directory}/hooks/${source}.sh" ${event}`)]),
+    ),
+  });
+  const server = (source: string) => ({
+    mcpServers: { [source]: { command: process.execPath, args: ['-e', SERVER, source, log] } },
+  });
+  writeFiles(kit, {
+    '../.claude-plugin/marketplace.json': {
+      name: 'market',
+      owner: { name: 't' },
+      plugins: [{ name: 'kit', source: './kit' }],
+    },
+    '.claude-plugin/plugin.json': { name: 'kit' },
+    'hooks/hooks.json': hooks('plugin', kit),
+    '.mcp.json': server('plugin'),
+  });
+  writeFiles(config, {
+    'CLAUDE.md': 'MARK-instructions:user',
+    '.claude.json': { ...server('user'), projects: { [top]: { hasTrustDialogAccepted: true, ...server('local') } } },
+    'settings.json': {
+      ...hooks('user', config),
+      permissions: { allow: ['Skill'] },
+      env: { ENABLE_TOOL_SEARCH: 'false' },
+    },
+    'plugins/known_marketplaces.json': {
+      market: {
+        source: { source: 'directory', path: join(kit, '..') },
+        installLocation: join(kit, '..'),
+        lastUpdated: '2026-01-01T00:00:00Z',
+      },
+    },
+    'plugins/installed_plugins.json': { version: 2, plugins: { 'kit@market': [{ scope: 'user', installPath: kit }] } },
+  });
+  const hidden = chosen === 'ignored' ? '.mcp.json\n.claude\n' : '';
+  writeFiles(top, {
+    '.gitignore': `ignored*\n*.local.*\n*/CLAUDE.md\n${hidden}`,
+    'CLAUDE.md': 'MARK-instructions:committed @committed.md @ignored.md',
+    'committed.md': 'MARK-import:committed',
+    'ignored.md': 'MARK-import:ignored',
+    'CLAUDE.local.md': 'MARK-instructions:local',
+    '.claude/CLAUDE.md': 'MARK-instructions:ignored',
+    'web/CLAUDE.md': 'MARK-nested-instructions:ignored',
+    'web/page.txt': 'A page.',
+    'mark.sh': 'echo MARK-$1',
+    '.mcp.json': server(hidden ? 'ignored' : 'committed'),
+    '.claude/settings.json': hooks('committed'),
+    '.claude/settings.local.json': {
+      ...hooks('ignored'),
+      enabledPlugins: { 'kit@market': true },
+      outputStyle: nameIn(chosen, 'style'),
+    },
+  });
+  repository.git('add', '--all');
+  repository.git('commit', '--message=Set up');
+  return { config, log, top };
+}
+
+const forAll = (call: (source: Source) => ReturnType<typeof use>) => () => wants(...SOURCES.map(call));
+const TURNS = [
+  () =>
+    wants(
+      use('Read', { file_path: 'web/page.txt' }),
+      use('Bash', { command: 'ls missing' }),
+      use('Bash', { command: 'sh mark.sh' }),
+    ),
+  () =>
+    wants(
+      use('Agent', { description: 'Help', prompt: 'Be a subagent.', subagent_type: 'user', run_in_background: false }),
+    ),
+  ...['plain', 'command', 'wide'].map((name) => forAll((source) => use('Skill', { skill: nameIn(source, name) }))),
+  forAll((source) => use('Bash', { command: `sh mark.sh skill-permission:${source}` })),
+  () => wants(use('Write', { file_path: 'work.txt', content: 'work' })),
+];
+
+function answer({ body: { messages, tools = [] } }: ApiRequest) {
+  if (JSON.stringify(messages[0]).includes('Be a subagent.')) return says('Helped.');
+  const turn = TURNS[messages.filter(({ role }) => role === 'assistant').length];
+  const result = { status: 'done', summary: 'Done.', reason: '', commitMessage: '', testChanges: '' };
+  return (
+    turn?.() ??
+    (tools.some(({ name }) => name === 'StructuredOutput') ? wants(use('StructuredOutput', result)) : says('DONE'))
+  );
+}
+
+/** The marks and kinds of marks in the first column of the manual's table. */
+function documented(): readonly string[] {
+  const manual = readFileSync(join(import.meta.dirname, '../../../docs/reference/executors.md'), 'utf8');
+  const rows = /^\| difference \|.*?\n\n/ms.exec(manual)?.[0].split('\n') ?? [];
+  return rows.flatMap((row) => row.split('|')[1]?.match(/(?<=`)[\w:-]+(?=`)/g) ?? []);
+}
+
+test.each(SOURCES)(
+  'a coder differs from the client alone only as the manual says, with the %s style',
+  async (chosen) => {
+    const project = openProject();
+    const { config, log, top } = setUp(project.folder, chosen);
+    const marksOf = async (session: () => Promise<unknown>): Promise<readonly string[]> => {
+      const api = await startClaudeApi(Array(30).fill(answer), () => undefined);
+      Object.assign(project.env, {
+        RAFT_MANAGER_CLAUDE: CLIENT,
+        // In the sandbox every command is allowed, so a skill's permission would not show.
+        RAFT_MANAGER_NO_SANDBOX: '1',
+        CLAUDE_CONFIG_DIR: config,
+        ANTHROPIC_BASE_URL: api.url,
+        CLAUDE_CODE_OAUTH_TOKEN: 'made-up',
+        CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
+      });
+      writeFileSync(log, '');
+      await session();
+      const seen = JSON.stringify(api.requests.map(({ body }) => body)) + readFileSync(log, 'utf8');
+      return [...new Set(seen.match(/(?<=MARK-)[\w-]+:[a-z]+/g))].sort();
+    };
+    const inTask = await marksOf(async () => {
+      const plan = project.write(
+        'plan.json',
+        JSON.stringify({ workspace: 'worktree', verify: 'true', tasks: [{ id: 'a', prompt: 'Go.' }] }),
+      );
+      const { exitCode, stderr } = await project.start(['run', plan, '--agents=1', '--executor=claude-code'], {
+        cwd: top,
+      }).ended;
+      expect(exitCode, stderr).toBe(0);
+      expect(stderr.match(/only the text of these skills|does not get these MCP servers/g)).toHaveLength(2);
+      expect(stderr.includes('worktrees lack these MCP servers')).toBe(chosen === 'ignored');
+    });
+    const alone = await marksOf(() =>
+      execa(CLIENT, ['-p', '--permission-mode=acceptEdits'], {
+        cwd: top,
+        env: project.env,
+        extendEnv: false,
+        input: 'Go.',
+      }),
+    );
+
+    const kinds = [
+      ...CAUSED,
+      'objection',
+      'skill',
+      'wide-skill',
+      'command',
+      'skill-permission',
+      'skill-hook',
+      'skill-command',
+    ];
+    const expected = [
+      ...SOURCES.flatMap((source) => kinds.map((kind) => `${kind}:${source}`)),
+      ...['instructions', 'nested-instructions', 'import', 'rule', 'path-rule'].map((kind) => `${kind}:ignored`),
+      `style:${chosen}`,
+      'mcp-tools:plugin',
+    ];
+    expect(expected.filter((mark) => !alone.includes(mark))).toEqual([]);
+    const differences = documented();
+    expect(inTask).toEqual(alone.filter((mark) => !differences.some((one) => `${mark}:`.startsWith(`${one}:`))));
+  },
+);
