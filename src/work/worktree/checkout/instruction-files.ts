@@ -12,7 +12,7 @@ export const CLIENT_DIRECTORY = /(?:^|\/)\.(?:agents|claude|codex|gemini|opencod
 const SETUP =
   /(?:^|\/)\.(?:(?:agents|claude|codex|gemini|opencode)\/skills?|claude\/(?:commands|hooks|output-styles|rules|scripts|settings\.json))(?:\/|$)/;
 
-/** Matches an import, as in `@docs/style.md`, and captures its path. A space in it has a backslash. */
+/** Matches an import, as in `@notes/style.md`, and captures its path. A space in it has a backslash. */
 export const IMPORT = /(?<![\w`])@((?:\\ |[^\s`#*])*[\p{L}\p{N}])/gu;
 
 const SETTINGS_FILES = ['.codex/config.toml', '.gemini/settings.json', 'opencode.json', 'opencode.jsonc'];

@@ -377,6 +377,7 @@ describe('restrictions of the main checkout', () => {
 
     test('gets only restrictions', async () => {
       expect(await carried({ 'main/.claude/settings.json': settings })).toEqual({
+        disableSkillShellExecution: true,
         permissions: {
           deny: ['Read(./.env)', 'Edit(//tree/a)', 'Edit(//main/a)', 'Edit(//b)'],
           ask: ['Bash(git push *)'],
@@ -404,7 +405,7 @@ describe('restrictions of the main checkout', () => {
         },
       },
     ])('gets nothing if $why', async ({ files }) => {
-      expect(await carried(files)).toBeUndefined();
+      expect(await carried(files)).toEqual({ disableSkillShellExecution: true });
     });
   });
 });
