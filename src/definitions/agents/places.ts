@@ -93,6 +93,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     'd1c4418fcbff192eff683abc668e96e288527ce84a56b10a298a4b6295f18014',
     '8af6e87d89a59af75de9f3613f085799778b8981c8eac7b50e8a2cbeb1d88837',
     'b742cec5bc9f3d2a2285a09d5309437acc922d50cbc800e8ec8866866a51963a',
+    '019ced62ac7b4e35b3209d647a2fa21e272730f52b796575da13ec23cd859144',
   ],
   'crdt-synchronizer.md': [
     '28a594b7077f969997fab34fefe5cd821de10d51a5ee4f814c7da2097adb9a0c',
