@@ -1,4 +1,4 @@
-/** Keeps commit messages from closing unrelated issues when they reach the default branch on GitHub. */
+/** Keeps commit messages from closing unrelated issues when they reach the default branch on GitHub or GitLab. */
 
 /** What decides which issues the commits of a task may close. A command has no `prompt`. */
 export interface IssueScope {
@@ -7,12 +7,25 @@ export interface IssueScope {
   readonly source?: string | undefined;
 }
 
+const KEYWORD = '(?:clos(?:e[sd]?|ing)|fix(?:e[sd]|ing)?|resolv(?:e[sd]?|ing)|implement(?:s|ed|ing)?)';
+const PROJECT = String.raw`([\w.][\w./-]{0,254}?)`;
+const ANY_URL = String.raw`https?://\S+`;
+/** The forms of a reference to an issue. Each captures the path of the project, if it has one, and then the number. */
+const REFERENCE = [
+  String.raw`(?:${PROJECT}?#|G[HL]-)(\d+)(?:\+s?)?`,
+  String.raw`\[(?:issue|work_item):(?:${PROJECT}/)?(\d+)(?:\+s?)?\]`,
+  String.raw`(?:https?://)?[\w.:-]{1,253}/${PROJECT}(?:/-)?/(?:issues(?:/incident)?|pull|work_items)/(\d+)`,
+].join('|');
+/** An item of the list after a keyword. Any URL continues the list, and so does the key of another tracker, such as `APP-1`. */
+const ITEM = String.raw`(?!${KEYWORD}#)(?:issues?\s+)?(?:${ANY_URL}|${REFERENCE}|[A-Z]\w{1,100}-\d+)`;
 /**
- * A keyword and its reference: `#1`, `OWNER/NAME#1`, `GH-1` or a URL. Source:
- * https://docs.github.com/issues/tracking-your-work-with-issues/using-issues/linking-a-pull-request-to-an-issue
+ * A keyword and its list of references. It covers both forges, because a commit can reach either. Sources:
+ * https://docs.github.com/issues/tracking-your-work-with-issues/using-issues/linking-a-pull-request-to-an-issue and
+ * https://docs.gitlab.com/user/project/issues/managing_issues/#default-closing-pattern
  */
-const CLOSING =
-  /(?<![a-z\d])((?:close[sd]?|fix(?:e[sd])?|resolve[sd]?)[\s:]*)((?:([\w.-]{1,100}(?:\/[\w.-]{1,100})?)?#|GH-|(?:https?:\/\/)?[\w.:-]{1,253}\/([\w.-]{1,100}\/[\w.-]{1,100})\/(?:issues|pull)\/)(\d+))/gi;
+const CLOSING = new RegExp(String.raw`(?<![a-z\d])(${KEYWORD}(?:[\s:]+|(?=#)))((?:${ITEM}[\s,]*(?:and\s+)?)+)`, 'gi');
+/** Matches each reference of a list. Other URLs match without a capture, so that their fragments are left alone. */
+const LISTED = new RegExp(`${REFERENCE}|${ANY_URL}`, 'gi');
 /** Matches the source of a task that was imported from GitHub. The origin of any other imported task is a file. */
 const ISSUE_SOURCE = /^(?:[\w.:-]+\/)?([\w-]+\/[\w.-]+)(?<!\.(?:md|markdown|txt|jsonl?))#(\d+)$/i;
 
@@ -21,11 +34,12 @@ type Allows = (repository: string | undefined, number: string) => boolean;
 
 /** Changes `Fixes #1` to `Fixes (#1)`, which still satisfies a hook that requires an issue number. */
 export function withoutClosing(message: string, allows: Allows = () => false): string {
-  return message.replace(CLOSING, (whole: string, ...groups: readonly (string | undefined)[]) => {
-    const [keyword = '', reference, named, linked, number = ''] = groups;
-    const isWord = /[a-z]$/i.test(keyword) && !reference?.startsWith('#');
-    return isWord || allows((named ?? linked)?.toLowerCase(), number) ? whole : `${keyword}(${reference})`;
-  });
+  const disarmed = (reference: string, ...rest: readonly string[]): string => {
+    // The captures are followed by the offset and the whole list.
+    const [number, repository] = rest.slice(0, -2).filter(Boolean).reverse();
+    return number === undefined || allows(repository?.toLowerCase(), number) ? reference : `(${reference})`;
+  };
+  return message.replace(CLOSING, (_, keyword: string, list: string) => keyword + list.replace(LISTED, disarmed));
 }
 
 /**
@@ -45,6 +59,8 @@ export function closingOnlyOwn(message: string, { prompt, source }: IssueScope):
     );
   }
   const text = prompt.toLowerCase();
-  const named = new Set([...text.matchAll(/(?:#|gh-|issues?[ /]|pull\/)(\d+)/g)].map(([, number]) => number));
+  const named = new Set(
+    [...text.matchAll(/(?:#|g[hl]-|(?:issue|work_item)s?[ /:]|(?:incident|pull)\/)(\d+)/g)].map(([, number]) => number),
+  );
   return withoutClosing(message, (repository = '', number) => named.has(number) && text.includes(repository));
 }

@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { closingOnlyOwn } from '#work/worktree/commit/closing-keywords.ts';
 import { fallbackMessage } from '#work/worktree/commit/commit-message.ts';
@@ -6,6 +7,10 @@ test.each([
   ['Fixes #1', 'Fixes (#1)'],
   ['CLOSED: acme/app#1, resolve GH-2', 'CLOSED: (acme/app#1), resolve (GH-2)'],
   ['fix https://github.com/acme/app/issues/1', 'fix (https://github.com/acme/app/issues/1)'],
+  ['Implement #1. Closing #2. Fixes issue #3', 'Implement (#1). Closing (#2). Fixes issue (#3)'],
+  ['Resolves issues #1, a/b/c#2 and GL-3, not #4', 'Resolves issues (#1), (a/b/c#2) and (GL-3), not #4'],
+  ['Fix [issue:a/b/1] http://x.test/a/b/c/-/work_items/2', 'Fix ([issue:a/b/1]) (http://x.test/a/b/c/-/work_items/2)'],
+  ['Fix UTF-8 and fix https://x.test/page#1', 'Fix UTF-8 and fix https://x.test/page#1'],
   ['Ask @ann or @acme/admins at a@x.test', 'Ask @ ann or @ acme/admins at a@x.test'],
   ['Add prefix #1 to fixture#2 (#3)', 'Add prefix #1 to fixture#2 (#3)'],
 ])('the title "%s" becomes the subject "%s"', (title, subject) => {
@@ -39,4 +44,27 @@ test.each([
 ])('which issues the commit of $why closes', ({ message, scope }) => {
   expect(closingOnlyOwn(MESSAGE, scope)).toBe(message);
   expect(closingOnlyOwn(message, scope)).toBe(message);
+});
+
+test.each([
+  ['Closes #7, #14', 'Closes #7, (#14)'],
+  ['Closes #7+s #14', 'Closes #7+s (#14)'],
+  ['Fixing http://x.test/a/b/-/issues/7#note_1 and #14', 'Fixing http://x.test/a/b/-/issues/7#note_1 and (#14)'],
+  ['Implements APP-1#14', 'Implements (APP-1#14)'],
+  ['Closes http://x.test/page #14', 'Closes http://x.test/page (#14)'],
+])('an item that may stay does not end the list: %s', (message, disarmed) => {
+  expect(closingOnlyOwn(message, { prompt: 'See http://x.test/a/b/-/work_items/7' })).toBe(disarmed);
+});
+
+test('no list after a keyword keeps a foreign issue, and a second pass changes nothing', () => {
+  const word = fc.constantFrom('Closing', 'fix:', 'issue', 'and', '#7', '#9', 'a/b/c#9', 'GL-9', 'http://x.test/a');
+  const words = fc.array(fc.tuple(word, fc.constantFrom(' ', ', ', '  ')));
+  const list = /(?:Closing|fix:) +(?:(?:issue +)?(?:[a-c/]*#\d|GL-\d|http\S+),? *(?:and +)?)+/g;
+  fc.assert(
+    fc.property(words, (parts) => {
+      const message = closingOnlyOwn(`Closing ${parts.flat().join('')}`, { prompt: '#7' });
+      expect(message.match(list)?.join() ?? '').not.toContain('9');
+      expect(closingOnlyOwn(message, { prompt: '#7' })).toBe(message);
+    }),
+  );
 });
