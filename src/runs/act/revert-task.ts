@@ -42,7 +42,7 @@ export function checkRevertible(task: TaskJson, tasks: readonly TaskJson[], open
   throw new SwarmError('WRONG_STATE', message);
 }
 
-/** The tasks that depend on `id`, directly or not, in the order of `tasks`. Cancelled ones are left out. */
+/** The tasks that depend on `id`, directly or not, in the order of `tasks`. Cancelled and reverted ones are left out. */
 export function dependentsOf(id: string, tasks: readonly TaskJson[]): readonly TaskJson[] {
   const direct = new Map<string, string[]>();
   for (const task of tasks) {
@@ -53,7 +53,9 @@ export function dependentsOf(id: string, tasks: readonly TaskJson[]): readonly T
   const found = new Set(direct.get(id));
   // Iteration also visits the ids that are added meanwhile.
   for (const one of found) for (const next of direct.get(one) ?? []) found.add(next);
-  return tasks.filter((task) => found.has(task.id) && task.state !== 'cancelled');
+  return tasks.filter(
+    ({ id: one, revertedBy, state }) => found.has(one) && state !== 'cancelled' && revertedBy === undefined,
+  );
 }
 
 export interface TaskToRevert {

@@ -54,6 +54,8 @@ test('dependents are found through other tasks, once each', () => {
     merged('b', { dependsOn: ['a'] }),
     merged('c', { dependsOn: ['a'], state: 'cancelled' }),
     merged('e'),
+    merged('f', { dependsOn: ['a'], revertedBy: 'later/revert-f' }),
+    merged('g', { dependsOn: ['f'] }),
   ];
-  expect(dependentsOf('a', tasks).map(({ id }) => id)).toEqual(['d', 'b']);
+  expect(dependentsOf('a', tasks).map(({ id }) => id)).toEqual(['d', 'b', 'g']);
 });
