@@ -29,7 +29,7 @@ export interface TaskTip {
 
 /**
  * Where the work of a task's commit is.
- * - `unchanged`: the task has no commits.
+ * - `unchanged`: the task has no commits, or they leave every file as it was, as after a withdrawn change.
  * - `in-result`: the result has its work.
  * - `landed`: only a branch of the user has it.
  * - `unmerged`: neither has it.
@@ -134,6 +134,7 @@ async function judgeOutside(place: RunResults, { commit, record, taskId }: TaskT
     const search = ['rev-list', '--max-count=1', `--grep=^${taskTrailer(place.run, taskId)}$`];
     const copy = (await gitAt(place, [...search, ...place.results, `^${commit}`, '--'])).stdout.trim();
     if (copy !== '' && (await addsNothing(place, { commit: copy, tip: commit }))) return 'in-result';
+    if (start !== undefined && (await addsNothing(place, { commit: start, tip: commit }))) return 'unchanged';
   }
   return (await hasLanded(place, commit)) ? 'landed' : 'unmerged';
 }

@@ -27,6 +27,21 @@ test.each(HISTORIES)('tells a merged task from one that started at its commit: %
   expect(await listWorktrees(top)).toMatchObject(listed(true));
 });
 
+test('a task that has withdrawn its change has no work, also after the result has moved', async () => {
+  const repository = await startedRun({ 'a.txt': 'old' });
+  const worktree = await openWorktree(repository.place, 'duplicate');
+  worktree.release();
+  const state = async () => (await listWorktrees(repository.top)).find(({ task }) => task === 'duplicate')?.state;
+  commitIn(repository, worktree.path, { 'a.txt': 'mine' });
+  expect(await state()).toBe('unmerged');
+  commitIn(repository, worktree.path, { 'a.txt': 'old' });
+  await land(repository, 'a', { 'a.txt': 'theirs' });
+  expect(await state()).toBe('unchanged');
+  repository.commit({ 'user.txt': '' });
+  restack(repository);
+  expect(await state()).toBe('unchanged');
+});
+
 test('branches that a restack has left behind are judged by their work', async () => {
   const repository = await startedRun({ 'a.txt': '' });
   const { place, top } = repository;
