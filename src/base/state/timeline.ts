@@ -18,12 +18,13 @@ import { stateAround } from './user-folder.ts';
  * - `seat`: `verify` waits for another one on this machine.
  * - `queued`, `batch`, `returned`: work waits in the merge queue, is being merged, or waits for an agent to revise it.
  * - `paused`: an account is paused, as at its usage limit. `aside`: a worker that cannot work stands aside.
+ * - `saturated`: the processors of this machine have almost no idle time.
  * - `stall`: the moment at which a stalled agent is interrupted.
  */
 export type Activity =
   | ('host' | 'worktree' | 'claim' | 'work' | 'review' | 'hook' | 'model' | 'commands')
   | ('setup' | 'unknown-inputs' | 'verify' | 'seat')
-  | ('queued' | 'batch' | 'returned' | 'person' | 'outage' | 'paused' | 'aside' | 'stall');
+  | ('queued' | 'batch' | 'returned' | 'person' | 'outage' | 'paused' | 'aside' | 'stall' | 'saturated');
 
 /** What is known about an activity when it starts. */
 interface Details {
@@ -57,8 +58,8 @@ export function createTimeline(path: string): void {
   }, ifUnusable);
 }
 
-/** Records the start of an activity, and returns the function that records its end. */
-export type Timeline = (activity: Activity, details?: Details) => () => void;
+/** Records the start of an activity, now or at the time `from`, and returns the function that records its end. */
+export type Timeline = (activity: Activity, details?: Details & { readonly from?: number }) => () => void;
 
 export function openTimeline(path: string, task?: string): Timeline {
   // Node accepts numeric flags, and no string appends without creating.

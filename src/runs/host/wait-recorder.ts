@@ -5,6 +5,7 @@ import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { RunEvent, RunListener } from '../record/events.ts';
+import { recordLoad } from './load-recorder.ts';
 
 /**
  * Returns a listener that records the run's waits in the timeline at `path`. Call it once the log has the run's start.
@@ -12,6 +13,7 @@ import type { RunEvent, RunListener } from '../record/events.ts';
  */
 export function recordWaits(path: string): RunListener {
   const endHost = openTimeline(path)('host');
+  const sampleLoad = recordLoad(openTimeline(path));
   const waits = new Map<string | undefined, { readonly activity: Activity; end(): void }>();
   const enter = (task: string | undefined, activity: Activity | undefined): void => {
     if (waits.get(task)?.activity === activity) return;
@@ -28,6 +30,7 @@ export function recordWaits(path: string): RunListener {
     pauses.set(account, openTimeline(path)(activity, { cause: `${account}: ${hold.reason}`, until: hold.until }));
   };
   return (event) => {
+    sampleLoad();
     for (const { account, hold } of accountChangesIn(event)) onAccount(account, hold);
     if (event.type === 'stopped') endHost();
     if (event.type === 'outage') enter(undefined, event.reason === undefined ? undefined : 'outage');

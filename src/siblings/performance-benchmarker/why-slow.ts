@@ -289,7 +289,10 @@ class Waits {
     const what = `a free instance${who}: ${busy} of ${able.length} are busy`;
     return {
       what,
-      advice: run === undefined ? 'add instances: raft-manager agent FILE' : 'start runs with more --agents',
+      advice:
+        run === undefined
+          ? 'add instances: raft-manager agent FILE'
+          : 'start runs with more --agents, if processors are idle',
     };
   }
 }

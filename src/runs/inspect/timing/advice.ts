@@ -51,11 +51,14 @@ function optionsOf(analysis: Analysis, activeMs: Millis): readonly Option[] {
   const links = legs.filter(({ task }, index) => task.dependsOn.includes(legs[index - 1]?.task.id ?? '')).length;
   const isMostlyChain = agents > 1 && links + 1 > tasks.length / 2;
   const otherLegsMs = pathMs - legs.reduce((most, { from, to }) => Math.max(most, to - from), 0);
+  const hasRoomFor = (delay: keyof typeof delaysMs): boolean =>
+    !usesMembers && analysis.saturatedMs[delay] < delaysMs[delay] / 2;
   const options: readonly (Option | false)[] = [
-    !usesMembers && agents < MAX_LOCAL_INSTANCES && ['--agents', agentsMs, 1, `raise --agents above ${agents}`],
+    hasRoomFor('agentsBusy') &&
+      agents < MAX_LOCAL_INSTANCES && ['--agents', agentsMs, 1, `raise --agents above ${agents}`],
     ['setupInputs', repeatedSetupMs, 1, 'list the files that setup reads in setupInputs'],
     isBatchFull && ['batch', delaysMs.behindVerify, 1, `raise batch above ${batch}`],
-    !usesMembers &&
+    hasRoomFor('behindVerify') &&
       verifyJobs === 1 && [
         '--verify-jobs',
         delaysMs.behindVerify,

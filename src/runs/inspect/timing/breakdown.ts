@@ -17,6 +17,8 @@ type Delay = 'agentsBusy' | 'behindVerify' | 'unknownInputs' | 'model' | 'comman
 export interface TimeBreakdown {
   readonly partsMs: Readonly<Record<TimePart, Millis>>;
   readonly delaysMs: Readonly<Record<Delay, Millis>>;
+  /** The part of each delay during which the processors were saturated. More parallel work cannot remove it. */
+  readonly saturatedMs: Readonly<Record<Delay, Millis>>;
 }
 
 /**
@@ -60,20 +62,25 @@ export function breakDown(recorded: RecordedRun, timeline: ClosedTimeline, { leg
     .sort((a, b) => a.at - b.at);
   const partsMs = Object.fromEntries(TIME_PARTS.map((part) => [part, 0])) as Record<TimePart, Millis>;
   const delaysMs = { agentsBusy: 0, behindVerify: 0, unknownInputs: 0, model: 0, commands: 0, reviewCommands: 0 };
+  const saturatedMs = { ...delaysMs };
   const counts = new Map<Fact, number>();
   const holds = (fact: Fact): boolean => (counts.get(fact) ?? 0) > 0;
+  const addDelay = (delay: Delay, ms: Millis): void => {
+    delaysMs[delay] += ms;
+    if (holds('run:saturated')) saturatedMs[delay] += ms;
+  };
   let since = timeline.from;
   for (const { at, fact, step } of edges) {
     const rule = holds('run:host') || holds('person') ? RULES.find(([facts]) => facts.every(holds)) : undefined;
     const [, part = 'stopped', delay] = rule ?? [];
     partsMs[part] += at - since;
-    if (delay !== undefined) delaysMs[delay] += at - since;
+    if (delay !== undefined) addDelay(delay, at - since);
     if (holds('agents-busy') && !['stopped', 'person', 'outage', 'freeAgent'].includes(part))
-      delaysMs.agentsBusy += at - since;
+      addDelay('agentsBusy', at - since);
     counts.set(fact, (counts.get(fact) ?? 0) + step);
     since = at;
   }
-  return { partsMs, delaysMs };
+  return { partsMs, delaysMs, saturatedMs };
 }
 
 /** Lists the facts along the critical path, each with its interval. The facts of the log cover the whole run. */

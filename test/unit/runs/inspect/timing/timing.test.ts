@@ -143,6 +143,19 @@ const evidence = { reviews: [], approvals: [], verification: { command: 'make', 
 
 test.each<Story & { why: string; advice?: readonly [string, number] }>([
   { why: 'too few agents', tasks: IN_TURN, advice: ['--agents', 50] },
+  { why: 'no more agents on saturated processors', tasks: IN_TURN, periods: { run: 'host 0-100, saturated 5-45' } },
+  {
+    why: 'load while no task waited does not count',
+    tasks: IN_TURN,
+    periods: { run: 'host 0-100, saturated 40-100' },
+    advice: ['--agents', 50],
+  },
+  {
+    why: 'a faster verify instead of a second one on saturated processors',
+    tasks: ALONE,
+    periods: { ...BEHIND, run: `${BEHIND.run}, saturated 10-100` },
+    advice: ['verify', 45],
+  },
   { why: 'no more agents for a run that only members work for', tasks: IN_TURN, settings: { usesMembers: true } },
   { why: 'none if another task takes as long', tasks: [...IN_TURN, task('c', 'n2 0-99')] },
   { why: 'none if the agent was idle, as in a pause', tasks: [task('a', 'n1 0-10'), task('b', 'n1 50-100')] },
