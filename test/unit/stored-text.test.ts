@@ -1,7 +1,7 @@
 /** Logs and transcripts keep some facts only as text. Each reader must understand its writer, and released data. */
 
 import { expect, test } from 'vitest';
-import { heldBackReason } from '#base/errors/reasons.ts';
+import { asksToRemoveBudget, heldBackReason } from '#base/errors/reasons.ts';
 import { asBlock, hasBlock } from '#base/values/quote.ts';
 import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { baseFailureNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
@@ -144,4 +144,12 @@ test('a task or a batch that waits for its turn is not shown as verifying', () =
 test('the message of a grant', () => {
   const stored = 'I have allowed these commands for this task. Continue the task. ["make"]';
   expect([grantNote('task', ['make']), isGrantNote(stored), isGrantNote('Allow it.')]).toEqual([stored, true, false]);
+});
+
+test('a reason names the kind of limit to remove, and whose it is', () => {
+  const reason =
+    'cannot enforce the cost budget: Codex does not report this usage; remove the budget with "raft-manager swarm budget --none --run plan-1", or use another executor';
+  expect(asksToRemoveBudget(reason, 'cost', 'plan-1')).toBe(true);
+  expect(asksToRemoveBudget(reason, 'token', 'plan-1')).toBe(false);
+  for (const other of ['plan', undefined]) expect(asksToRemoveBudget(reason, 'cost', other)).toBe(false);
 });

@@ -90,3 +90,18 @@ export const WAITING_FOR_AGENT = 'waiting for a free agent';
 
 /** The reason shown for a task or a batch whose `verify` cannot start before another one on its machine has ended. */
 export const WAITING_FOR_TURN = 'waiting for its turn to run verify';
+
+/** The remedy for a budget that an executor cannot enforce: that of the run `runId`, or else that of the swarm. */
+export function budgetRemedy(runId: string | undefined): string {
+  return `remove the budget with "raft-manager swarm budget --none${runId === undefined ? '' : ` --run ${runId}`}"`;
+}
+
+/** The start of the reason of a task whose executor does not report the usage that a budget limits. */
+export function unenforcedBudgetReason(kind: 'cost' | 'token'): string {
+  return `cannot enforce the ${kind} budget`;
+}
+
+/** Whether `reason` asks the user to remove this kind of limit from the budget of `runId`, or else of the swarm. */
+export function asksToRemoveBudget(reason: string, kind: 'cost' | 'token', runId: string | undefined): boolean {
+  return reason.includes(unenforcedBudgetReason(kind)) && reason.includes(budgetRemedy(runId));
+}

@@ -1,19 +1,26 @@
 /** Tells the user, before tasks start, that an executor cannot enforce the budget of their run. */
 
+import { SwarmError } from '#base/errors/errors.ts';
+import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
+import { isBound, type UsageLimits, usdOf } from '#consensus/tasks/task/usage.ts';
 import { type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import type { Executor } from '#work/executors/port.ts';
 import { createExecutor } from '#work/executors/registry.ts';
+import { isShared } from '../submit/sharing.ts';
 import type { PlannedRun } from './plan.ts';
+
+/** The budget of a run. A run that has not started has no `id`. */
+interface BudgetedRun {
+  readonly id?: string;
+  readonly budget: Pick<RunJson['budget'], 'hard' | 'maxCostUsd' | 'maxTokens'>;
+}
 
 /** One warning for each executor that does not report the usage that the budget limits. */
 export async function budgetWarnings(
-  {
-    budget,
-    id,
-  }: { readonly id: string; readonly budget: Pick<RunJson['budget'], 'hard' | 'maxCostUsd' | 'maxTokens'> },
+  { budget, id }: BudgetedRun,
   names: readonly ExecutorName[],
 ): Promise<readonly string[]> {
   if ((budget.maxCostUsd ?? budget.maxTokens) === null) return [];
@@ -26,9 +33,10 @@ export async function budgetWarnings(
       return budget.hard ? hardBudgetWarnings({ name, reports }, budget.maxCostUsd) : [];
     }
     const kind = budget.maxCostUsd === null ? 'token' : 'cost';
+    const remedy = id === undefined ? 'remove the budget' : budgetRemedy(id);
     const instead =
       reports === 'tokens' ? 'a token budget (--budget-tokens)' : 'a task `timeout` or the claude-code executor';
-    return `executor "${name}" cannot enforce the ${kind} budget, so it leaves its tasks to other executors or parks them; remove the budget with "raft-manager swarm budget --none --run ${id}", and use ${instead} instead`;
+    return `executor "${name}" cannot enforce the ${kind} budget, so it leaves its tasks to other executors or parks them; ${remedy}, and use ${instead} instead`;
   });
 }
 
@@ -38,7 +46,7 @@ export async function budgetWarnings(
  */
 export async function runBudgetWarnings(
   { goal, settings, tasks }: PlannedRun,
-  log: { run(): Promise<RunJson> },
+  log: { run(): Promise<BudgetedRun> },
 ): Promise<readonly string[]> {
   const { isEmbedded, roster } = settings;
   if (isEmbedded || !(tasks.some(isPrompt) || goal?.tester)) return [];
@@ -47,6 +55,31 @@ export async function runBudgetWarnings(
   const roles = [goal?.tester, goal?.planner].flatMap((role) => role?.executor ?? []);
   const reviewers = run.budget.hard ? tasks.flatMap(({ worktree }) => worktree?.review?.executor ?? []) : [];
   return budgetWarnings(run, [...workers, ...[...reviewers, ...roles].filter(isExecutorName)]);
+}
+
+/**
+ * Checks the budgets of a run that has not started, and returns the warnings of its start.
+ *
+ * @throws SwarmError BAD_INPUT if a task would be parked, because no worker can enforce its budget or that of the run.
+ */
+export async function previewBudget(run: PlannedRun, limits: UsageLimits): Promise<readonly string[]> {
+  const { roster } = run.settings;
+  const names = roster.nodes.map((node) => executorOf(roster, node)).filter((name) => name !== 'command');
+  const workers = await Promise.all([...new Set(names)].map(createExecutor));
+  // Other machines may have other executors.
+  for (const task of isShared(run.settings) ? [] : run.tasks.filter(isPrompt)) {
+    const isLimited = (key: 'maxCostMicros' | 'maxTokens'): boolean => isBound(limits[key]) || isBound(task[key]);
+    const kind = isLimited('maxCostMicros') ? 'cost' : 'token';
+    const isUnable = ({ reports }: Executor) => reports === 'nothing' || (reports === 'tokens' && kind === 'cost');
+    if ((kind === 'token' && !isLimited('maxTokens')) || !workers.every(isUnable)) continue;
+    const cause = `executor "${workers[0]?.name}" ${unenforcedBudgetReason(kind)}`;
+    throw new SwarmError('BAD_INPUT', `task ${task.id} would be parked: ${cause}; remove it, or use another executor`);
+  }
+  const { hardBudget, maxCostMicros, maxTokens = null } = limits;
+  const maxCostUsd = isBound(maxCostMicros) ? usdOf(maxCostMicros) : null;
+  return runBudgetWarnings(run, {
+    run: async () => ({ budget: { maxCostUsd, maxTokens, ...(hardBudget && { hard: true }) } }),
+  });
 }
 
 function hardBudgetWarnings(

@@ -2,6 +2,8 @@ import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
+import { checkRunBudget, limitsAtStart } from '#runs/host/start.ts';
+import { previewBudget } from '#runs/prepare/budget-warnings.ts';
 import type { PlanOptions } from '#runs/prepare/plan.ts';
 import { planRun, previewOf } from '#runs/prepare/plan.ts';
 import { planResume } from '#runs/prepare/resume.ts';
@@ -10,7 +12,7 @@ import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
 import { adviceFor } from '../guesses.ts';
 import { withKeyFlags } from '../key-flags.ts';
-import { withPlace } from '../options.ts';
+import { budgetOf, withPlace } from '../options.ts';
 import { askToTrustProject } from '../project-trust.ts';
 import { printResult, tableOptions } from '../reach.ts';
 import { readContext, runContext } from '../run-context.ts';
@@ -121,7 +123,10 @@ function warnAboutIgnoredFlags(command: Command): void {
 }
 
 async function preview(file: string, flags: Flags): Promise<void> {
-  const found = previewOf(await planRun({ path: file }, flags, readContext(flags)));
+  const planned = await planRun({ path: file }, flags, readContext(flags));
+  checkRunBudget(planned, budgetOf(flags));
+  for (const warning of await previewBudget(planned, limitsAtStart(planned, budgetOf(flags)))) warn(warning);
+  const found = previewOf(planned);
   printResult(flags, found, () => previewLines(found, { file, ...tableOptions() }));
 }
 

@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '#consensus/tasks/task/usage.ts';
+import { retryWithoutLimit } from '#runs/act/budget.ts';
 import type { Project } from '#runs/project/project.ts';
 import {
   type BudgetOptions,
@@ -83,7 +84,12 @@ function budgetCommand(): Command {
         maxCostUsd: isBound(maxCostMicros) ? usdOf(maxCostMicros) : null,
         ...(hardBudget && { hard: hardBudget }),
       };
-      printResult(options, budget, `budget: ${budgetWords(settings)}${hardBudget ? ' (hard)' : ''}`);
+      const retried = await retryWithoutLimit(run, settings);
+      printResult(options, budget, () => [
+        `budget: ${budgetWords(settings)}${hardBudget ? ' (hard)' : ''}`,
+        ...(retried.length === 0 ? [] : [`queued again: ${retried.join(', ')}`]),
+        ...(run.isStopped && retried.length > 0 ? [`next: ${ownCommand()} runs resume ${run.id}`] : []),
+      ]);
     });
   for (const option of budgetOptions()) command.addOption(option);
   return command;

@@ -1,3 +1,4 @@
+import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import { isBound, NO_USAGE, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from '../port.ts';
 import { type AgentClient, modelOf } from './client.ts';
@@ -49,10 +50,9 @@ export class BudgetSupport {
       ({ kind, limit }) => !reported[kind] && (isBound(limit(budget)) || isBound(limit(swarmBudget))),
     );
     if (missing === undefined) return undefined;
-    const run = swarmBudget.runId === undefined ? '' : ` --run ${swarmBudget.runId}`;
     const remedy = isBound(missing.limit(swarmBudget))
-      ? `remove the budget with "raft-manager swarm budget --none${run}"`
+      ? budgetRemedy(swarmBudget.runId)
       : `remove \`${missing.key}\` from the task`;
-    return `cannot enforce the ${missing.kind} budget: ${this.#client.title} does not report this usage; ${remedy}, or use another executor`;
+    return `${unenforcedBudgetReason(missing.kind)}: ${this.#client.title} does not report this usage; ${remedy}, or use another executor`;
   }
 }

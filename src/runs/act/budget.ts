@@ -1,0 +1,25 @@
+/** Continues the tasks that were parked for a budget which the user has since removed. */
+import { ifCode } from '#base/errors/errors.ts';
+import { asksToRemoveBudget } from '#base/errors/reasons.ts';
+import { isBound, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { Run } from '../project/run.ts';
+
+/**
+ * Retries the tasks whose executor could not enforce a limit that `budget` no longer has, and returns their ids. A stopped
+ * run is not resumed, because the user may want to set another limit first.
+ */
+export async function retryWithoutLimit(run: Run, budget: UsageLimits): Promise<readonly string[]> {
+  const limits = { cost: budget.maxCostMicros, token: budget.maxTokens };
+  const removed = (['cost', 'token'] as const).filter((kind) => !isBound(limits[kind]));
+  // The budget of the swarm may also limit the tasks of runs.
+  const tasks = await (run.id === null ? run.log.tasks() : run.tasks());
+  const ids = tasks
+    .filter(({ state }) => state === 'parked')
+    .filter(({ reason }) => removed.some((kind) => asksToRemoveBudget(reason, kind, run.record?.id)))
+    .map(({ id }) => id);
+  if (ids.length === 0) return ids;
+  await run.connect(async (client) => {
+    for (const taskId of ids) await client.execute({ kind: 'retry', taskId }).catch(ifCode('WRONG_STATE'));
+  });
+  return ids;
+}
