@@ -10,7 +10,7 @@ import { type Tool, toolNamed } from './import/tool.ts';
 import type { Opener, PullRequestPlan } from './pull-request/port.ts';
 import { addressesOf, pushRemoteOf } from './pull-request/remotes.ts';
 
-type ForgeName = NonNullable<PullRequestPlan['forge']>;
+export type ForgeName = NonNullable<PullRequestPlan['forge']>;
 
 interface Target {
   readonly repository: string;
@@ -29,9 +29,7 @@ interface Target {
  */
 export async function planPullRequest(target: Target): Promise<PullRequestPlan> {
   const { into, repository, run } = target;
-  const remote = await pushRemoteOf(repository);
-  const hosts = (await addressesOf({ repository }, remote)).map(({ host }) => host);
-  const forge = target.forge ?? (await defaultForge(hosts, toolNamed('gh', repository)));
+  const { forge, hosts, remote } = await findForge(target);
   try {
     return await (await openerFor({ repository, pullRequest: { forge } })).plan(into);
   } catch (error) {
@@ -39,6 +37,16 @@ export async function planPullRequest(target: Target): Promise<PullRequestPlan> 
     const cause = isUnknown && isBadInput(error) ? error.details.whyUnrecognized : undefined;
     throw typeof cause === 'string' ? otherForgeError({ cause, host: hosts[0], remote, run }) : error;
   }
+}
+
+/** The remote that receives pull requests, its hosts and its forge. @throws SwarmError BAD_INPUT without a remote. */
+export async function findForge({
+  forge,
+  repository,
+}: Pick<Target, 'forge' | 'repository'>): Promise<{ forge: ForgeName; hosts: readonly string[]; remote: string }> {
+  const remote = await pushRemoteOf(repository);
+  const hosts = (await addressesOf({ repository }, remote)).map(({ host }) => host);
+  return { forge: forge ?? (await defaultForge(hosts, toolNamed('gh', repository))), hosts, remote };
 }
 
 function otherForgeError({

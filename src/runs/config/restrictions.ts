@@ -16,6 +16,7 @@ import {
   type ProjectKeys,
 } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent, losesSpecification, lostCriteria } from '#definitions/task-file/run-goal.ts';
+import { requestName } from '#views/request-name.ts';
 import type { RunSettings } from '../record/settings.ts';
 
 type Rules = { readonly [Key in ProjectKey]?: boolean };
@@ -147,7 +148,7 @@ export function checkLandingWithin(
 ): void {
   const opensPullRequest = pr ?? (into === undefined && worktrees?.pullRequest !== undefined);
   if (opensPullRequest || !besides.project?.pr) return;
-  const message = `${PROJECT_FILE_NAME} asks for a pull request; set pr, or ask the user to run "raft-manager land --into BRANCH"`;
+  const message = `${PROJECT_FILE_NAME} asks for a ${requestName(worktrees?.pullRequest)}; set pr, or ask the user to run "raft-manager land --into BRANCH"`;
   throw new SwarmError('BAD_INPUT', message);
 }
 

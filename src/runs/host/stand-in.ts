@@ -5,6 +5,7 @@ import { machineName } from '#base/shell/machine-name.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import { openerFor } from '#integrations/forges.ts';
+import { requestName } from '#views/request-name.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunSettings } from '../record/settings.ts';
 import { isShared } from '../submit/sharing.ts';
@@ -31,8 +32,8 @@ export function addsToPullRequest({ worktrees }: RunSettings): boolean {
 }
 
 /** The start of a warning that no stand-in may deliver the result. */
-export function noPullRequestText({ follow }: RunSettings): string {
-  return `if this machine is lost, no other one will ${follow ? 'open or follow' : 'open'} the pull request`;
+export function noPullRequestText({ follow, worktrees }: RunSettings): string {
+  return `if this machine is lost, no other one will ${follow ? 'open or follow' : 'open'} the ${requestName(worktrees?.pullRequest)}`;
 }
 
 function forgeName({ worktrees }: RunSettings): string {

@@ -4,6 +4,7 @@ import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { requestName } from '#views/request-name.ts';
 import { tipOf } from '#work/git/branches.ts';
 import { commitOf, isAncestor, type RunPlace } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
@@ -50,7 +51,8 @@ export async function reviewBase(
   const commits = await readLog(start, [base, `^${target.commit}`]);
   if (commits.length === 0) return {};
   const fact = `the run starts from ${branch ?? 'HEAD'}, which has ${lackedText(commits, target.name)}`;
-  if (pullRequest !== undefined) return { warning: `${fact}. The pull request will include and name these commits` };
+  if (pullRequest !== undefined)
+    return { warning: `${fact}. The ${requestName(pullRequest)} will include and name these commits` };
   if (!withBase) return { warning: `${fact}. Only the tasks' commits will land; to land these too, pass --with-base` };
   const approval = { base, target: target.commit, ...present({ branch }) };
   return { warning: `${fact}. These commits will land too`, approval };

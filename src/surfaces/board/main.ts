@@ -4,6 +4,7 @@ import { type AddressInfo, isIP } from 'node:net';
 import { basename } from 'node:path';
 import { ifBadInput, ifCode, isCode, messageOf, orElse, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { projectForge } from '#runs/config/forge.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { expectRunning } from '#swarm/client/client.ts';
 import { findSwarmOrJoined, isUp } from '#swarm/data-dir/discovery.ts';
@@ -56,6 +57,7 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
     context,
     onTrouble,
     repository,
+    forge: await projectForge(context),
     name: basename(repository ?? workspace),
     unseen: folder !== undefined && (await isUnseen(folder, context)) ? folder : undefined,
     onNotice: (notice) => metrics.onNotice(notice),

@@ -7,6 +7,7 @@ import { plainLines } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { usageSchema } from '#consensus/tasks/commands/field-schema.ts';
 import { shapeOf } from '#definitions/task-file/surface-schemas.ts';
+import { projectForge } from '#runs/config/forge.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '#runs/planning/goal-plan.ts';
 import { readPlan } from '#runs/planning/read-plan.ts';
@@ -129,7 +130,7 @@ export async function streamPlan(
   try {
     const options = { out: PLAN_NAME, onEvent, signal, ...(mayAsk && { ask }) };
     const plan = await draftPlan({ ...request, ...options }, actor.context);
-    send({ type: 'plan', plan: drafted(plan, warnings) });
+    send({ type: 'plan', plan: await drafted(plan, warnings, actor.context) });
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     const { missingClient } = error.details;
@@ -162,10 +163,10 @@ export async function checkPlan({ context }: Actor, body: unknown): Promise<Draf
   const draft = draftOf(checked(editedPlan, body, 'invalid request', 'BAD_INPUT'));
   const warnings: string[] = [];
   const warn = (warning: string): void => void warnings.push(warning);
-  return drafted(await readPlan(draft, PLAN_NAME, { ...context, warn }), warnings);
+  return drafted(await readPlan(draft, PLAN_NAME, { ...context, warn }), warnings, context);
 }
 
-function drafted(plan: GoalPlan, warnings: readonly string[]): DraftedPlan {
+async function drafted(plan: GoalPlan, warnings: readonly string[], context: Actor['context']): Promise<DraftedPlan> {
   const { choices, executor, goal, into = null, planner, specification, text: file, usage } = plan;
   const tasks = new Map(plan.tasks.map((task) => [task.id, task]));
   return {
@@ -177,6 +178,7 @@ function drafted(plan: GoalPlan, warnings: readonly string[]): DraftedPlan {
     stages: plan.stages.map((ids) => ids.flatMap((id) => tasks.get(id) ?? [])),
     into,
     ...present({ pr: plan.pr, title: plan.title, criteria: plan.criteria, assumptions: plan.assumptions }),
+    ...(plan.pr && { forge: await projectForge(context) }),
     ...costOf(usage ?? null),
     warnings,
   };

@@ -70,6 +70,8 @@ export interface DraftedPlan extends Required<EditedPlan> {
   readonly into: string | null;
   /** The result becomes a pull request instead, with `into` as its base. */
   readonly pr?: boolean;
+  /** The forge of the project. Present with `pr`. */
+  readonly forge?: 'github' | 'gitlab';
   /** The planner's usage, as in `Card`. */
   readonly costUsd: number | null;
   readonly costIsPartial: boolean;

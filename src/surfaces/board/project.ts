@@ -3,12 +3,13 @@ import { existsSync, statSync } from 'node:fs';
 import { ifSwarmError, messageOf, orElse } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { systemClock } from '#base/time/clock.ts';
+import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { runTitleOf } from '#runs/inspect/run-title.ts';
 import { Project } from '#runs/project/project.ts';
 import type { NamedRun, Run } from '#runs/project/run.ts';
 import type { RunContext } from '#runs/record/context.ts';
-import { settingsOf } from '#runs/record/settings.ts';
+import { type RunSettings, settingsOf } from '#runs/record/settings.ts';
 import { isUp, loneRunOf, swarmFolders } from '#swarm/data-dir/discovery.ts';
 import { hostOf } from '#swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
@@ -18,6 +19,7 @@ import { coalesce } from './coalesce.ts';
 import type { LineStream } from './line-stream.ts';
 import { chooseRun, defaultEntryOf, entryOf, type Listing } from './run-list.ts';
 import { type RunPlace, RunView, type ShownRun } from './run-view.ts';
+import type { RunEntry } from './wire.ts';
 
 /** The name of the default run in URLs. The id of a run always ends with its start time. */
 const DEFAULT_RUN = 'default';
@@ -38,6 +40,8 @@ interface ProjectOptions {
   readonly name: string;
   /** The user's checkout; undefined outside a repository. */
   readonly repository: string | undefined;
+  /** The forge of the runs that name none. */
+  readonly forge?: RunEntry['forge'];
   /** A swarm that responds although none of its processes is visible, as in a container that shares its directory. */
   readonly unseen: SwarmFolder | undefined;
   /** Receives the notices of `BoardRuns.metered`. */
@@ -64,8 +68,8 @@ export class BoardRuns implements ShownRuns {
   /** The pages that follow the board's default. */
   readonly #followers = new Set<Page>();
   #runs: readonly NamedRun[] = [];
-  /** The goal of each run, by key. */
-  #goals: ReadonlyMap<string, string | undefined> = new Map();
+  /** The settings of each run as they were first read, by key. */
+  #settings: ReadonlyMap<string, RunSettings | undefined> = new Map();
   /** The result of `runTitleOf` for each run, by key. */
   #titles: ReadonlyMap<string, string | null | undefined> = new Map();
   /** One for each swarm. */
@@ -205,8 +209,12 @@ export class BoardRuns implements ShownRuns {
     // Cards first, so that a page never shows the end of a run with the cards from before it.
     await Promise.all([...places].map(([view, place]) => view.moveTo(place)));
     this.#listing = listing;
-    this.#goals = new Map(runs.map((run) => [run.key, this.#goalOf(run)]));
-    const entries = runs.map((run) => entryOf(run, this.#goals.get(run.key), this.#titles.get(run.key)));
+    this.#settings = new Map(runs.map((run) => [run.key, this.#settingsOf(run)]));
+    const entries = runs.map((run) => {
+      const { defaults, startKeys, worktrees } = this.#settings.get(run.key) ?? {};
+      const forge = worktrees?.pullRequest?.forge ?? startKeys?.forge ?? this.#options.forge;
+      return { ...entryOf(run, defaults?.goal, this.#titles.get(run.key)), ...present({ forge }) };
+    });
     const defaultEntry = defaultEntryOf(listing, this.#default.board.cards.all());
     const isUsed = listing.isServing || runs.length === 0 || defaultEntry.total > 0;
     for (const [view, { run }] of places) {
@@ -235,9 +243,9 @@ export class BoardRuns implements ShownRuns {
   }
 
   /** A run whose settings cannot be read is still listed. */
-  #goalOf(run: RunJson): string | undefined {
-    if (this.#goals.has(run.key)) return this.#goals.get(run.key);
-    return orElse(() => settingsOf(this.#options.context.project, run).defaults?.goal, ifSwarmError);
+  #settingsOf(run: RunJson): RunSettings | undefined {
+    if (this.#settings.has(run.key)) return this.#settings.get(run.key);
+    return orElse(() => settingsOf(this.#options.context.project, run), ifSwarmError);
   }
 
   /** The project's swarm. A run that an earlier release is executing has no record, so it takes that place. */

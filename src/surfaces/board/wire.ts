@@ -118,6 +118,8 @@ export interface RunEntry extends Cost {
   readonly id: string | null;
   /** running, needs-review, interrupted, finished or cancelled. The default run is running or stopped, like its swarm. */
   readonly state: string;
+  /** The service that has, or would get, its pull request. Absent for the default run. */
+  readonly forge?: 'github' | 'gitlab';
   /** Why its host has stopped it, or waits to land it. */
   readonly reason?: string;
   /** The cost of its tasks together with its planning and the repairs of its pull request. Absent without either. */

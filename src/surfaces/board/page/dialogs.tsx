@@ -78,7 +78,7 @@ function CancelTask({ card }: { card: Card }): JSX.Element {
 }
 
 const CHECK_EFFECTS = {
-  approve: 'The run finishes as if its goal were met. It lands or opens a pull request if it was started to do so.',
+  approve: 'The run finishes as if its goal were met. It lands or pushes its result if it was started to do so.',
   cancel: 'The run finishes without landing. Its result stays on its branch.',
 };
 

@@ -2,6 +2,7 @@
 import { effect } from '@preact/signals';
 import type { JSX } from 'preact';
 import { lineCommentText } from '#views/line-comments.ts';
+import { requestName } from '#views/request-name.ts';
 import type { Destination, OpenedTask, RevertPreview, StartedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
 import { visible } from './format.ts';
@@ -10,6 +11,7 @@ import { request, useFetch } from './requests.ts';
 import { removalOfUnsent, unsentComments } from './review-state.ts';
 import {
   cards,
+  currentRun,
   dialog,
   draft,
   draftOf,
@@ -182,7 +184,7 @@ function destinationText(subject: string, { into, placement, pullRequestBase, ru
   }[placement];
   const landing =
     pullRequestBase !== null
-      ? `When the run finishes, it opens a pull request against ${pullRequestBase}.`
+      ? `When the run finishes, it opens a ${requestName(currentRun.value)} against ${pullRequestBase}.`
       : into === null
         ? 'The run does not land by itself.'
         : `When the run finishes, it lands on ${into}.`;

@@ -2,6 +2,7 @@
 
 import type { JSX } from 'preact';
 import { type AgentAssignment, hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
+import { requestName } from '#views/request-name.ts';
 import type { DraftedPlan } from '../plan-wire.ts';
 import { cost, visible } from './format.ts';
 import { GoalList } from './goal.tsx';
@@ -30,7 +31,7 @@ export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
         ))}
         <div>
           <dt>Result</dt>
-          <dd>{pr ? `is pushed as a pull request for ${visible(into ?? 'the default branch')}` : landing}</dd>
+          <dd>{pr ? `is pushed as a ${requestName(plan)} for ${visible(into ?? 'the default branch')}` : landing}</dd>
         </div>
         {cost(plan) !== '' && (
           <div>

@@ -3,13 +3,16 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { requestName } from '#views/request-name.ts';
 import type { ResumeRequest, RunEntry } from '../wire.ts';
 import { capitalized, visible } from './format.ts';
 import { closeDialog, DialogError, Modal, useSubmission } from './modal.tsx';
 import { request } from './requests.ts';
 import { changeRun, counts, currentRun, foot, nameOf, notice, type RunChoice, runPath, showSuccess } from './state.ts';
 
-export const RUN_DIALOGS: Readonly<Record<RunChoice, Readonly<Record<'busy' | 'effect' | 'name', string>>>> = {
+type DialogTexts = Readonly<Record<'busy' | 'effect' | 'name', string>>;
+
+const RUN_DIALOGS: Readonly<Record<Exclude<RunChoice, 'pr'>, DialogTexts>> = {
   resume: {
     name: 'Resume run',
     busy: 'Starting the workers…',
@@ -25,11 +28,6 @@ export const RUN_DIALOGS: Readonly<Record<RunChoice, Readonly<Record<'busy' | 'e
     busy: 'Verifying and landing the result…',
     effect: 'Its result is verified in a clean checkout, and then merged into the target branch.',
   },
-  pr: {
-    name: 'Open pull request',
-    busy: 'Pushing the result and opening the pull request…',
-    effect: 'Its result branch is pushed, and gh opens a pull request for it. No local branch changes.',
-  },
   follow: {
     name: 'Follow pull request',
     busy: 'Reading the pull request…',
@@ -43,8 +41,19 @@ export const RUN_DIALOGS: Readonly<Record<RunChoice, Readonly<Record<'busy' | 'e
   },
 };
 
+/** The texts of the dialog that confirms `action`, in the words of the run's forge. */
+export function dialogTexts(action: RunChoice, run: RunEntry): DialogTexts {
+  if (action !== 'pr') return RUN_DIALOGS[action];
+  const noun = requestName(run);
+  return {
+    name: `Open ${noun}`,
+    busy: `Pushing the result and opening the ${noun}…`,
+    effect: `Its result is pushed, and a ${noun} is opened for it. No local branch changes.`,
+  };
+}
+
 export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry }): JSX.Element {
-  const { busy, effect, name } = RUN_DIALOGS[action];
+  const { busy, effect, name } = dialogTexts(action, run);
   const { error, isBusy, submit } = useSubmission();
   const { maxCostUsd = null, maxTokens = null } =
     action === 'resume' || action === 'follow' ? (foot.peek()?.budget ?? {}) : {};

@@ -12,7 +12,7 @@ import { GoalList } from './goal.tsx';
 import { focusPanel } from './keys.ts';
 import { FollowedPullRequest } from './pull-request.tsx';
 import { useFetch } from './requests.ts';
-import { RUN_DIALOGS } from './run-dialog.tsx';
+import { dialogTexts } from './run-dialog.tsx';
 import {
   cards,
   counts,
@@ -141,7 +141,7 @@ function Actions({ isPaused, run }: { run: RunEntry; isPaused: boolean }): JSX.E
             dialog.value = { kind: 'run', action, run };
           }}
         >
-          {RUN_DIALOGS[action].name}
+          {dialogTexts(action, run).name}
         </button>
       ))}
     </div>

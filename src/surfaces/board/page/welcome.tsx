@@ -7,7 +7,7 @@ import { dialog } from './state.ts';
 const STEPS = [
   ['Plan', 'A planner reads the repository and splits the goal into tasks. You edit and approve them.'],
   ['Run', 'Agents work in separate worktrees. A merge queue verifies each change.'],
-  ['Land', 'Merge the result into your branch, or open a pull request.'],
+  ['Land', 'Merge the result into your branch, or open a pull or merge request.'],
 ] as const;
 
 export function Welcome(): JSX.Element {

@@ -12,6 +12,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { fieldOf, keysOf, pickFields, writeKeys } from '#definitions/task-file/fields.ts';
 import { readTaskText } from '#definitions/task-file/task-file.ts';
+import { projectForge } from '#runs/config/forge.ts';
 import { loadProjectFile } from '#runs/config/project-file.ts';
 import { defaultTarget, deliveryWarnings } from '#runs/planning/delivery.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
@@ -85,10 +86,11 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   const { file, text } = save(plan, overwrite, invocation);
   if (flags.run) return runPlan(plan, invocation);
   const roles = flags.json ? [] : await rolesOfSavedPlan(invocation);
+  const destination = plan.pr ? { forge: await projectForge(context) } : undefined;
   printResult(flags, { file, ...plan, text }, () => [
     ...planLines(
       plan,
-      [...roles, targetSetting(flags.into === false ? {} : plan), ...usageSettings(plan)],
+      [...roles, targetSetting(flags.into === false ? {} : plan, destination), ...usageSettings(plan)],
       tableOptions(),
     ),
     '',
