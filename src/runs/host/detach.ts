@@ -24,7 +24,7 @@ export interface StartContext extends RunContext {
 }
 
 /** The options of a run that no user follows in a terminal. */
-export const UNATTENDED = { budget: {}, keep: false, withPatches: false, isAttended: false } as const;
+export const UNATTENDED = { budget: {}, keep: false, isAttended: false } as const;
 
 /** Hosts a run with `context.resume`, or else in a detached process. Returns the run's id once its tasks are in the log. */
 export async function startUnattended(
@@ -59,6 +59,6 @@ export function hostDetached({ options, review, run }: RunJob, host: RunHost, co
     host.onEvent(event);
   };
   const reviewed = review && { by: review.by, decisions: new Map(review.decisions) };
-  const detached = { ...options, isAttended: false, withPatches: false, ...present({ review: reviewed }) };
+  const detached = { ...options, isAttended: false, ...present({ review: reviewed }) };
   return executeRun(run, detached, { ...host, onEvent }, context).catch(reportFailure);
 }

@@ -48,7 +48,7 @@ export async function executeRun(
   try {
     if (run.file !== undefined) refreshSchemaCopy(run.file, context.project);
     const stored: Partial<RunOrder> = readRunOrder(folder) ?? {};
-    const { notify = stored.notify ?? run.notify } = options;
+    const { notify = stored.notify ?? run.notify, reportFile = stored.reportFile } = options;
     const keep = options.keep || stored.keep === true;
     notifier =
       notify === undefined
@@ -56,8 +56,8 @@ export async function executeRun(
         : openNotifier(notify, { run: basename(run.file ?? run.name), warn: context.warn });
     const common = { ...options, onEvent: host.onEvent, signal: stop.signal };
     const halted = whenAborted(host.haltSignal, returned.signal);
-    const port = new RealHostPort({ ...common, context, halted, keep, ...present({ notify }) });
-    const report = await hostRun(await withForgeLogin(run, context.warn), {
+    const port = new RealHostPort({ ...common, context, halted, keep, ...present({ notify, reportFile }) });
+    const hosted = await hostRun(await withForgeLogin(run, context.warn), {
       ...common,
       clock: systemClock,
       machine: machineName(),
@@ -69,6 +69,7 @@ export async function executeRun(
         host.onEvent(event);
       },
     }).finally(() => host.onEvent({ type: 'stopped' }));
+    const report = { ...hosted, ...present({ reportFile }) };
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
     // A user who interrupts a run needs no notification of its end.

@@ -31,8 +31,10 @@ export interface RunReport {
   readonly exhausted: string | null;
   /** Where the merged work is. Present for a run in worktrees. */
   readonly landing?: Landing;
-  /** The diffs of the merged tasks. Present for a run in worktrees, on request. */
+  /** The diffs of the merged tasks. Present for a run in worktrees that has a `reportFile`. */
   readonly changes?: RunChanges;
+  /** The path to which the caller is to write the HTML report. */
+  readonly reportFile?: string;
   /** The options with which the caller is to follow the pull request now. Absent if it is not to follow. */
   readonly toFollow?: { readonly isUnattended: true; readonly notify?: string };
 }
@@ -109,6 +111,7 @@ export function endOf(report: RunReport): RunEnd {
 export function reportJson(report: RunReport): unknown {
   const {
     changes: _changes,
+    reportFile: _reportFile,
     toFollow: _toFollow,
     durationMs,
     exhausted: budgetExhausted,

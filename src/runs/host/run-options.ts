@@ -12,8 +12,8 @@ export interface RunOptions {
   readonly budget: UsageLimits;
   /** Keep the directory of the run after its last task. Also applies when the run is resumed. */
   readonly keep: boolean;
-  /** Include the diff of each merged task in the report. */
-  readonly withPatches: boolean;
+  /** The absolute path of the HTML report, which the caller writes. Default: the path before the run was resumed. */
+  readonly reportFile?: string;
   /** Whether a user can log in to an agent's account while the run waits. */
   readonly isAttended: boolean;
   /** Where to send notifications: `desktop` or a URL. Default: where they were sent before the run was resumed, or that of the file. */

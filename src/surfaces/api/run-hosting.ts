@@ -92,7 +92,8 @@ export class Hosting {
         resolveId(event.runId);
       };
       const execution: Promise<void> = executeRun(run, options, this.#host(onEvent), this.context)
-        .then(async ({ run: { id, key }, toFollow }) => {
+        .then(async ({ reportFile, run: { id, key }, toFollow }) => {
+          if (reportFile !== undefined) this.context.warn(`${reportFile} is not updated while a program hosts the run`);
           resolveId(id);
           if (toFollow !== undefined) await this.follow(key, toFollow);
         })

@@ -1,7 +1,7 @@
 /** Connects a run to this process: its signals, terminal and exit code. */
 
 import { basename, resolve } from 'node:path';
-import { hasCode } from '#base/errors/errors.ts';
+import { hasCode, messageOf } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
@@ -24,6 +24,7 @@ import { followInTerminal } from './follow-in-terminal.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
 import { clusterStatusOf, printLine, printResult, screenOptions } from './reach.ts';
+import { checkReportFile } from './run-flags.ts';
 import { followEndLines } from './view/follow.ts';
 import { logFilter } from './view/log-filter.ts';
 import { openRunDisplay } from './view/run-display.ts';
@@ -49,9 +50,8 @@ function runOptionsOf(flags: RunFlags, review?: UserDecisions): RunOptions {
   return {
     budget: budgetOf(flags),
     keep: flags.keep === true,
-    withPatches: flags.report !== undefined,
     isAttended: process.stdout.isTTY === true,
-    ...present({ notify: flags.notify, review }),
+    ...present({ notify: flags.notify, reportFile: flags.report && resolve(flags.report), review }),
   };
 }
 
@@ -151,9 +151,16 @@ async function printReport(report: RunReport, { context, flags }: Invocation): P
   };
   if (!(flags.json && report.toFollow))
     printResult(flags, reportJson(report), () => ['', ...reportLines(report, options)]);
-  if (flags.report === undefined) return;
+  const { reportFile } = report;
+  if (reportFile === undefined) return;
   const { runPage } = await import('./view/run-page.ts');
-  const path = resolve(flags.report);
-  writeWhole(path, runPage({ ...report, name: basename(file ?? id) }), 0o644);
-  if (!flags.json) printLine(`report: ${path}`);
+  try {
+    // The directory of an earlier `--report` may have moved with the repository, and must not be created again.
+    if (flags.report === undefined) checkReportFile(reportFile);
+    writeWhole(reportFile, runPage({ ...report, name: basename(file ?? id) }), 0o644);
+    if (!flags.json) printLine(`report: ${reportFile}`);
+  } catch (error) {
+    if (flags.report !== undefined) throw error;
+    warn(`the report is not updated: ${messageOf(error)}`);
+  }
 }

@@ -60,6 +60,8 @@ export interface RunOrder {
   /** Not in the log, because the URL of a webhook is a secret. */
   readonly notify?: string;
   readonly keep?: boolean;
+  /** The absolute path of `--report`. */
+  readonly reportFile?: string;
   /** This clone has taken the run over from a lost host, and no user has asked for its result here. */
   readonly isStandIn?: true;
 }

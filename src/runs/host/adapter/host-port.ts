@@ -41,10 +41,10 @@ export class RealHostPort implements HostPort {
   }
 
   async deliver({ settings }: PlannedRun, store: RunStore): Promise<LandingReport> {
-    const { context, onEvent, signal, withPatches } = this.#options;
+    const { context, onEvent, reportFile, signal } = this.#options;
     const landing = landingOf(await landOnReturn(context, store, { onEvent, settings, signal }));
     const tasks = await store.tasks();
-    const worktrees = withPatches ? worktreesOf(context.project, await store.run()) : undefined;
+    const worktrees = reportFile ? worktreesOf(context.project, await store.run()) : undefined;
     return { landing, tasks, ...present({ changes: worktrees && (await readPatches(worktrees, tasks)) }) };
   }
 }

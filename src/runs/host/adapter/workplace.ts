@@ -48,7 +48,7 @@ import { recordWaits } from '../wait-recorder.ts';
 import { admissionOf, checkRunLevel, takenNames } from './admission.ts';
 
 /** What the process of a host provides for all its tenures. */
-export interface HostResources extends Pick<RunOptions, 'budget' | 'keep' | 'notify' | 'withPatches'> {
+export interface HostResources extends Pick<RunOptions, 'budget' | 'keep' | 'notify' | 'reportFile'> {
   readonly context: RunContext;
   /** Resolves when the workers are to be killed without a grace period. */
   readonly halted: Promise<void>;
@@ -165,7 +165,7 @@ export class RealWorkplace implements Workplace {
   }
 
   async land(endingNow: () => RunEnding, stopped: readonly TaskJson[]): Promise<LandingEnd> {
-    const { context, withPatches } = this.#options;
+    const { context, reportFile } = this.#options;
     // The settings of the run then name another checkout of the repository.
     if (this.#landing !== undefined && this.missingCheckout() !== undefined)
       await this.#openLander(this.#landing.store);
@@ -177,7 +177,7 @@ export class RealWorkplace implements Workplace {
     const landed = await lander.land(ending);
     const tasks = withMerged(stopped, await store.tasks());
     // The patches are read first, because cleaning up may delete the branches.
-    const patchesIn = withPatches ? worktreesOf(context.project, await store.run()) : undefined;
+    const patchesIn = reportFile ? worktreesOf(context.project, await store.run()) : undefined;
     const changes = patchesIn && (await readPatches(patchesIn, tasks));
     const outcome = await lander.cleanUp(landed, ending);
     return { isInterrupted: isInterrupted(outcome), tasks, ...present({ changes }), landing: landingOf(outcome) };
@@ -255,8 +255,13 @@ export class RealWorkplace implements Workplace {
   }
 
   #saveOrder(tasks: readonly TaskSpec[]): void {
-    const { keep, notify } = this.#options;
-    saveRunOrder(this.#folder, { tasks, keep, ...present({ notify }), ...(this.#isStandIn && { isStandIn: true }) });
+    const { keep, notify, reportFile } = this.#options;
+    saveRunOrder(this.#folder, {
+      tasks,
+      keep,
+      ...present({ notify, reportFile }),
+      ...(this.#isStandIn && { isStandIn: true }),
+    });
     this.#inLog = 'possibly';
   }
 
