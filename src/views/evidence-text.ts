@@ -3,6 +3,7 @@
  * surface must escape them.
  */
 
+import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, listText } from '#base/values/text.ts';
 import { concernsOf } from '#consensus/tasks/goal/concerns.ts';
 import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
@@ -71,7 +72,7 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   const label = task.state === 'completed' ? 'accepted finding' : 'finding';
   const lines: readonly EvidenceLine[] = [
     ...endingLines(task),
-    ...(task.grantedCommands ?? []).map((command) => commandLine('granted', command)),
+    ...(task.grantedCommands ?? []).map((command) => ({ ...commandLine('granted', command), ...NOTABLE })),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
     ...(earlierTests?.outcome === 'passed' && !earlierTests.onlyAdded ? [EDITED_TESTS] : []),
@@ -106,16 +107,19 @@ const RESULT_LABELS = { done: 'done', 'no-change': 'no change needed', blocked: 
 
 /** The agent's result, and the commands that it was denied. */
 export function endingLines(task: CheckedTask): readonly EvidenceLine[] {
-  const { deniedCommands = [], result, role, state } = task;
+  const { deniedCommands = [], merged, result, role, state } = task;
   const denied = deniedCommands.flatMap((command): readonly EvidenceLine[] => {
-    const cause = state === 'completed' ? undefined : whyUngrantable(task, command);
-    const line = commandLine('denied', command);
+    // The agent of merged work has done without the command.
+    if (state === 'completed') return [{ ...commandLine('denied', command), ...(!merged && NOTABLE) }];
+    const cause = whyUngrantable(task, command);
+    const line = { label: 'denied', text: visibleCommand(command), isCode: true, ...NOTABLE } as const;
     return cause === undefined ? [line] : [line, { label: 'not grantable', text: cause, ...NOTABLE }];
   });
   if (result === undefined) return denied;
   const { status, summary } = result;
   if (status === 'done' || role !== undefined) {
-    return summary.trim() === '' ? denied : [{ label: role ?? 'done', text: summary }, ...denied];
+    const text = withoutMarkers(summary);
+    return text === '' ? denied : [{ label: role ?? 'done', text }, ...denied];
   }
   // Until the task is completed, that is only the agent's claim.
   const label = status === 'no-change' && state !== 'completed' ? 'agent changed nothing' : RESULT_LABELS[status];
@@ -123,12 +127,14 @@ export function endingLines(task: CheckedTask): readonly EvidenceLine[] {
 }
 
 function commandLine(label: string, command: string): EvidenceLine {
-  return { label, text: visibleCommand(command), isCode: true, ...NOTABLE };
+  return { label, text: commandText(command), isCode: true };
 }
 
-/** A `verify` command on one line. A block in a task file ends with a line break, which is no reason to quote it. */
-export function verifyText(command: string): string {
-  return visibleCommand(command.trim());
+/** A command on one line, with `↵` between the lines of a script. Only one with other hidden characters is quoted and escaped. */
+export function commandText(command: string): string {
+  const lines = command.trim().split(/\n[\t ]*/);
+  const isPlain = lines.every((line) => visibleCommand(line) === line && !line.includes('↵'));
+  return isPlain ? lines.join(' ↵ ') : visibleCommand(command.trim());
 }
 
 /** A task that passed `verify` under an earlier release has no details, and gets no line. */
@@ -146,7 +152,7 @@ function verificationLines(verification: Verification): readonly EvidenceLine[] 
   const { batchSize, command, flaky, parentTests, setupReused, tests, tree } = verification;
   const isLoss = tests !== undefined && (tests.passed === 0 || tests.passed < (parentTests?.passed ?? 0));
   return [
-    { label: 'verify', text: verifyText(command), isCode: true },
+    commandLine('verify', command),
     ...(setupReused ? [{ label: 'setup', text: 'reused, because its inputs were unchanged' }] : []),
     { label: 'tree', text: tree, isCode: true },
     { label: 'batch', text: batchSize === 1 ? 'verified alone' : `verified in a batch of ${batchSize} tasks` },

@@ -1,6 +1,7 @@
 /** What each task of a run did. It is read from the log alone, so it does not depend on branches or commits. */
 
 import { plainLines } from '#base/shell/plain-text.ts';
+import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, oneLine, shortened } from '#base/values/text.ts';
 import { type OpenConcern, openConcerns } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
@@ -75,9 +76,10 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
  * The answer that describes a completed task. A result's summary has the answers of all rounds, oldest first, and a user's
  * message may have outdated the first. The final message then replaces it, unless the output starts with other text.
  */
-function answerOf({ messages, output, result }: TaskJson): string {
+function answerOf({ isPrompt, messages, output, result }: TaskJson): string {
   const [opening] = output.trim().split('\n', 1);
-  return (messages && opening && result?.summary.includes(opening) ? output : result?.summary) || output;
+  const answer = (messages && opening && result?.summary.includes(opening) ? output : result?.summary) || output;
+  return isPrompt ? withoutMarkers(answer) : answer;
 }
 
 function summaryOf(task: TaskJson): string {

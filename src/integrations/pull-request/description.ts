@@ -6,7 +6,7 @@ import { counted } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
-import { type EvidenceLine, evidenceLines, namesText, REVERTED, verifyText } from '#views/evidence-text.ts';
+import { commandText, type EvidenceLine, evidenceLines, namesText, REVERTED } from '#views/evidence-text.ts';
 import { goalHeadline, goalSections, goalTitle, messagedTasks } from '#views/goal-report.ts';
 import { keyIn } from '../import/source.ts';
 import { markdownCode, markdownText, titleText } from './text.ts';
@@ -131,11 +131,11 @@ function generatedLines(
   const detailed = new Set(verified.map(({ command }) => command));
   const common = [
     ...verified.map(
-      ({ command, tasks: count, tests }) => `- Verified ${count} with ${markdownCode(verifyText(command))}: ${tests}`,
+      ({ command, tasks: count, tests }) => `- Verified ${count} with ${markdownCode(commandText(command))}: ${tests}`,
     ),
     ...verify
       .filter((one) => !detailed.has(one))
-      .map((one) => `- Passed on the merged result: ${markdownCode(verifyText(one))}`),
+      .map((one) => `- Passed on the merged result: ${markdownCode(commandText(one))}`),
   ];
   const summary = [...totals.map((text) => `- ${text}`), ...common];
   const evidence = [

@@ -1,3 +1,5 @@
+import { withoutMarkers } from '#base/values/markers.ts';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
 import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -17,6 +19,7 @@ export async function openedTask(
 ): Promise<Omit<OpenedTask, 'revertedBy'>> {
   const { files = [], goal = null, isPrompt, messages = [], notes, output, prompt, run, session, state } = task;
   const work = await findWork(task, repository);
+  const printed = withoutSequences(output);
   // Resuming a session that is still running would interfere with it.
   const isIdle = state !== 'assigned' && state !== 'running';
   return {
@@ -30,7 +33,7 @@ export async function openedTask(
       return { at, by, text, isAnswer: isAnswer === true, ...(deliveredAt !== undefined && { isMessage: true }) };
     }),
     history: historyOf(task),
-    result: output === '' ? null : output,
+    result: (isPrompt ? withoutMarkers(printed) : printed) || null,
     report: taskSections(task),
     evidence: evidenceLines(task),
     commit: task.commit,

@@ -1,6 +1,8 @@
 /** Renders runs for a model. Some clients show it only the data and others only the text, so both say what to do next. */
 
+import { withoutMarkers } from '#base/values/markers.ts';
 import { present } from '#base/values/present.ts';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { asData, clip, shortened } from '#base/values/text.ts';
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
@@ -159,12 +161,13 @@ function headOf(run: RunJson): string {
 
 /** A task that needs review has the end of its output, where its agent explains or asks. */
 function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
-  const { id, merged, output, reason, state, title, verified } = task;
+  const { id, merged, reason, state, title, verified } = task;
+  const output = withoutSequences(task.output);
   // The cut may split a character.
   const tail = output.slice(-MAX_OUTPUT_CHARS).replace(/^\p{Surrogate}/u, '');
   const denials = present({ deniedCommands: task.deniedCommands, ungrantable: task.ungrantable });
   const review = choices.length === 0 ? {} : { choices, version: task.version, output: tail, ...denials };
-  const summary = task.result?.summary || (task.isPrompt && state === 'completed' ? output.trim() : '');
+  const summary = withoutMarkers(task.result?.summary || (task.isPrompt && state === 'completed' ? output : ''));
   const details = { title: clip(title, 200), reason: clip(reason, MAX_OUTPUT_CHARS), merged, verified };
   return {
     taskId: `${run.id}/${id}`,

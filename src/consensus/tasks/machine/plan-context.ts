@@ -1,5 +1,6 @@
 /** What an agent is told about the plan around its task. */
 
+import { withoutMarkers } from '#base/values/markers.ts';
 import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { concernsOf } from '../goal/concerns.ts';
@@ -40,7 +41,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     return {
       id: bareId(id),
       title: theirs.title,
-      summary: withoutMiddle(summary.trim(), limit),
+      summary: withoutMiddle(withoutMarkers(summary), limit),
       ...present({ concerns }),
     };
   });

@@ -3,7 +3,7 @@
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
-import { type EvidenceLine, fullEvidenceLines, verifyText } from '#views/evidence-text.ts';
+import { commandText, type EvidenceLine, fullEvidenceLines } from '#views/evidence-text.ts';
 import { goalSections } from '#views/goal-report.ts';
 import { html, type Markup } from './html-page.ts';
 
@@ -41,7 +41,7 @@ export function evidenceSection(tasks: readonly TaskJson[]): Markup | undefined 
   const common = [
     ...verified.map(
       ({ command, tasks: count, tests }) =>
-        html`<li>Verified ${count} with <code>${verifyText(command)}</code>: ${tests}</li>`,
+        html`<li>Verified ${count} with <code>${commandText(command)}</code>: ${tests}</li>`,
     ),
     ...totals.map((text) => html`<li>${text}</li>`),
   ];

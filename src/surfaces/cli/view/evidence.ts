@@ -4,7 +4,7 @@ import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
-import { type EvidenceLine, namesText, verifyText } from '#views/evidence-text.ts';
+import { commandText, type EvidenceLine, namesText } from '#views/evidence-text.ts';
 import { wrapLines } from './wrap.ts';
 
 /** These keep the report of 200 tasks readable. */
@@ -33,13 +33,11 @@ export function evidenceSummaryLines(tasks: readonly TaskJson[], maxNotes = MAX_
     ...verified
       .slice(0, MAX_COMMANDS)
       .flatMap(({ command, tasks: count, tests }) => [
-        `verified ${count}: ${brief(verifyText(command))}`,
+        `verified ${count}: ${brief(commandText(command))}`,
         `  ${tests}`,
       ]),
     ...totals,
-    ...notes
-      .slice(0, maxNotes)
-      .map(({ ids, isCode, label, text }) => `${namesText(ids)}: ${label}: ${isCode ? plain(text) : brief(text)}`),
+    ...notes.slice(0, maxNotes).map(({ ids, label, text }) => `${namesText(ids)}: ${label}: ${brief(text)}`),
     ...(omitted === 0 ? [] : [`… and ${omitted} more; see "raft-manager task show TASK", or use --report FILE`]),
   ];
 }

@@ -6,6 +6,7 @@ import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
+import { commandText } from '#views/evidence-text.ts';
 import { requestName } from '#views/request-name.ts';
 import { type Column, pad, type TableOptions, table, width } from './table.ts';
 import { wrapLines } from './wrap.ts';
@@ -39,7 +40,7 @@ export function planLines(plan: GoalPlan, settings: readonly Setting[], options:
 function choiceLines(choices: readonly DetectedSetting[]): readonly string[] {
   const textOf = ({ reason, source, value, what }: DetectedSetting): string => {
     if (value === null) return source === undefined ? `none (${reason}); ${FLAGS[what]} sets one` : 'none';
-    return source === undefined ? `${visibleCommand(value)}  (${reason})` : visibleCommand(value);
+    return source === undefined ? `${commandText(value)}  (${reason})` : commandText(value);
   };
   const shown = choices.filter(({ source, value, what }) => source === undefined || value !== null || what !== 'setup');
   return settingLines(shown.map((choice) => [choice.what, textOf(choice)]));
@@ -102,7 +103,7 @@ function ownSettingLines({ choices, tasks }: GoalPlan): readonly string[] {
       (['setup', 'run', 'verify', ...LIMIT_KEYS] as const).flatMap((key): Setting[] => {
         const command = task[key];
         const isOwn = command !== undefined && !choices.some(({ value, what }) => what === key && value === command);
-        return isOwn ? [[key, `${visibleCommand(command)}  (only task ${task.id})`]] : [];
+        return isOwn ? [[key, `${commandText(command)}  (only task ${task.id})`]] : [];
       }),
     ),
   );

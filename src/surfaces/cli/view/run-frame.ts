@@ -76,7 +76,7 @@ function progressLine({ counts, merging }: RunView, columns: number): readonly S
   return cells < MIN_BAR_COLUMNS || total === 0 ? numbers : [...bar({ completed, bad, total }, cells), ' ', ...numbers];
 }
 
-/** A part above zero has at least one cell, and the bar is full only when all tasks are done. */
+/** The progress bar. Each part has its own character, so that it looks full only when all tasks are done, also without colour. */
 function bar(
   { completed, bad, total }: { readonly completed: number; readonly bad: number; readonly total: number },
   cells: number,
@@ -85,7 +85,7 @@ function bar(
   const green = Math.min(cells - red, Math.floor((completed / total) * cells));
   return [
     { text: '█'.repeat(green), style: 'green' },
-    { text: '█'.repeat(red), style: 'red' },
+    { text: 'x'.repeat(red), style: 'red' },
     { text: '░'.repeat(cells - green - red), style: 'dim' },
   ];
 }

@@ -1,5 +1,7 @@
+import { finalState } from '#base/shell/plain-text.ts';
 import { dayOf, momentOf } from '#base/time/local-time.ts';
 import { elapsed } from '#base/values/duration.ts';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { shortened } from '#base/values/text.ts';
 import { spendingOf } from '#consensus/tasks/run/spending.ts';
 import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
@@ -294,7 +296,11 @@ function failureSection(tasks: readonly TaskJson[]): Markup | undefined {
     const text = [...hooks.filter(({ outcome }) => outcome !== 'succeeded').map(({ stderr }) => stderr), output].join(
       '\n',
     );
-    const lines = lastLines(text.trim().split('\n'), MAX_OUTPUT_LINES, "the run's output directory").join('\n');
+    const lines = lastLines(
+      withoutSequences(text).trim().split('\n').map(finalState),
+      MAX_OUTPUT_LINES,
+      '"raft-manager task show"',
+    ).join('\n');
     return html`<details open><summary><strong>${id}</strong>: <span class="bad">${reason}</span></summary>${lines === '' ? undefined : html`<pre>${lines}</pre>`}</details>`;
   });
   return html`<section><h2>Failures</h2>${items}</section>`;

@@ -6,9 +6,9 @@ import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson, TaskState } from '#consensus/tasks/task/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { finalStateText, type RunReport, summaryOf, sumUsage } from '#runs/host/report.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
+import { commandText } from '#views/evidence-text.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { isWorkDone, setupLines, uncountedText } from '#views/run-result.ts';
@@ -97,7 +97,7 @@ function outcomeLines(report: StoppedRun, detail: Detail, options: ReportOptions
     ...(isUsed ? [`used ${usageWords(usage)}`, ...(detail.hasTable ? agentCosts(tasks, columns) : [])] : []),
     ...wholeCostLines(run),
     ...wrapLines(evidenceSummaryLines(tasks, detail.notes), columns),
-    ...(run.grantedCommands ?? []).map((command) => `granted for the run: ${visibleCommand(command)}`),
+    ...(run.grantedCommands ?? []).map((command) => `granted for the run: ${commandText(command)}`),
     ...(landing?.lines.flatMap(plainLines) ?? [...(result === '-' ? [] : [plain(result)]), ...setupLines(run.result)]),
   ];
 }

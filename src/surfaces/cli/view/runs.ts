@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import { otherMachine } from '#base/shell/machine-name.ts';
 import { lastPlainLine, plain } from '#base/shell/plain-text.ts';
 import { durationText, elapsed } from '#base/values/duration.ts';
+import { withoutMarkers } from '#base/values/markers.ts';
 import { counted } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
@@ -197,11 +198,11 @@ function runningTime({ createdAt, endedAt, state }: RunJson, now: number): strin
 /** Also in a pipe, where the table has no width to fit. `task show` has the whole text. */
 const MAX_SUMMARY_COLUMNS = 72;
 
-function summaryCell({ output, result, role, state, summary, usage }: TaskHistoryJson): string {
+function summaryCell({ isPrompt, output, result, role, state, summary, usage }: TaskHistoryJson): string {
   if (state !== 'completed') return summary;
   // An `exec:` agent has no final message apart from all that it printed.
   const isRawOutput = role === undefined && !result?.summary && (usage === null || isNothing(usage));
-  return cut(isRawOutput ? lastPlainLine(output) : summary, MAX_SUMMARY_COLUMNS);
+  return cut(isRawOutput ? lastPlainLine(isPrompt ? withoutMarkers(output) : output) : summary, MAX_SUMMARY_COLUMNS);
 }
 
 function taskColumns({ branch, sharing, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {

@@ -52,7 +52,7 @@ describe('the live view', () => {
   test('shows who coordinates, how far it is, who is where, what runs and what was said', () => {
     expect(runFrame(VIEW, { columns: 90, rows: 24 }, noColours)).toEqual([
       'release · coordinator raft-manager-2 · term 3, 1 election · 12s',
-      '███████████████████████░░░░░░░░░░░░░░░░░ 6/12 done · 2 running · 3 waiting · 1 failed',
+      '████████████████████xxx░░░░░░░░░░░░░░░░░ 6/12 done · 2 running · 3 waiting · 1 failed',
       'raft-manager-1 follower -4  raft-manager-2 leader  raft-manager-3 down',
       '▸ pack  raft-manager-1     1.3s  Pack the package',
       '▸ sbom  raft-manager-2     1:01',
@@ -85,7 +85,8 @@ describe('the live view', () => {
 
   test.each([
     { why: 'nothing done', counts: { queued: 200 }, bar: '░'.repeat(40) },
-    { why: 'one of many failed', counts: { queued: 199, failed: 1 }, bar: `█${'░'.repeat(39)}` },
+    { why: 'one of many failed', counts: { queued: 199, failed: 1 }, bar: `x${'░'.repeat(39)}` },
+    { why: 'not full if nothing is done', counts: { parked: 1, blocked: 2 }, bar: 'x'.repeat(40) },
     { why: 'not full before the end', counts: { queued: 1, completed: 199 }, bar: `${'█'.repeat(39)}░` },
     { why: 'all done', counts: { completed: 200 }, bar: '█'.repeat(40) },
   ])('draws a bar: $why', ({ counts, bar }) => {
