@@ -16,6 +16,11 @@ export function unbuiltParts(check: GoalCheck | undefined): readonly CriterionVe
   return check?.criteria.filter(({ isUnbuilt }) => isUnbuilt) ?? [];
 }
 
+/** The id of the unbuilt part with the index `at`. It has a space, which that of a plan's criterion cannot have. */
+export function unbuiltId(at: number): string {
+  return `unbuilt ${at + 1}`;
+}
+
 /** The commits on which the testers have reported. */
 export function commitsOf(round: CheckRound): ReadonlySet<string> {
   return new Set(round.flatMap((tester) => reportOf(tester)?.commit ?? []));
@@ -27,7 +32,11 @@ export function verdictOf(round: CheckRound, goal: RunGoal): GoalCheck | undefin
   const [first] = reports;
   if (first === undefined || round.length === 1) return first;
   if (!round.every(hasEnded) || commitsOf(round).size > 1) return undefined;
-  const criteria = round.flatMap((tester) => verdictsBy(tester, round, goal));
+  const unbuilt = new Map(reports.flatMap(unbuiltParts).map((part) => [part.text, part]));
+  const criteria = [
+    ...round.flatMap((tester) => verdictsBy(tester, shareOf(tester, round, goal))),
+    ...[...unbuilt.values()].map((part, at) => ({ ...part, id: unbuiltId(at) })),
+  ];
   return { commit: first.commit, tree: first.tree, criteria, ...mergeFindings(reports) };
 }
 
@@ -37,10 +46,8 @@ function hasEnded({ last, phase, spec }: TaskRecord): boolean {
 }
 
 /** A tester's verdicts on its own criteria. They are `blocked` if it has failed, so that the other areas still count. */
-function verdictsBy(tester: TaskRecord, round: CheckRound, goal: RunGoal): readonly CriterionVerdict[] {
-  const { criteria } = shareOf(tester, round, goal);
-  const foreign = goal.criteria.filter((one) => !criteria.includes(one));
-  const given = reportOf(tester)?.criteria.filter(({ id }) => !foreign.some((one) => one.id === id));
+function verdictsBy(tester: TaskRecord, { criteria }: RunGoal): readonly CriterionVerdict[] {
+  const given = reportOf(tester)?.criteria.filter(({ id }) => criteria.some((one) => one.id === id));
   const evidence = `its tester, task ${bareId(tester.id)}, ended without a verdict`;
   return given ?? criteria.map(({ id, text }) => ({ id, text, status: 'blocked', evidence }));
 }

@@ -3,6 +3,7 @@ import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_STATEMENT_CHARS } from '#base/l
 import { asBlock } from '#base/values/quote.ts';
 import { keptItems, oneLine, shortened } from '#base/values/text.ts';
 import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
+import { unbuiltId } from '#consensus/tasks/goal/verdict.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -24,10 +25,7 @@ export function droppedWork(tasks: readonly TaskRecord[]): readonly string[] {
   ];
 }
 
-/**
- * An unmet verdict for each reported part. Unlike a defect, it needs no evidence, because there is nothing to run. Its id has
- * a space, which that of a plan's criterion cannot have.
- */
+/** An unmet verdict for each reported part. Unlike a defect, it needs no evidence, because there is nothing to run. */
 export function unbuiltVerdicts(
   findings: readonly { readonly summary: string; readonly evidence?: string | null | undefined }[],
 ): readonly CriterionVerdict[] {
@@ -38,7 +36,7 @@ export function unbuiltVerdicts(
     rest.map(([summary]) => summary).join('\n'),
   ]);
   return kept.map(([summary, evidence], at) => ({
-    id: `unbuilt ${at + 1}`,
+    id: unbuiltId(at),
     text: shortened(summary, MAX_LINE_CHARS),
     status: 'unmet',
     evidence: shortened(evidence, MAX_STATEMENT_CHARS),

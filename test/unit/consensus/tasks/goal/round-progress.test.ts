@@ -80,6 +80,26 @@ test.each(['met', 'unmet'])('a repair of defects stays only if every area passes
   expect(log.testers.map(({ abandoned = false }) => abandoned)).toEqual(Array(3).fill(isAbandoned));
 });
 
+test('the unbuilt parts of all testers count once each, with their own ids', () => {
+  const log = new AreaLog();
+  const lacking = (...texts: string[]) => ({
+    criteria: texts.map((text, at) => ({
+      id: `unbuilt ${at + 1}`,
+      text,
+      status: 'unmet',
+      evidence: '',
+      isUnbuilt: true,
+    })),
+  });
+  log.report('x', 'unmet', lacking('Export'));
+  log.report('y', 'unmet', lacking('Import', 'Export'));
+  log.report('z');
+  expect(log.goal?.criteria.slice(5).map(({ id, text }) => `${id}: ${text}`)).toEqual([
+    'unbuilt 1: Export',
+    'unbuilt 2: Import',
+  ]);
+});
+
 test('a tester that fails or is lost is repeated alone', () => {
   const log = new AreaLog();
   log.report('x');
