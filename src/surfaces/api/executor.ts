@@ -1,5 +1,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { planContextIn } from '#consensus/tasks/task/planned.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { withMarkers } from '#definitions/agents/report-requests.ts';
 import { type Execution, type Executor, SUSPENDED } from '#work/executors/port.ts';
@@ -59,20 +60,13 @@ function executorOf(work: Work): Executor {
 
 function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   const { attempt, fence, instanceId, notes, prompt, run, swarm, taskId, title } = execution;
-  const { assumptions, criteria, cwd, dependencies, followUp, goal, objections, otherTasks, worktree: own } = execution;
+  const { cwd, followUp, worktree: own } = execution;
   const note = (text: string): Promise<void> => {
     execution.onActivity?.({ type: 'progress' });
     return swarm.note(text);
   };
   const extras = present({
-    goal,
-    specification: execution.specification,
-    criteria,
-    assumptions,
-    otherTasks,
-    objections,
-    dependencies,
-    baseMessages: execution.baseMessages,
+    ...planContextIn(execution),
     followUp: followUp && withMarkers(followUp),
     worktree: own && { path: own.root ?? cwd, verify: own.verify, ...(own.root !== undefined && { cwd }) },
   });

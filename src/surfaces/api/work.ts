@@ -7,6 +7,7 @@ import { shortened } from '#base/values/text.ts';
 import type { FailCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
+import { planContextIn } from '#consensus/tasks/task/planned.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
@@ -214,19 +215,8 @@ async function record(worker: Worker, claim: ClaimedTask, end: WorkEnd, lost: Ab
 
 function assignmentOf(claim: ClaimedTask, worker: Worker): Omit<Assignment, 'signal'> {
   const { fence, task, taskId } = claim;
-  const { assumptions, attempts: attempt, criteria, dependencies, goal, notes, otherTasks, prompt, run, title } = task;
-  const { objections, specification } = task;
-  const plan = present({
-    goal,
-    specification,
-    criteria,
-    assumptions,
-    otherTasks,
-    dependencies,
-    baseMessages: task.baseMessages,
-    objections,
-  });
-  const asked = { title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan };
+  const { attempts: attempt, notes, prompt, run, title } = task;
+  const asked = { title, prompt: prompt ?? undefined, run: run ?? undefined, ...planContextIn(task) };
   const note = (text: string): Promise<void> => worker.note(claim, text);
   return { taskId, ...asked, worker: worker.name, fence, attempt, notes, note };
 }

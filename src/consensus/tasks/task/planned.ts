@@ -1,4 +1,5 @@
 import type { BareId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import type { Objection } from './evidence.ts';
 
 /** The plan around a task, as its agent receives it. Contains text by others. */
@@ -19,6 +20,12 @@ export interface PlanContext {
   readonly baseMessages?: readonly ResultMessage[];
   /** For a task that the planner has written during the run, the objections that bind it. Absent if there are none. */
   readonly objections?: readonly (Objection & { readonly task: BareId })[];
+}
+
+/** The plan around a task, without the other fields of `task`. */
+export function planContextIn(task: PlanContext): PlanContext {
+  const { assumptions, baseMessages, criteria, dependencies, goal, objections, otherTasks, specification } = task;
+  return present({ goal, specification, criteria, assumptions, otherTasks, dependencies, baseMessages, objections });
 }
 
 interface DependencySummary {

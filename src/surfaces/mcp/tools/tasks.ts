@@ -5,6 +5,7 @@ import { lastPlainLine } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { asData } from '#base/values/text.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import { planContextIn } from '#consensus/tasks/task/planned.ts';
 import { TASK_STATES, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { withVersion } from '#consensus/tasks/task/version.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
@@ -244,32 +245,17 @@ function workOf(task: TaskDetail, fence: number) {
     attempt: attempts,
     notes: shownNotes,
     timeoutMs,
-    ...present({
-      agentName: task.agentName,
-      goal: task.goal,
-      specification: task.specification,
-      dependencies: task.dependencies,
-      baseMessages: task.baseMessages,
-    }),
+    ...present({ agentName: task.agentName }),
+    ...planContextIn(task),
   };
 }
 
 /** The task was written by others, so it is marked as data. */
 function textOf(task: TaskDetail, fence: number): string {
-  const { assumptions, attempts, criteria, dependencies, goal, id, notes, otherTasks, prompt, run, title } = task;
+  const { attempts, id, notes, prompt, run, title } = task;
   const authored = notes.map(({ agent, text }) => ({ by: agent, text }));
   const shown = authored.length === 0 ? undefined : authored;
-  const plan = {
-    agentName: task.agentName,
-    goal,
-    specification: task.specification,
-    criteria,
-    assumptions,
-    otherTasks,
-    dependencies,
-    baseMessages: task.baseMessages,
-    objections: task.objections,
-  };
+  const plan = { agentName: task.agentName, ...planContextIn(task) };
   const work = present({ title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan, notes: shown });
   return `claimed ${id} with fence ${fence}, attempt ${attempts}. ${WHEN_FINISHED} Task: ${asData(work)}`;
 }
