@@ -55,6 +55,10 @@ const initializedSchema = z.object({
   agentCapabilities: z
     .object({
       loadSession: z.boolean().catch(false),
+      auth: z
+        .object({ status: z.object({}) })
+        .optional()
+        .catch(undefined),
       sessionCapabilities: z
         .object({ resume: z.object({}) })
         .optional()
@@ -102,6 +106,7 @@ export class AcpDialogue implements Transcript, Dialogue {
   #active: string | undefined;
   #isReplaying = false;
   #isInterrupted = false;
+  #hasLoginStatus = false;
   #logins: readonly string[] = [];
   readonly #tokens: Tokens[] = [];
   sessionId: string | undefined;
@@ -203,7 +208,14 @@ export class AcpDialogue implements Transcript, Dialogue {
     await this.#configure(opened);
     if (resume !== undefined) this.sessionId = opened.sessionId;
     const { prompt } = this.#options;
-    return prompt === undefined ? { kind: 'done', answer: '' } : this.#work(opened.sessionId, prompt);
+    return prompt === undefined ? this.#checkLogin() : this.#work(opened.sessionId, prompt);
+  }
+
+  /** Asks whether the agent is logged in, if it can tell. Some open a session without a login. */
+  async #checkLogin(): Promise<ClientEnd> {
+    const status = this.#hasLoginStatus ? await this.#request('auth/status', {}) : undefined;
+    if (Object(status).state !== 'unauthenticated') return { kind: 'done', answer: '' };
+    return { kind: 'failed', reason: 'a login is required', ...FAILED.API_KEY };
   }
 
   /** Sends the prompt, and continues each turn that a new denial has cut short. */
@@ -266,6 +278,7 @@ export class AcpDialogue implements Transcript, Dialogue {
     const request = { protocolVersion: PROTOCOL_VERSION, clientCapabilities: { auth: { terminal: true } } };
     const answer = await this.#request('initialize', request).finally(stopTimer);
     const { agentCapabilities, authMethods } = initializedSchema.parse(answer);
+    this.#hasLoginStatus = agentCapabilities.auth !== undefined;
     this.#logins = authMethods.map(({ description, name }) => oneLine(description || name));
     if (agentCapabilities.sessionCapabilities !== undefined) return 'session/resume';
     return agentCapabilities.loadSession ? 'session/load' : undefined;

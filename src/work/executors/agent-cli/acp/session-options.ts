@@ -108,9 +108,8 @@ export function chooseMode(
 /** Whether a mode seems to forbid changes. One called `ask` either answers questions or asks for permission. */
 function isReadOnly({ description, name, value }: Option): boolean {
   if (/^read.?only\b|\bread.?only (?:mode|access|sandbox)/i.test(description)) return true;
-  return [value, name].some(
-    (one) => RESTRICTED_MODE.test(one) && !(/ask$/i.test(one) && ASKS.test(description) && !SKIPS.test(description)),
-  );
+  const asks = ASKS.test(description) && !SKIPS.test(description);
+  return [value, name].some((one) => RESTRICTED_MODE.test(one) && !(asks && /ask$/i.test(one)));
 }
 
 function wordsOf({ description, name, value }: Option): string {

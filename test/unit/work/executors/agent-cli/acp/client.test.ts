@@ -266,6 +266,17 @@ test("a missing login pauses the account, and names the agent's way to log in", 
   expect(withoutWorkerSteps(hold?.reason ?? '')).toMatch(/envFrom in raft-manager\.yaml$/);
 });
 
+test.each([
+  { state: 'unauthenticated', code: 'API_KEY' },
+  { state: 'unknown', code: undefined },
+])('a call without a prompt reads the login status $state', async ({ code, state }) => {
+  const answers = {
+    ...initialized({ agentCapabilities: { auth: { status: {} } } }),
+    'auth/status': { result: { state } },
+  };
+  expect((await setUp({ answers }).call({ prompt: undefined })).code).toBe(code);
+});
+
 test('usage is recorded, and a budget without it is rejected at the first answer and before later calls', async () => {
   const tokens = {
     result: { stopReason: 'end_turn', usage: { inputTokens: 100, outputTokens: 10, totalTokens: 110 } },
