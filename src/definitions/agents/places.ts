@@ -111,6 +111,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '84bc91e5b696bf9109f9ad212e7a212bdeb192258b32c76c43eaf86fd809a68e',
     '41bd4a32ff70b4aa3038c08f6c516e54a50b7eee0c47a129b908a12eb7e031ee',
     '93a26ec21c1a4138eda2c31e930d4d790d4b0a62f9b0fa461dd83eb92307e59e',
+    '2c6bb4f453b05a6cada7dee5001995ac50eb15c41215e640a269a830304a881f',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',
@@ -133,6 +134,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',
     '7110d53ccb22f3dc2b4a8cf411c5193a3a3987f7b868af460164f4f801277bb0',
     '13883721f56504753db218cf0f1a6f9fea36c4e85fbf3aede2fe3a0d394502c5',
+    '7f6dd41d4d60eed30703457f557cc42a27c0503a96a172ce7b19286614e16557',
   ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',
@@ -143,6 +145,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   'tester.md': [
     '7bd40c78328595af0241bd861bc2e1f8546c6503cd6d13e6f746c45e34344109',
     'fb3198455a7c82be0a9c606a81a76e7aee43e02e2279fd7973d726716b4afb15',
+    '4860f42bcfffbac405dfd71c69e9e993215af2412607f35e4f236b2cbcbccc77',
   ],
 };
 
