@@ -198,6 +198,7 @@ export class SharedRun {
 
   #onRun(change: Extract<TaskEvent, { readonly type: 'run' }>['change']): void {
     if (change === 'running') this.#onHost();
+    if (change === 'stopped') this.#user.onStopped();
     if (change === 'cancelled') this.#promises.onCancelled();
     if (change !== 'finished' && change !== 'cancelled') return;
     for (const machine of this.#lost) this.#after(this.#world.chance.integer(0, 3_000), () => this.#return(machine));

@@ -64,6 +64,17 @@ export class User {
     });
   }
 
+  /** A run is interrupted once its host and all machines that help it are dead. The user then has to resume it. */
+  onStopped(): void {
+    const { log, machines, world } = this.#options;
+    const [run] = log.machine.describeRuns(QUEUE);
+    const isHelping = ({ isUp, name }: Machine): boolean =>
+      isUp && (name !== INVITER || run?.sharing?.helpers === 'all');
+    if (run?.state !== 'interrupted' || machines.some((one) => one.host !== undefined || isHelping(one))) return;
+    world.note('user', 'interrupted without workers');
+    this.#insists = true;
+  }
+
   /** Ctrl-C in the terminal of the user's own host. */
   interrupt(): void {
     if (!this.#process?.isAlive || !this.machine.isAwake) return;
