@@ -81,8 +81,9 @@ export async function planLaterRun(
   await checkStrict(specs, { environment, repository: worktrees?.repository });
   const key = newRunKey();
   const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: new Date().toISOString() };
-  const [attachments] = resultComments(await readResultMessages(context, run), EARLIER_MESSAGES);
-  return { key, ...present({ attachments }), changed: [], settings: { ...rest, roster } };
+  const messagesFrom = [...new Set([...(rest.messagesFrom ?? []), ...(await continuedRuns(context, run)), run.id])];
+  const [attachments] = resultComments(await readResultMessages(context, messagesFrom), EARLIER_MESSAGES);
+  return { key, ...present({ attachments }), changed: [], settings: { ...rest, messagesFrom, roster } };
 }
 
 type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;

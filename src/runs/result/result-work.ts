@@ -64,10 +64,13 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   return { goal, tasks: markReverted(tasks), verify: [...verify] };
 }
 
-/** The messages of users that have shaped the result of `run`, including the runs that it continues. Oldest first. */
-export async function readResultMessages(context: ReadContext, run: RunJson): Promise<readonly ResultMessage[]> {
+/** The messages of users that have shaped the results of the runs with these ids. Oldest first. */
+export async function readResultMessages(
+  context: ReadContext,
+  ids: readonly string[],
+): Promise<readonly ResultMessage[]> {
   const messages: ResultMessage[] = [];
-  for (const entry of await entriesOf(context, [...(await continuedRuns(context, run)), run.id]))
+  for (const entry of await entriesOf(context, ids))
     messages.unshift(...resultMessages(markReverted(await entry.log.tasks(entry.run.id), entry.run.reverted?.tasks)));
   return messages;
 }

@@ -107,7 +107,7 @@ test('a decision on an outdated version resumes nothing, and its task returns to
   await expect(handle.drop('fails', { version })).rejects.toMatchObject({ code: 'STALE_VERSION' });
 });
 
-test('an answer reaches a dependent task, and a follow-up after the end of the run', async () => {
+test('an answer reaches a dependent task, a follow-up after the end of the run, and its follow-up', async () => {
   const project = await HostedProject.open();
   project.work.set('asks', ASKS);
   await project.run(project.writePlan({ tasks: [task('asks'), task('later', 'asks')] }));
@@ -118,10 +118,12 @@ test('an answer reaches a dependent task, and a follow-up after the end of the r
   };
   project.work.delete('asks');
   project.work.set('later', async ({ baseMessages }) => record(baseMessages));
-  project.work.set('later-follow-up', async ({ prompt }) => record(prompt));
   await decideTask(await project.services.task('asks'), { choice: 'answer', text: 'Make it 50.' }, 'ann');
   await project.idle();
-  await addFollowUp(project.services, { task: 'later', text: 'Again.' });
-  await project.idle();
-  expect(received).toMatchObject([[{ task: 'asks', text: 'Make it 50.' }], expect.stringContaining('Make it 50.')]);
+  project.otherwise = async ({ prompt }) => record(prompt?.match(/Make it 50/g));
+  for (const id of ['later', 'later-follow-up']) {
+    await addFollowUp(project.services, { task: id, text: 'Again.' });
+    await project.idle();
+  }
+  expect(received).toMatchObject([[{ task: 'asks', text: 'Make it 50.' }], ['Make it 50'], ['Make it 50']]);
 });
