@@ -239,7 +239,7 @@ function giveUp(state: HostState, { error: cause, held, isCheckoutGone }: In<'ab
   const error = isCheckoutGone && isCode(cause, 'ENOENT') ? asSwarmError(cause, 'BAD_INPUT') : cause;
   const isResumable =
     (reason !== undefined && (hasKind(error, 'unavailable') || hasCode(error, 'STOPPED'))) ||
-    hasCode(error, 'NO_QUORUM', 'DISK_FULL') ||
+    hasCode(error, 'NO_QUORUM', 'DISK_FULL', 'STALE_VERSION') ||
     (isCheckoutGone && hasCode(error, 'BAD_INPUT'));
   if (!isResumable) return shutDown(state, { kind: 'error', error });
   const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;

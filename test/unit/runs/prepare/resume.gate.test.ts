@@ -82,6 +82,18 @@ test('a run that is running, finished, cancelled or unknown is refused', async (
   await expect(resume()).rejects.toMatchObject(errorWith('BAD_INPUT', 'no unfinished run'));
 });
 
+test('after a decision that is outdated when its host starts, the printed resume continues with the others', async () => {
+  const project = await HostedProject.open();
+  project.work.set('a', FAILS).set('b', FAILS);
+  const { run } = await project.run(project.writePlan({ tasks: [task('a'), task('b')] }));
+  const decisions = new Map(Object.entries({ a: { choice: 'drop', version: 1 }, b: { choice: 'drop' } } as const));
+  const refusal = errorWith('STALE_VERSION', `"raft-manager runs resume ${run.id}"`);
+  const stopped = await project.services.run(run.id);
+  await expect(stopped.resume({ by: 'ann', decisions })).rejects.toMatchObject(refusal);
+  project.work.clear();
+  expect(statesOf(await project.resume())).toEqual({ run: 'finished', a: 'completed', b: 'cancelled' });
+});
+
 test('without a name, the latest stopped run is meant, or that of the task file', async () => {
   const project = await HostedProject.open();
   project.work.set('a', FAILS);
