@@ -1,6 +1,7 @@
 import Anthropic from '@anthropic-ai/sdk';
 import type { Message } from '@anthropic-ai/sdk/resources/messages';
 import { messageOf } from '#base/errors/errors.ts';
+import { unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import { requestFailureOf } from '#base/time/service-retry.ts';
 import { clip } from '#base/values/text.ts';
 import { classify, classifyFinish, type FailureReport } from '../failure-table.ts';
@@ -54,7 +55,7 @@ export function outOfBudget(exhausted: string): Failure {
 }
 
 /** The failure for a cost budget that cannot be enforced because the model has no known price. */
-export function withoutPrice(model: string, scope: 'task' | 'swarm'): Failure {
-  const reason = `cannot enforce the ${scope}'s cost budget: no price is known for model ${model}; use a token budget or another model`;
+export function withoutPrice(model: string, remedy: string): Failure {
+  const reason = `${unenforcedBudgetReason('cost')}: no price is known for model ${model}; ${remedy} and use a token budget, or use another model`;
   return { code: 'UNKNOWN_PRICE', next: 'park', reason };
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { budgetRemedy } from '#base/errors/reasons.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { costOf, hasPrice, modelOf, thinksAdaptively } from '#work/executors/anthropic-api/models.ts';
 import type { Execution } from '#work/executors/port.ts';
@@ -201,19 +202,22 @@ describe('a budget', () => {
     {
       why: 'of the task',
       changed: { budget: { maxCostMicros: 1_000_000, spent: NO_USAGE } },
-      reason: "cannot enforce the task's cost budget: no price is known for model some-gateway/model",
+      reason: 'remove `maxCostUsd` from the task',
     },
     {
       why: 'of the swarm',
       changed: { swarmBudget: { maxCostMicros: 1_000_000 } },
-      reason: "cannot enforce the swarm's cost budget: no price is known for model some-gateway/model",
+      reason: budgetRemedy(undefined),
     },
+    { why: 'of a run', changed: { swarmBudget: { maxCostMicros: 1, runId: 'r' } }, reason: budgetRemedy('r') },
   ])('in money $why is refused for an unknown price', async ({ changed, reason }) => {
     const garden = await openGarden([]);
     expect(await garden.work({ ...changed, model: 'some-gateway/model' })).toMatchObject({
       code: 'UNKNOWN_PRICE',
       next: 'park',
-      reason: expect.stringContaining(reason),
+      reason: expect.stringContaining(
+        `cannot enforce the cost budget: no price is known for model some-gateway/model; ${reason}`,
+      ),
     });
     expect(garden.api.requests).toEqual([]);
   });
