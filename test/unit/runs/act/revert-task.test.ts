@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { checkRevertible, dependentsOf, revertSpec } from '#runs/act/revert-task.ts';
 
@@ -58,4 +59,17 @@ test('dependents are found through other tasks, once each', () => {
     merged('g', { dependsOn: ['f'] }),
   ];
   expect(dependentsOf('a', tasks).map(({ id }) => id)).toEqual(['d', 'b', 'g']);
+});
+
+const DEPENDENT = merged('b', { dependsOn: ['a'] });
+const UNDO = merged('undo', { source: revertSourceOf(DEPENDENT) });
+const RESTORE = merged('restore', { source: revertSourceOf(UNDO) });
+
+test.each<{ why: string; later: readonly TaskJson[]; listed: readonly string[] }>([
+  { why: 'is merged', later: [UNDO], listed: [] },
+  { why: 'has failed', later: [{ ...UNDO, state: 'failed', merged: false }], listed: ['b'] },
+  { why: 'is reverted', later: [UNDO, RESTORE], listed: ['b'] },
+  { why: 'is reverted and repeated', later: [UNDO, RESTORE, { ...UNDO, id: 'undo-2' }], listed: [] },
+])('a dependent whose revert $why: $listed', ({ later, listed }) => {
+  expect(dependentsOf('a', markReverted([DEPENDENT, ...later])).map(({ id }) => id)).toEqual(listed);
 });

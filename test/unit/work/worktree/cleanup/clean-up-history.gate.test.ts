@@ -27,7 +27,7 @@ test.each(HISTORIES)('tells a merged task from one that started at its commit: %
   expect(await listWorktrees(top)).toMatchObject(listed(true));
 });
 
-test('a task that has withdrawn its change has no work, also after the result has moved', async () => {
+test('a task that has withdrawn its change has no work, also after the result has moved or landed, until it commits more', async () => {
   const repository = await startedRun({ 'a.txt': 'old' });
   const worktree = await openWorktree(repository.place, 'duplicate');
   worktree.release();
@@ -40,6 +40,10 @@ test('a task that has withdrawn its change has no work, also after the result ha
   repository.commit({ 'user.txt': '' });
   restack(repository);
   expect(await state()).toBe('unchanged');
+  repository.git('merge', '--quiet', RESULT);
+  expect(await state()).toBe('unchanged');
+  commitIn(repository, worktree.path, { 'more.txt': '' });
+  expect(await state()).toBe('unmerged');
 });
 
 test('branches that a restack has left behind are judged by their work', async () => {
