@@ -13,6 +13,7 @@ import { ruleOutOutage, setupKeyOf } from '../../merge-queue/setup-outage.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
 import { whyNoDirectory } from '../../worktree/files/directory.ts';
 import { daemonMark, endAbandonedDaemons, endDaemons } from '../../worktree/isolation/daemons.ts';
+import { saveInstructions } from '../../worktree/open/kept-instructions.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
 import { resetReviewCheckout } from '../../worktree/open/review-checkout.ts';
 import { fetchCommits } from '../../worktree/result/result-branch.ts';
@@ -97,8 +98,8 @@ export class RoleCheckout {
   }
 
   async #setUp(): Promise<FailedAttempt | undefined> {
-    const { commit, host, lease, task } = this.#request;
-    const { directory, setup } = task.worktree;
+    const { commit, host, lease, task, trusted } = this.#request;
+    const { base, directory, setup } = task.worktree;
     await this.#reset();
     const missing = await whyNoDirectory(this.worktree, directory);
     if (missing !== undefined) return { kind: 'failed', next: 'final', code: 'BAD_INPUT', reason: missing };
@@ -119,8 +120,11 @@ export class RoleCheckout {
     };
     const outcome = await ruleOutOutage(this.worktree, check, async (round): Promise<CheckOutcome> => {
       if (round === 'repeated') await this.#reset();
+      const restoreInstructions = await saveInstructions(this.worktree, { base, trusted });
       const failure = await checkSetup(this.worktree, setup, check);
-      return failure === undefined ? { kind: 'passed', output: '' } : { kind: 'failed', failure };
+      if (failure !== undefined) return { kind: 'failed', failure };
+      await restoreInstructions();
+      return { kind: 'passed', output: '' };
     });
     if (outcome.kind !== 'failed') return undefined;
     const variables = { user: host.environment, check: check.environment };

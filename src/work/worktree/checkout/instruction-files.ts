@@ -50,6 +50,23 @@ export function importedPath({ importer, written }: Record<'importer' | 'written
   return /^[/~]/.test(written) || path.startsWith('../') ? undefined : path;
 }
 
+/** The `files`, the targets of their links, and the paths that they import, at any depth, if `isFollowed` accepts them. */
+export function withImports(
+  top: string,
+  files: readonly string[],
+  isFollowed: (path: string) => boolean,
+): ReadonlySet<string> {
+  const found = new Set(files);
+  for (const importer of found) {
+    found.add(realPathIn(top, importer));
+    for (const [, written = ''] of readSettings(join(top, importer))?.toString().matchAll(IMPORT) ?? []) {
+      const path = importedPath({ importer, written });
+      if (path !== undefined && isFollowed(path)) found.add(path);
+    }
+  }
+  return found;
+}
+
 /** `path` without symbolic links. It starts with `../` if one of them leaves the checkout. */
 export function realPathIn(top: string, path: string): string {
   return relative(canonical(top), canonical(join(top, path)));

@@ -7,14 +7,7 @@ import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import type { Worktree } from '../../git/place.ts';
 import { canonical, entriesIn, pathsBelow, readSettings } from '../../sandbox/paths.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';
-import {
-  CLIENT_DIRECTORY,
-  IMPORT,
-  importedPath,
-  instructionNames,
-  isAtOrBelow,
-  realPathIn,
-} from './instruction-files.ts';
+import { CLIENT_DIRECTORY, instructionNames, isAtOrBelow, withImports } from './instruction-files.ts';
 
 /** The user's private instructions for Claude Code, which count as ignored. */
 export const LOCAL_INSTRUCTIONS = 'CLAUDE.local.md';
@@ -43,14 +36,8 @@ export async function findLocalInstructions(
     )
     .filter(isSetup)
     .flatMap((path) => pathsBelow(join(checkout, path)).map((one) => relative(checkout, one)));
-  const loaded = new Set([...setup, ...(await list('--', '*.md'))].filter(isLoaded));
-  for (const importer of loaded) {
-    loaded.add(realPathIn(checkout, importer));
-    for (const [, written = ''] of readSettings(join(checkout, importer))?.toString().matchAll(IMPORT) ?? []) {
-      const path = importedPath({ importer, written });
-      if (path !== undefined && DOCUMENT.test(path)) loaded.add(path);
-    }
-  }
+  const roots = [...setup, ...(await list('--', '*.md'))].filter(isLoaded);
+  const loaded = withImports(checkout, roots, (path) => DOCUMENT.test(path));
   const documents = [...loaded].filter((path) => DOCUMENT.test(path) && ignored.some((one) => isAtOrBelow(path, one)));
   return [...new Set([...setup, ...documents])].filter(
     (path) => !isDependencyPath(path) && existsSync(join(checkout, path)),

@@ -31,7 +31,12 @@ function shell({ cwd, environment: env, history }: Execution, command: string): 
 
 test("the tester gets the result after setup, with the user's instructions and the concerns, and leaves nothing", async () => {
   const files = { 'a.txt': 'a\n', 'CLAUDE.md': 'user\n', '.gitignore': 'built\nbin\n' };
-  const swarm = swarmWith({ files, setup: 'cp a.txt built', preHook: 'test $TASK_ID = code', denied: 'Bash(rm *)' });
+  const swarm = swarmWith({
+    files,
+    setup: 'cp a.txt built; echo setup >>CLAUDE.md',
+    preHook: 'test $TASK_ID = code',
+    denied: 'Bash(rm *)',
+  });
   await swarm.work({
     code(call) {
       shell(call, 'echo b >a.txt; echo task >CLAUDE.md');

@@ -1,7 +1,9 @@
 import { existsSync, realpathSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { screenCommit } from '#work/checks/held/screen.ts';
 import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
+import { saveInstructions } from '#work/worktree/open/kept-instructions.ts';
 import { withReviewCheckout } from '#work/worktree/open/review-checkout.ts';
 import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
 import { bash, openTask } from '../../../../support/worktree/isolation.ts';
@@ -81,6 +83,19 @@ test.each(['.gitignore', '.git/info/exclude'])(
   },
 );
 
+test.each(['true', 'git add --force . && git commit -qm all'])(
+  'edited copies stay out of the history if a task empties .gitignore and runs `%s`',
+  async (script) => {
+    const repository = await startedRun({ '.gitignore': 'AGENTS.md\n.claude\n' });
+    write(repository.top, { 'AGENTS.md': 'private', '.claude/rules/a.md': 'private' });
+    const { path, worktree } = await openTask(repository);
+    bash(path, `: >.gitignore; echo more >>AGENTS.md; ${script}`);
+    const base = repository.git('rev-parse', 'HEAD');
+    const { commit } = await screenCommit(worktree, { base, commit: await committed(worktree), start: base });
+    expect(repository.git('log', '--format=', '--name-only', `HEAD..${commit}`)).toBe('.gitignore');
+  },
+);
+
 /** The text of a file with its imports in place, as a client loads it. */
 function loaded(file: string): string {
   if (!existsSync(file)) return '';
@@ -127,5 +142,28 @@ test.each([
       'new',
       restored,
     ]);
+  });
+});
+
+test.each([
+  { why: 'edits', setup: 'echo task | tee CLAUDE.md d/a.md .claude/settings.json' },
+  { why: 'new files', setup: 'echo task | tee d/AGENTS.md .mcp.json .claude/settings.local.json rules/b.md' },
+  { why: 'links', setup: 'mv .claude e; ln -s e .claude; rm -r d; ln -s e d; ln -sf built CLAUDE.md' },
+  { why: 'deletions', setup: 'rm -r .claude d CLAUDE.md' },
+  { why: 'read-only directories', setup: 'mkdir .codex; echo task >.codex/config.toml; chmod 500 .codex' },
+])('setup keeps its output, and cannot instruct the tester through $why', async ({ setup }) => {
+  const files = { 'AGENTS.md': '@d/a.md @built', 'd/a.md': 'user', 'rules/a.md': '', '.claude/settings.json': '{}' };
+  const repository = await startedRun(files);
+  bash(repository.top, 'ln -s AGENTS.md CLAUDE.md; ln -s ../rules .claude/rules; git add .; git commit -qm links');
+  const base = repository.git('rev-parse', 'HEAD');
+  const request = { base, commit: base, trusted: [], signal: new AbortController().signal };
+  await withReviewCheckout(repository.place, request, async ({ checkout, checkout: { path } }) => {
+    const restore = await saveInstructions(checkout, request);
+    bash(path, `echo task | tee built .env; ${setup}`);
+    await restore();
+    expect([loaded(join(path, 'CLAUDE.md')).trim(), read(path, '.claude/settings.json')]).toEqual(['user', '{}']);
+    expect(repository.git('-C', path, 'grep', '--untracked', '--no-exclude-standard', '-l', 'task')).toBe(
+      '.env\nbuilt',
+    );
   });
 });
