@@ -169,6 +169,7 @@ export class Updates {
   #addText(chunk: string, messageId: string | undefined): void {
     if (chunk === '') return;
     if (this.#isBetweenTurns) this.#startTurn();
+    if (messageId !== this.#messageId) this.#flush();
     const text = messageId === this.#messageId ? chunk : `\n\n${chunk}`;
     this.#messageId = messageId;
     this.#message.add(text);

@@ -6,7 +6,9 @@ import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
 import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { endingOf } from '#work/executors/agent-result.ts';
 import { EarlierMessages } from '#work/executors/earlier-messages.ts';
+import { text as said, says, use, wants } from '../../../../support/anthropic-api/script.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
+import { openGarden } from '../anthropic-api/garden.ts';
 import { setUpClient } from './setup.ts';
 
 const TOOL = 'a tool call';
@@ -101,4 +103,9 @@ test.each([
 ])('$client.title keeps a block that a remark follows', async ({ client, lines }) => {
   const { execute } = setUpClient(client, [{ lines }], { RAFT_MANAGER_STEERING: 'off' });
   expect(await execute()).toMatchObject({ ...STOPPED, doubt: 'continued' });
+});
+
+test('the Messages API executor keeps a block that a remark follows', async () => {
+  const garden = await openGarden([wants(said(BLOCKED), use('Glob', { pattern: '*' })), says(REMARK)]);
+  expect(await garden.work()).toMatchObject({ ...STOPPED, doubt: 'continued' });
 });

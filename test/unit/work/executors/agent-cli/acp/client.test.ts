@@ -390,3 +390,15 @@ test.each([
 test('a command line has no placeholder for the prompt or the session', () => {
   expect(() => acpClient('acp: agent {session}')).toThrow('expected one of {folder}, {model}');
 });
+
+const message = (messageId: string, text: string): AcpStep => ({
+  update: { sessionUpdate: 'agent_message_chunk', messageId, content: { type: 'text', text } },
+});
+
+test.each([
+  { why: 'a tool call and a remark', later: [edit('a'), { say: 'Noted.' }] },
+  { why: 'another message', later: [message('2', 'Noted.\n\nDONE')] },
+])('a later turn does not erase a block: $why', async ({ later }) => {
+  const agent = setUp({ turns: [[message('1', 'Half.\n\nBLOCKED: no key'), ...later]] });
+  expect(await agent.call()).toMatchObject({ result: { status: 'blocked', summary: 'no key' }, doubt: 'continued' });
+});
