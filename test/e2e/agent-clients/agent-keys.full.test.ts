@@ -195,6 +195,13 @@ test.each<Scene & { why: string; seen: object }>([
     seen: { heard: ['oakoak'] },
   },
   {
+    why: 'disallowed-tools, preloaded',
+    keys: { skills: ['rules'] },
+    committed: { '.claude/skills/rules/SKILL.md': skill('MARK-oak', 'disallowed-tools: Write\n') },
+    calls: [write('free')],
+    seen: { heard: ['oak'], written: ['free'] },
+  },
+  {
     why: 'mcpServers',
     keys: { mcpServers: SHED },
     files: { 'server.cjs': SERVER },
@@ -356,6 +363,17 @@ test.each<Scene & { why: string; seen: object }>([
     committed: { '.claude/skills/a/SKILL.md': skill('Go.', 'allowed-tools: Bash\n') },
     calls: [['Skill', { skill: 'a' }], TOUCH],
     seen: { written: [] },
+  },
+  {
+    why: 'a skill that is not listed, or has disallowed-tools,',
+    keys: { tools: 'Skill(a), Skill(c)' },
+    committed: {
+      '.claude/skills/a/SKILL.md': skill('MARK-oak'),
+      '.claude/commands/b.md': skill('MARK-unlisted'),
+      '.claude/skills/c/SKILL.md': skill('MARK-narrow', 'disallowed-tools: Write\n'),
+    },
+    calls: ['a', 'b', 'c'].map((name) => ['Skill', { skill: name }]),
+    seen: { heard: ['oak'] },
   },
   {
     why: 'a denied skill',

@@ -202,7 +202,9 @@ test.each(SOURCES)(
         cwd: top,
       }).ended;
       expect(exitCode, stderr).toBe(0);
-      expect(stderr.match(/only the text of these skills|does not get these MCP servers/g)).toHaveLength(2);
+      expect(
+        stderr.match(/only the text of these skills|does not get these MCP servers|these subagents/g),
+      ).toHaveLength(3);
       expect(stderr.includes('worktrees lack these MCP servers')).toBe(chosen === 'ignored');
     });
     const alone = await marksOf(() =>

@@ -1,19 +1,21 @@
 /** Names the parts of the user's setup of Claude Code that the agent of a task does not get. */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { runGit } from '#base/shell/git.ts';
 import { clip } from '#base/values/text.ts';
 import { quoted } from '#base/values/words.ts';
 import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { allowsServer, serverOf, serverRules } from '../../restrictions.ts';
+import { RELEASED_AGENTS, standardPlaces } from '#definitions/agents/places.ts';
+import { pathsBelow } from '../../../sandbox/paths.ts';
+import { allowsServer, covers, serverOf, serverRules, toolOf } from '../../restrictions.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
 import { scriptPlace } from './checkout-scripts.ts';
-import { OWN_PLUGIN, pluginServers } from './plugins.ts';
+import { OWN_PLUGIN, pluginPlaces, pluginServers } from './plugins.ts';
 import { readSettingsLayers, whyNoHooks } from './settings.ts';
 import { findSkills } from './skill-files.ts';
-import { hasSkillTool } from './skill-hook.ts';
-import { activeKeys, hasCommands, preloadSkills, whyUnavailable } from './skills.ts';
+import { hasSkillTool, limitOf, type SkillLimit } from './skill-hook.ts';
+import { preloadSkills, whyUnavailable } from './skills.ts';
 
 /** Matches the skills that `init` installs. They are for the user's session. */
 const OWN_SKILL = /^swarm-(?:run|status)$/;
@@ -30,24 +32,31 @@ export async function setupNotices(
   const place = scriptPlace(directory, environment);
   const layers = await readSettingsLayers(directory, environment);
   const sources = { ...place, agent, environment, layers, skills: await findSkills(place.directories, environment) };
-  const offered = sources.skills.filter(
-    (skill) => !OWN_SKILL.test(skill.names[0] ?? '') && !whyUnavailable(skill, sources),
-  );
-  const noHooks = whyNoHooks(environment, layers);
-  const limited = offered.filter((skill) => activeKeys(skill).length > 0 || (noHooks && hasCommands(skill)));
-  const limit = noHooks
-    ? `${noHooks} turns off hooks, without which tasks cannot load these skills`
-    : 'tasks get only the text of these skills, without their allowed-tools, hooks or subagent';
-  const [skills, fate] = hasSkillTool(agent)
-    ? [limited, limit]
-    : [offered, `the agent ${agent.name} lacks the tool Skill, so it is not offered these skills`];
+  const offered = sources.skills
+    .filter((skill) => !OWN_SKILL.test(skill.names[0] ?? '') && !whyUnavailable(skill, sources))
+    .flatMap(({ names }) => names.slice(0, 1));
+  const limits: Record<SkillLimit, string> = {
+    text: 'tasks get only the text of these skills, without their allowed-tools, hooks, subagent or command output',
+    restricting: 'tasks cannot load these skills, because their disallowed-tools would not apply',
+    unlisted: `the agent ${agent.name} cannot load these skills, which its tools do not list`,
+    hookless: `${whyNoHooks(environment, layers)} turns off hooks, without which tasks cannot load these skills`,
+  };
+  const aboutSkills = hasSkillTool(agent)
+    ? Object.entries(limits).flatMap(([limit, text]) =>
+        listing(
+          text,
+          offered.filter((name) => limitOf(name, sources) === limit),
+        ),
+      )
+    : listing(`the agent ${agent.name} lacks the tool Skill, so it is not offered these skills`, offered);
   const allowed = agent.tools.allowed?.concat(serverRules(agent)).map((rule) => `mcp__${serverOf(rule)}`);
   const servers = await serversOf(place.directories, environment);
   return [
     ...preloadSkills(clientValue(agent, 'skills') ?? [], sources).notices,
+    ...aboutSkills,
     ...listing(
-      fate,
-      skills.flatMap(({ names }) => names.slice(0, 1)),
+      `the agent ${agent.name} cannot start these subagents`,
+      await lostSubagents(agent, directory, environment),
     ),
     ...listing(
       `the agent ${agent.name} does not get these MCP servers, unless an agent file of yours names them in mcpServers`,
@@ -72,6 +81,21 @@ export async function untrackedServerNotices(directory: string): Promise<readonl
 function listing(statement: string, names: readonly string[]): readonly string[] {
   const list = [...new Set(names)].map((name) => quoted(name)).join(', ');
   return list === '' ? [] : [`${statement}: ${clip(list, MAX_LIST_CHARS)}`];
+}
+
+/** The names of the user's agent files, if `agent` is a packaged one that cannot start subagents. */
+async function lostSubagents(
+  { source, tools }: AgentDefinition,
+  project: string,
+  environment: Environment,
+): Promise<readonly string[]> {
+  const isPackaged = (file: string): boolean => basename(file) in RELEASED_AGENTS;
+  if (!isPackaged(source.path) || covers(tools.allowed?.map(toolOf) ?? ['*'], 'Agent', 'Task')) return [];
+  const { CLAUDE_CONFIG_DIR: config, CLAUDE_CODE_MANAGED_SETTINGS_PATH: managed } = environment;
+  return standardPlaces({ config, home: homeOf(environment), managed, project })
+    .concat(await pluginPlaces(project, environment))
+    .flatMap(({ path }) => pathsBelow(path))
+    .flatMap((file) => (file.endsWith('.md') && !isPackaged(file) ? basename(file, '.md') : []));
 }
 
 /** The names of the MCP servers of the user, the project and the plugins. */

@@ -10,7 +10,24 @@ import { strings, table } from '../settings-files.ts';
 import type { Settings } from './parent-settings.ts';
 import { whyNoHooks } from './settings.ts';
 import { skillNamed } from './skill-files.ts';
-import { activeKeys, hasCommands, type SkillSources, skillText, whyUnavailable } from './skills.ts';
+import {
+  activeKeys,
+  hasCommands,
+  matchesSkill,
+  removesTools,
+  type SkillSources,
+  skillText,
+  whyUnavailable,
+} from './skills.ts';
+
+/**
+ * What keeps a task from using a skill as usual. All but `text` refuse it.
+ * - `text`: the hook answers with its text.
+ * - `restricting`: it has `disallowed-tools`, for which the client wants an approval, and which its text would lack.
+ * - `unlisted`: the agent's `tools` name only other skills.
+ * - `hookless`: it needs the hook, and hooks are turned off.
+ */
+export type SkillLimit = 'text' | 'restricting' | 'unlisted' | 'hookless';
 
 const ANSWERS_FILE = 'skills.json';
 
@@ -29,6 +46,15 @@ export function hasSkillTool({ tools: { allowed = ['Skill'], denied } }: AgentDe
   return covers(allowed.map(toolOf), 'Skill') && !covers(denied, 'Skill');
 }
 
+/** The rules in the agent's `tools` for single skills; undefined if it may use all skills. */
+function skillRules({ tools: { allowed = ['Skill'] } }: AgentDefinition): readonly string[] | undefined {
+  return covers(allowed, 'Skill') ? undefined : allowed.filter((rule) => toolOf(rule) === 'Skill');
+}
+
+function skillIn(rule: string): string {
+  return patternOf(rule)?.replace(/[ :]\*$/, '') ?? '';
+}
+
 /** The settings that install the hook, and the file that it reads from `tempDir`. */
 export function skillHook(
   sources: SkillSources,
@@ -37,17 +63,20 @@ export function skillHook(
   const { agent, environment, layers, skills } = sources;
   if (!hasSkillTool(agent)) return { settings: {} };
   const names = new Set(skills.flatMap((skill) => skill.names.flatMap((name) => [name, name.replace(/.*:/, '')])));
-  const answers = [...names].map((name) => [name, answerFor(name, sources)] as const);
   // The client itself refuses a skill with permissions or hooks, unless a rule allows it.
   const allowsUnknown = layers
     .flatMap(({ content }) => strings.parse(table.parse(content.permissions).allow))
-    .some((rule) => toolOf(rule) === 'Skill' && !names.has(patternOf(rule)?.replace(/[ :]\*$/, '') ?? ''));
-  const otherwise = allowsUnknown ? 'A task cannot load this skill. If the project has its SKILL.md, read that.' : '';
+    .some((rule) => toolOf(rule) === 'Skill' && !names.has(skillIn(rule)));
+  // The agent file may list a skill that is built in.
+  const listed = allowsUnknown ? [] : (skillRules(agent) ?? []).map(skillIn);
+  const answers = [...names, ...listed].map((name) => [name, answerFor(name, sources)] as const);
+  const refusesUnknown = allowsUnknown || skillRules(agent) !== undefined;
+  const otherwise = refusesUnknown ? 'A task cannot load this skill. If the project has its SKILL.md, read that.' : '';
   const answered = answers.flatMap(([name, answer]) => (answer === '' ? [] : `Skill(${name})`));
   const settings = { disableSkillShellExecution: true };
-  if (answered.length === 0 && !allowsUnknown) return { settings };
+  if (answered.length === 0 && !refusesUnknown) return { settings };
   if (whyNoHooks(environment, layers) !== undefined) {
-    return { settings: { ...settings, permissions: { deny: allowsUnknown ? ['Skill'] : answered } } };
+    return { settings: { ...settings, permissions: { deny: refusesUnknown ? ['Skill'] : answered } } };
   }
   const words = [process.execPath, '-e', SCRIPT, join(tempDir, ANSWERS_FILE)];
   const hooks = [{ type: 'command', command: `NODE_OPTIONS= ${words.map(shellWord).join(' ')} || exit 2` }];
@@ -57,11 +86,24 @@ export function skillHook(
   };
 }
 
-/** What the hook answers for a name. Empty if every skill that the client may take it for is only text. */
+/** The limit of the skill with this name; undefined if the client loads it as usual. */
+export function limitOf(name: string, { agent, environment, layers, skills }: SkillSources): SkillLimit | undefined {
+  // The client may take the name for any of these.
+  const namesakes = skills.filter((one) => skillNamed([one], name));
+  const [skill, rules] = [skillNamed(namesakes, name), skillRules(agent)];
+  if (skill === undefined) return undefined;
+  if (rules && !matchesSkill(rules, [name, ...skill.names])) return 'unlisted';
+  if (removesTools(skill)) return 'restricting';
+  const isActive = namesakes.some((one) => hasCommands(one) || activeKeys(one).length > 0);
+  if ((isActive || rules) && whyNoHooks(environment, layers)) return 'hookless';
+  return isActive ? 'text' : undefined;
+}
+
+/** What the hook answers for a name; empty to leave the call to the client. */
 function answerFor(name: string, sources: SkillSources): string {
-  const namesakes = sources.skills.filter((one) => skillNamed([one], name));
-  const skill = skillNamed(namesakes, name);
-  if (skill === undefined || !namesakes.some((one) => hasCommands(one) || activeKeys(one).length > 0)) return '';
+  const [skill, limit] = [skillNamed(sources.skills, name), limitOf(name, sources)];
+  if (skill === undefined || limit === undefined) return '';
+  if (limit !== 'text') return 'This skill is not available in this task.';
   const why = whyUnavailable(skill, sources);
   if (why !== undefined) return `This skill is not available: ${why}.`;
   return `This is not a failure: a task gets this skill as text. Follow it with the tools that you have.\n${skillText(skill, sources)}`;

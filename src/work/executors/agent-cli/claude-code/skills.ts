@@ -43,6 +43,11 @@ export function activeKeys({ frontmatter }: Skill): readonly string[] {
   return frontmatter.match(/(?<=(?:^|[{,]) {0,8}["']?)(?:allowed-tools|hooks|context)(?=["']?\s*:)/gm) ?? [];
 }
 
+/** Whether the client removes tools while the skill is active. */
+export function removesTools({ frontmatter }: Skill): boolean {
+  return /(?:^|[{,]) {0,8}["']?disallowed[-_]?tools["']?\s*:/im.test(frontmatter);
+}
+
 /** The instructions of the skills, in the order of `names`. */
 export function preloadSkills(names: readonly string[], sources: SkillSources): Preloaded {
   const skills = names.map((name) => preload(name, sources));
@@ -55,7 +60,7 @@ function preload(name: string, sources: SkillSources): Preloaded {
   const skill = skillNamed(skills.filter(isNear), name) ?? skillNamed(skills, name);
   const why = skill ? whyUnavailable(skill, sources) : 'no directory of skills has a readable file for it';
   if (!skill || why) return { text: '', notices: [`the skill ${quoted(name)} is not preloaded: ${why}`] };
-  const keys = activeKeys(skill);
+  const keys = activeKeys(skill).concat(removesTools(skill) ? 'disallowed-tools' : []);
   return {
     text: `Your agent file preloads the skill ${name}.\n${skillText(skill, sources).replaceAll(/\$ARGUMENTS(?!\[)/g, '')}\n\n---\n\n`,
     notices: keys.length === 0 ? [] : [`the skill ${quoted(name)} is preloaded without its ${keys.join(', ')}`],
@@ -68,15 +73,20 @@ export function whyUnavailable({ frontmatter, names }: Skill, { agent, layers }:
     return 'it sets disable-model-invocation';
   const overrides = layers.flatMap(({ content }) => names.map((name) => table.parse(content.skillOverrides)[name]));
   if (/^(?:off|user-invocable-only)$/.test(String(overrides.find(Boolean)))) return 'your skillOverrides turn it off';
-  const isDenied = layers
+  const denied = layers
     .map(({ content }) => restrictionsSchema.parse(content).permissions)
     .flatMap(({ ask, deny }) => [...ask, ...deny])
     // An agent without the tool can still preload skills.
-    .concat(agent.tools.denied.filter((rule) => patternOf(rule) !== undefined))
+    .concat(agent.tools.denied.filter((rule) => patternOf(rule) !== undefined));
+  return matchesSkill(denied, names) ? 'your Claude Code settings or the agent file deny it' : undefined;
+}
+
+/** Whether one of the `rules`, such as `Skill(deploy *)`, is for one of the `names` of a skill. */
+export function matchesSkill(rules: readonly string[], names: readonly string[]): boolean {
+  return rules
     .filter((rule) => toolOf(rule) === 'Skill')
     .flatMap((rule) => [patternOf(rule) ?? '*', patternOf(rule)?.replace(/[ :]\*$/, '') ?? '*'])
     .some((pattern) => names.some((name) => matchesWildcard(pattern, name)));
-  return isDenied ? 'your Claude Code settings or the agent file deny it' : undefined;
 }
 
 /** The instructions of a skill, with the values of its variables. */

@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -154,4 +155,42 @@ test.each([
   expect(await setupNotices(execution.agent, execution.cwd, environment)).toEqual(
     notices.map((one) => expect.stringMatching(one)),
   );
+});
+
+const ONLY_A = 'tools: Skill(a), Skill(built-in)';
+const NO_BASH = '---\ndisallowed-tools: Bash\n---\n';
+
+test.each([
+  { why: 'has a command', b: '!`ls`', answer: /as text/, notice: /only the text.*`b`$/ },
+  { why: 'removes tools', b: NO_BASH, answer: /not available/, notice: /disallowed-tools.*: `b`$/ },
+  { why: 'does both', b: `${NO_BASH}!\`ls\``, answer: /not available/, notice: /disallowed-tools.*: `b`$/ },
+  { why: 'is not listed', keys: ONLY_A, answer: /not available/ },
+  { why: 'is not listed, and has a command', keys: ONLY_A, b: '!`ls`', answer: /not available/ },
+  { why: 'is listed', keys: ONLY_A, skill: 'a', answer: /^$/ },
+  { why: 'is listed and built in', keys: ONLY_A, skill: 'built-in', answer: /^$/ },
+  { why: 'is only built in', keys: ONLY_A, skill: 'other', answer: /cannot load/ },
+])('the answer and the notice for a skill that $why', async ({ answer, b = 'B', keys, notice, skill = 'b' }) => {
+  const call = callWith({ '.claude/commands/a.md': 'A', '.claude/commands/b.md': b }, keys);
+  const { files, settings } = await agentKeys(call);
+  writeFiles(call.tempDir, files);
+  const hooks = settings.hooks as { PreToolUse: [{ hooks: [{ command: string }] }] } | undefined;
+  const input = JSON.stringify({ tool_input: { skill } });
+  expect(hooks ? String(execSync(hooks.PreToolUse[0].hooks[0].command, { input })) : '').toMatch(answer);
+  const notices = await setupNotices(call.execution.agent, call.execution.cwd, call.environment);
+  expect(notices.join()).toMatch(notice ?? /do not list: `b`$/);
+});
+
+test('without hooks, an agent that lists single skills gets none', async () => {
+  const call = callWith({ '.claude/settings.json': { disableAllHooks: true } }, ONLY_A);
+  expect((await agentKeys(call)).settings).toMatchObject({ permissions: { deny: ['Skill'] } });
+});
+
+test.each([
+  { file: '.claude/agents/db.md', notice: /subagents: `db`$/ },
+  { file: `${KIT}/agents/db.md`, notice: /subagents: `db`$/ },
+  { file: '.claude/agents/reviewer.md', notice: /^$/ },
+])("a notice names only the user's own subagents: $file", async ({ file, notice }) => {
+  const { environment, execution } = callWith({ [file]: 'Help.' }, 'tools: Skill');
+  const coder = { ...execution.agent, source: { ...execution.agent.source, path: 'coder.md' } };
+  expect((await setupNotices(coder, execution.cwd, environment)).join()).toMatch(notice);
 });
