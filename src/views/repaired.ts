@@ -33,7 +33,7 @@ function caughtByTesters(
   tasks: readonly Task[],
 ): readonly RepairedProblem[] {
   // A tester that could not try the result says nothing about a defect by leaving it out.
-  if (latest === null || isOutdated || criteria.some(({ status }) => status === 'blocked' || status === 'unchecked'))
+  if (latest == null || isOutdated || criteria.some(({ status }) => status === 'blocked' || status === 'unchecked'))
     return [];
   const remaining = [...(latest.defects ?? []).map(({ summary }) => summary), ...latest.uncovered].map(findingName);
   const checkedAt = tasks.find(({ id }) => bareId(id) === latest.task)?.submittedIndex ?? 0;

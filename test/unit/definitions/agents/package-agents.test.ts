@@ -78,9 +78,10 @@ test('the coder can edit, has no hooks, and leaves the model to the person who s
   expect([...hooks.pre, ...hooks.post]).toEqual([]);
 });
 
-test('the tester has the permissions of the coder, because a build writes files', async () => {
+test('the tester has the permissions of the coder except skills, because a build writes files', async () => {
   expect((await lintAgentFile(fileURLToPath(new URL(TESTER, AGENTS)))).diagnostics).toEqual([]);
-  const { hooks, model, sandbox, tools } = await load(CODER);
+  const { hooks, model, sandbox, tools: all } = await load(CODER);
+  const tools = { ...all, allowed: all.allowed.filter((tool) => tool !== 'Skill') };
   expect(await load(TESTER)).toMatchObject({ name: 'tester', hooks, model, sandbox, tools });
 });
 
