@@ -44,6 +44,8 @@ export async function cancelRun(run: NamedRun, by: string): Promise<RunJson> {
   if (hostOf(folder) === undefined) await keepRunCosts(run);
   // A host releases its run itself, and removes the run's order file.
   const order = hostOf(folder) === undefined ? readRunOrder(folder) : undefined;
+  if (order?.reportFile !== undefined)
+    context.warn(`${order.reportFile} shows the run before the cancel; see "raft-manager runs show ${runId}"`);
   if (order !== undefined) await releaseRun(folder, context, { keep: order.keep === true });
   return latest;
 }

@@ -34,9 +34,15 @@ export async function reviewTasks<Item extends { readonly task: TaskDetail }>(
   steps: ReviewSteps<Item>,
 ): Promise<ReviewEnd> {
   let end: ReviewEnd = 'empty';
+  const shown = new Set<string>();
   for await (const item of items) {
     end = 'done';
     steps.show(item);
+    const name = `${item.task.runId}/${item.task.id}`;
+    // A task returns only after an outdated decision, whose rejection its diff has pushed off the screen.
+    if (shown.has(name))
+      terminal.print([`${item.task.id} has changed, so your decision was not applied; its new state is above`]);
+    shown.add(name);
     const decision = await askForDecision(terminal, item.task, () => steps.show(item));
     if (decision === 'quit' || decision === 'interrupted') return decision;
     if (decision !== 'skip') terminal.print(await steps.decide(item, decision));

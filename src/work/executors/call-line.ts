@@ -13,6 +13,7 @@ const SUMMARY_KEYS = [
   'pattern',
   'url',
   'query',
+  'skill',
   'text',
   'reservation_id',
   'description',

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { goalLines } from '#surfaces/cli/view/goal.ts';
 import { goalLists, goalSections } from '#views/goal-report.ts';
 import { REVIEW } from '../../support/tasks/evidence.ts';
 import { GoalLog } from '../../support/tasks/goal-log.ts';
@@ -69,6 +70,17 @@ test.each([
 });
 
 test('severities need level 10, and are left out below it', () => {
-  const command = { kind: 'complete', result: { check: FINDINGS } };
+  const command = { kind: 'complete', result: { check: { ...FINDINGS, criteria: [] } } };
   expect([10, 9].map((level) => levelOf(resultAt(level, command)))).toEqual([10, 8]);
 });
+
+test.each(['all', 'problems', 'first-problems'])(
+  'a summary of %s has the messages that override the plan',
+  (detail) => {
+    const log = afterRepair();
+    const notes = [{ at: 1, index: 1, agent: 'ann', text: 'Make it 50.', isAnswer: true, deliveredAt: 2 }];
+    expect(goalLines(log.goal, [toJson({ ...log.task('r/cli'), notes })], { detail })).toContain(
+      '  - ann to cli: Make it 50.',
+    );
+  },
+);

@@ -28,11 +28,15 @@ export function goalLines(
   const isFlawless = goal?.status === 'met' && !goal.check?.defects && !goal.isOutdated;
   const style = isGoalOpen(goal) ? 'red' : isFlawless ? 'green' : 'yellow';
   const sections = goalSections(goal, tasks).map((one) => ({ ...one, items: shownItems(one, detail) }));
+  const messages = messageItems(tasks);
   const lines = [
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),
     ...sections.flatMap(({ heading, items }) => section(heading, itemLines(items))),
-    ...section('messages that override the plan', itemLines(detail === 'all' ? messageItems(tasks) : [])),
+    ...section(
+      'messages that override the plan',
+      itemLines(detail === 'first-problems' ? briefItems(messages) : messages),
+    ),
   ];
   return lines.length === 0 ? [] : wrapLines([...lines.slice(lines[0] === '' ? 1 : 0), ''], columns);
 }
@@ -50,8 +54,12 @@ function shownItems({ items, key }: GoalSection, detail: GoalDetail): readonly G
   if (detail === 'all') return items;
   if (key === 'repaired' && detail === 'first-problems') return [];
   const problems = key === 'assumptions' || key === 'changes' ? [] : items.filter(({ status }) => status !== 'met');
-  if (detail === 'problems') return problems;
-  const brief = problems.map((item) => ({ ...item, evidence: plainLines(item.evidence ?? '')[0] ?? '' }));
+  return detail === 'problems' ? problems : briefItems(problems);
+}
+
+/** The first items, each with only the first line of its evidence. */
+function briefItems(items: readonly GoalItem[]): readonly GoalItem[] {
+  const brief = items.map((item) => ({ ...item, evidence: plainLines(item.evidence ?? '')[0] ?? '' }));
   return keptItems<GoalItem>(brief, MAX_FIRST_ITEMS + 1, (omitted) => ({ text: `and ${omitted.length} more` }));
 }
 

@@ -73,3 +73,11 @@ test.each([
 ])('$why cannot grant a command', ({ environment }) => {
   expect(() => checkMayDecide(DENIED, 'grant', environment)).toThrow('a task cannot grant commands');
 });
+
+test('a task that returns is marked as changed just above its menu', async () => {
+  const printed: string[] = [];
+  const terminal = { print: (lines) => printed.push(...lines), choose: async () => 'r' };
+  const items = [DENIED, { ...DENIED, runId: 'other' }, DENIED].map((task) => ({ task }));
+  await reviewTasks(terminal, Readable.from(items), { show: () => printed.push('diff'), decide: async () => [] });
+  expect(printed).toEqual(['diff', 'diff', 'diff', expect.stringContaining('your decision was not applied')]);
+});
