@@ -30,7 +30,7 @@ test('a stand-in opens no merge request, and the start of a shared run says so',
   const shared = { ...settings, worktrees: { ...settings.worktrees, remote: 'origin' } };
   const warnings: string[] = [];
   await withForgeLogin({ settings: shared } as never, (text) => warnings.push(text));
-  expect(warnings).toEqual([expect.stringContaining('no other one will open the pull request, because GitLab')]);
+  expect(warnings).toEqual([expect.stringContaining('no other one will open the merge request, because GitLab')]);
   await run.host({ isStandIn: true });
   expect((await run.store.run()).result?.error).toContain('the GitLab login of the starting machine is unknown');
   expect(gitlab.state.requests).toEqual([]);
