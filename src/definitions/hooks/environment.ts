@@ -97,7 +97,7 @@ export function lackingVariable(from: Environment, names: readonly string[]): st
       return `${name} ${why}, so it is not passed to tasks; to allow it, start the swarm with ${MAY_TAKE}=${[...(listed ?? []), name].join(',')}`;
     }
     if (from[name] === undefined) {
-      return `${name} is not set in the environment that started the swarm on this machine; set it ${AND_RESTART}`;
+      return `${name} is not set in the environment that started the swarm or run on this machine, but \`envFrom\` lists it; set it ${AND_RESTART}`;
     }
   }
   return undefined;
