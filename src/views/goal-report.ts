@@ -135,7 +135,8 @@ export function goalLists(goal: GoalJson | undefined, tasks: readonly Task[]): r
       check?.severities,
     ),
   }));
-  const repaired = keptItems(ranked(repairedProblems(goal, tasks)), MAX_REPAIRED_ITEMS, (omitted) => ({
+  const caught = ranked(repairedProblems(goal, tasks));
+  const repaired = keptItems(caught, MAX_REPAIRED_ITEMS, (omitted) => ({
     text: `and ${omitted.length} more`,
   }));
   const leftOut = tasks
@@ -151,7 +152,7 @@ export function goalLists(goal: GoalJson | undefined, tasks: readonly Task[]): r
       text: result?.proposed?.length && result.summary ? `${reason}: ${oneLine(result.summary)}` : reason,
     }));
   return [
-    ...section('repaired', 'caught and repaired', repaired),
+    ...section('repaired', `${counted(caught.length, 'problem')} caught and repaired`, repaired),
     ...section(
       'defects',
       isInRepair ? 'defects in repair' : `remaining defects${suffix}`,

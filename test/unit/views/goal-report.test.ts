@@ -44,6 +44,7 @@ test('a report has what was repaired, then what remains, the serious first and e
     ['defects', ['Wrong sum']],
     ['uncovered', ['Slow', 'Corner']],
   ]);
+  expect(goalLines(log.goal, tasksOf(log), { detail: 'first-problems' })[2]).toBe('1 problem caught and repaired');
   expect(textsOf(goalLists(log.goal, tasksOf(log))).uncovered).toEqual(['Script injection', 'Slow', 'Corner']);
 });
 

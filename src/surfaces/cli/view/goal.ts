@@ -13,7 +13,7 @@ import { noColours, type TableOptions } from './table.ts';
 import { section } from './task-record.ts';
 import { wrapLines } from './wrap.ts';
 
-/** `problems`: without what is met or only informs. `first-problems`: only the first remaining problems, and the start of their evidence. */
+/** `problems`: without what is met or only informs. `first-problems`: also only the first items, and the start of their evidence. */
 export type GoalDetail = 'all' | 'problems' | 'first-problems';
 
 const MAX_FIRST_ITEMS = 2;
@@ -52,7 +52,8 @@ function messageItems(tasks: readonly TaskJson[]): readonly GoalItem[] {
 
 function shownItems({ items, key }: GoalSection, detail: GoalDetail): readonly GoalItem[] {
   if (detail === 'all') return items;
-  if (key === 'repaired' && detail === 'first-problems') return [];
+  // The heading of this list has its length.
+  if (key === 'repaired' && detail === 'first-problems') return items.slice(0, MAX_FIRST_ITEMS);
   const problems = key === 'assumptions' || key === 'changes' ? [] : items.filter(({ status }) => status !== 'met');
   return detail === 'problems' ? problems : briefItems(problems);
 }

@@ -81,7 +81,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
   );
   const opening = {
     criteria:
-      'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair any defects, with tests. Include a concern or an uncovered finding only if the goal clearly requires it. The tester then checks all criteria again.',
+      'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair any defects, with tests. Concerns and findings that no criterion covers are only reported to the user: plan nothing for one unless it is why a criterion is unmet. The tester then checks all criteria again.',
     defects:
       'A tester has run the merged result. It meets all criteria, but has defects. Find their causes in the code, and add the fewest tasks that repair them, with tests. Change nothing else. There is one round: if a task fails or breaks a criterion, the result lands without any of these tasks.',
     task: `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, and keeps its changes so far. Tasks that you add run first, unless they depend on it.`,

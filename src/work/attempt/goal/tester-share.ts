@@ -25,10 +25,16 @@ export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): Te
   const tasks = readTasks();
   const round = roundOf(record, tasks);
   const isOwn = ({ id }: { readonly id: string }): boolean => id === record.id;
-  const concerns = concernsOfRun(tasks.map(toJson)).filter((one) => recipientsOf(one, round, goal).some(isOwn));
-  const earlier = (reportOf(record) === undefined ? (latestReportedRound(tasks, goal) ?? []) : [record])
+  const previous = latestReportedRound(tasks, goal) ?? [];
+  const earlier = (reportOf(record) === undefined ? previous : [record])
     .filter(({ spec }) => isOwn(ownerOf(spec.role?.area, round)))
     .flatMap((tester) => reportOf(tester) ?? []);
+  const answered = concernsIn(previous.flatMap((tester) => reportOf(tester) ?? []));
+  const answeredHere = concernsIn(earlier);
+  // A concern that a tester has answered stays with that tester's area.
+  const concerns = concernsOfRun(tasks.map(toJson)).filter(
+    (one) => answeredHere.has(one.id) || (!answered.has(one.id) && recipientsOf(one, round, goal).some(isOwn)),
+  );
   const share = { criteria: shareOf(record, round, goal).criteria, concerns, earlier };
   if (round.length === 1) return { ...share, briefing: [] };
   const others = round
@@ -39,7 +45,9 @@ export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): Te
   const remainder = isOwn(round[0])
     ? 'You also check every part of the goal that no criterion of any area covers.'
     : 'Another tester checks the parts of the goal that no criterion covers.';
-  const shared = concerns.filter((one) => recipientsOf(one, round, goal).length > 1).map(({ id }) => id);
+  const shared = concerns
+    .filter((one) => !answered.has(one.id) && recipientsOf(one, round, goal).length > 1)
+    .map(({ id }) => id);
   const briefing = [
     `You are one of ${round.length} testers of this commit, and your area is ${asData(record.spec.role?.area)}. ${remainder} Leave these areas to the other testers:\n${asBlock('other areas', others.join('\n'))}`,
     ISOLATION,
@@ -49,4 +57,15 @@ export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): Te
       `Other testers also get these concerns, so skip one that is clearly about their area: ${asData(shared)}`,
     );
   return { ...share, briefing };
+}
+
+/** The ids of the concerns that the reports have resolved, confirmed or listed as defects. */
+function concernsIn(reports: readonly GoalCheck[]): ReadonlySet<string> {
+  return new Set(
+    reports.flatMap(({ confirmedConcerns = [], defects = [], resolvedConcerns }) => [
+      ...resolvedConcerns,
+      ...confirmedConcerns.flat(),
+      ...defects.flatMap(({ concerns = [] }) => concerns),
+    ]),
+  );
 }

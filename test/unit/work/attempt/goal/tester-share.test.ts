@@ -41,3 +41,14 @@ test('after a repair, a tester gets the earlier report on its own area', () => {
     'z',
   ]);
 });
+
+test('after a repair, a shared concern goes only to the area that has answered it', () => {
+  const log = new AreaLog();
+  for (const area of 'xyz') log.report(area, 'unmet', area === 'z' ? { confirmedConcerns: [['a#1']] } : {});
+  log.propose('fix');
+  log.work('fix');
+  log.addRound();
+  const shares = sharesOf(log, ['c3', 'c5']);
+  expect(shares.map(({ concerns }) => concerns.length)).toEqual([0, 0, 1]);
+  expect(shares[2].briefing.join()).not.toContain('a#1');
+});
