@@ -127,7 +127,7 @@ export interface Execution extends PlanContext {
    * one. That session has all notes before this fence.
    */
   readonly answeredFence?: number;
-  /** Those of `baseMessages` that the saved conversation has not received. */
+  /** The messages of users to earlier tasks that the saved conversation has not received yet. */
   readonly newBaseMessages?: PlanContext['baseMessages'];
   /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
   readonly isRepeated?: true;

@@ -18,7 +18,7 @@ export interface PlanContext {
   readonly dependencies?: readonly DependencySummary[];
   /** What users have told the tasks on which it builds, oldest first. It overrides the plan. Absent if there is nothing. */
   readonly baseMessages?: readonly ResultMessage[];
-  /** For a task that the planner has written during the run, the objections that bind it. Absent if there are none. */
+  /** The open requests for changes that apply to a task which the planner wrote during the run. Absent if there are none. */
   readonly objections?: readonly (Objection & { readonly task: BareId })[];
 }
 
