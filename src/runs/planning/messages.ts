@@ -56,7 +56,7 @@ const CONTENT = `Your answer has these keys:
   - "id": like that of a task
   - "text": one short sentence on what the user wants to be able to do, with the right result. The tester has the goal, so refer to its parts instead of repeating them, and leave the choice of inputs to the tester. That an error is gone, or that the tests pass, is not a criterion.
   - "coveredBy": a list of the ids of the tasks that make it true; at least one. Only their agents and reviewers receive it
-  - "area": a short name. Each area gets its own tester, and they work at the same time. Leave it out for a small goal, which one tester can try thoroughly in ten minutes. Divide a larger goal into areas of similar size, by what the user does and however few tasks there are, but into no more areas than agents
+  - "area": a short name. Each area gets its own tester, and they work at the same time. Every tester starts cold and builds its own harness, so leave it out unless the goal is too large for one: well over a thousand lines of source, or many separate fixes in different subsystems. Divide such a goal into areas of similar size, by what the user does and however few tasks there are, but into no more areas than agents
 - "assumptions": a list of sentences, often empty: what you chose where the goal is ambiguous in a way that matters to the user, and what it says about the repository that is not so
 - "tasks": a list of 1 to ${MAX_PLANNED_TASKS} objects, the longest task first, because they start in this order. Each has:
   - "id": unique and short, 1 to 64 of the characters A-Z a-z 0-9 . _ -
