@@ -12,8 +12,8 @@ import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.
 import { REPORT, withMarkers } from '#definitions/agents/report-requests.ts';
 import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
-import { noteStop, readDenial, stopOf } from '#work/attempt/delivery/stops.ts';
-import { callLine, readCallLine } from '#work/executors/call-line.ts';
+import { noteStop, readDenial, stopOf } from '#work/attempt/endings/stops.ts';
+import { callLine, readCallLine } from '#work/executors/results/call-line.ts';
 import { refusedHostsNote, withSandboxCause } from '#work/sandbox/blocked.ts';
 import { TASK } from '../support/tasks/ended-task.ts';
 

@@ -15,9 +15,9 @@ import { withMarkers } from '#definitions/agents/report-requests.ts';
 import { execute, recordOf } from '#swarm/client/task-requests.ts';
 import { type ClaimResult, startClaim, submitClaim } from '#work/attempt/claim/claim-steps.ts';
 import { isHeld } from '#work/attempt/claim/remote-lease.ts';
-import { followUpOf } from '#work/attempt/comments.ts';
 import { joinedMessage } from '#work/attempt/delivery/worktree-feedback.ts';
 import { driveAttempt } from '#work/attempt/driver.ts';
+import { followUpOf } from '#work/attempt/lease/comments.ts';
 import type { ActiveAttempt } from '#work/attempt/open-attempt.ts';
 import {
   type AttemptOutcome,

@@ -2,8 +2,8 @@
 import { relative } from 'node:path';
 import { packagedName } from '#definitions/agents/places.ts';
 import { ADVISER_ROLES, packagedFile, WORKER_ROLES } from '#definitions/agents/roles.ts';
-import { findOwnAgents } from '#work/executors/trust/agent-search.ts';
-import { holderOfRole } from '#work/executors/trust/role-trust.ts';
+import { findOwnAgents } from '#work/executors/agent-files/agent-search.ts';
+import { holderOfRole } from '#work/executors/agent-files/role-trust.ts';
 import type { RunContext } from '../record/context.ts';
 
 export type CallerShell = Pick<RunContext, 'cwd' | 'environment'>;

@@ -13,8 +13,8 @@ import {
   TOO_LONG,
   tasksSchema,
 } from '#work/attempt/goal/planner-answer.ts';
-import { objectSchema } from '#work/executors/agent-result.ts';
 import type { ExecutionResult, JsonSchema } from '#work/executors/port.ts';
+import { objectSchema } from '#work/executors/results/agent-result.ts';
 import type { GoalSummary } from './goal-plan.ts';
 import { MAX_QUESTIONS } from './messages.ts';
 import type { CheckedAnswer } from './planner.ts';

@@ -6,7 +6,7 @@ import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { ownModelOf, searchFor } from '#work/executors/trust/named-agents.ts';
+import { ownModelOf, searchFor } from '#work/executors/agent-files/named-agents.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectClient } from '../config/detect/client.ts';
 import { executorOf } from '../config/executor-choice.ts';

@@ -7,7 +7,7 @@ import { PACKAGE_AGENTS, packagedName } from '#definitions/agents/places.ts';
 import type { ADVISER_ROLES, AgentSearch } from '#definitions/agents/roles.ts';
 import { loadWorkers, workerNotices } from '#swarm/data-dir/node-agents.ts';
 import { readingWarnings } from '#work/attempt/reviewer/agent.ts';
-import { findOwnAgents } from '#work/executors/trust/agent-search.ts';
+import { findOwnAgents } from '#work/executors/agent-files/agent-search.ts';
 import { agentNotices } from '#work/executors/trust/file-trust.ts';
 import { type CallerShell, type RoleFile, textOfFiles } from '../config/agent-files.ts';
 import type { RunContext } from '../record/context.ts';

@@ -22,7 +22,7 @@ import { newRunKey } from '#swarm/data-dir/run-folder.ts';
 import { stepsIn } from '#swarm/hosting/agent-commands.ts';
 import { type BootstrapOptions, planFromOptions, workerExecutors, workforceFrom } from '#swarm/hosting/bootstrap.ts';
 import { secretWarning } from '#views/secrets.ts';
-import { loadCoders } from '#work/executors/trust/role-trust.ts';
+import { loadCoders } from '#work/executors/agent-files/role-trust.ts';
 import { executorFor } from '../config/executor-choice.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunSettings } from '../record/settings.ts';

@@ -11,7 +11,7 @@ import { decode } from '#integrations/import/source.ts';
 import { type ReadRuleSources, readRestrictions } from '#work/attempt/read-restrictions.ts';
 import { tokensIn } from '#work/checks/held/tokens.ts';
 import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
-import { Workspace } from '#work/executors/anthropic-api/tools/workspace.ts';
+import { Workspace } from '#work/executors/permissions/workspace.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';
 

@@ -11,10 +11,15 @@ import { loadWorkers, type RosterWorker } from '#swarm/data-dir/node-agents.ts';
 import { loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
 import { scriptPlace } from '#work/executors/agent-cli/claude-code/checkout-scripts.ts';
 import { guardNotices } from '#work/executors/agent-cli/claude-code/guard-scripts.ts';
-import { narrowed, withheldFrom } from '#work/executors/narrowing.ts';
+import {
+  findNamedAgents,
+  type NamedAgents,
+  type Placement,
+  searchFor,
+} from '#work/executors/agent-files/named-agents.ts';
 import { confinesUnderAuto } from '#work/executors/port.ts';
 import { agentNotices, usableAgent } from '#work/executors/trust/file-trust.ts';
-import { findNamedAgents, type NamedAgents, type Placement, searchFor } from '#work/executors/trust/named-agents.ts';
+import { narrowed, withheldFrom } from '#work/executors/trust/narrowing.ts';
 import { decideUnasked, sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { sandboxProblem } from '#work/sandbox/availability.ts';
 import { settingsOf } from '../record/settings.ts';

@@ -5,8 +5,8 @@ import { isPrompt } from '#consensus/tasks/task/task.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { loadWorkers } from '#swarm/data-dir/node-agents.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
-import { narrowed } from '#work/executors/narrowing.ts';
-import { searchFor } from '#work/executors/trust/named-agents.ts';
+import { searchFor } from '#work/executors/agent-files/named-agents.ts';
+import { narrowed } from '#work/executors/trust/narrowing.ts';
 import { resolveNamedAgents } from './named-agents.ts';
 
 /** Returns each warning once. Settings that cannot be read have none, because they park the task with their error. */

@@ -3,7 +3,7 @@ import type { Clock } from '#base/time/clock.ts';
 import { systemClock } from '#base/time/clock.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { Swarm } from '#swarm/port.ts';
-import { type HeldLease, LeaseRenewer } from '#work/attempt/lease-renewer.ts';
+import { type HeldLease, LeaseRenewer } from '#work/attempt/lease/lease-renewer.ts';
 import type { Notices, SwarmEvent } from './notices.ts';
 
 interface KeptLease extends HeldLease {

@@ -3,7 +3,7 @@
 import type { BareId } from '#base/values/ids.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';
 import { SINGLE_TASKS } from '#runs/submit/worktree-plan.ts';
-import { readCallLine } from '#work/executors/call-line.ts';
+import { readCallLine } from '#work/executors/results/call-line.ts';
 
 export interface ActivityPlace {
   readonly taskId: BareId;

@@ -5,10 +5,10 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '#runs/inspect/transcript.ts';
 import { type CheckPart, checkParts } from '#views/check-output.ts';
 import { agentAndMachine } from '#views/machines.ts';
-import { commentText } from '#work/attempt/comments.ts';
+import { commentText } from '#work/attempt/lease/comments.ts';
 import { STRUCTURED_TOOL } from '#work/executors/agent-cli/claude-code/events.ts';
-import { reportText } from '#work/executors/agent-result.ts';
-import { callArgument } from '#work/executors/call-line.ts';
+import { reportText } from '#work/executors/results/agent-result.ts';
+import { callArgument } from '#work/executors/results/call-line.ts';
 import { outputLines } from './output.ts';
 import type { CheckOutput, Checks, ConversationItem, ConversationPage, Speaker, ToolArgument } from './task-wire.ts';
 

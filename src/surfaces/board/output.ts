@@ -3,7 +3,7 @@ import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskTranscript } from '#runs/inspect/transcript.ts';
 import type { LogLine, Notice, Swarm } from '#swarm/port.ts';
-import { callLine, readCallLine } from '#work/executors/call-line.ts';
+import { callLine, readCallLine } from '#work/executors/results/call-line.ts';
 import type { OutputLine, OutputPage } from './task-wire.ts';
 
 /** The maximum number of lines in a response. */

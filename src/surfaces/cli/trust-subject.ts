@@ -15,7 +15,7 @@ import type { HookSource } from '#definitions/hooks/trust.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { allowProjectFile, readProjectFile } from '#runs/config/project-file.ts';
 import { realPathOf } from '#swarm/data-dir/discovery.ts';
-import { loadAnyAgent } from '#work/executors/trust/agent-search.ts';
+import { loadAnyAgent } from '#work/executors/agent-files/agent-search.ts';
 import { allowAgentFile } from '#work/executors/trust/file-trust.ts';
 import { openTrustStore } from '#work/executors/trust/hook-policy.ts';
 import { readRegistryFile } from '#work/sandbox/repository-registries.ts';

@@ -4,8 +4,8 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { AgentUse } from '#definitions/agents/key-fates.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { packagedFile, WORKER_ROLES, type WorkerRole, withMethod } from '#definitions/agents/roles.ts';
+import { holderOfRole } from '#work/executors/agent-files/role-trust.ts';
 import { agentNotices } from '#work/executors/trust/file-trust.ts';
-import { holderOfRole } from '#work/executors/trust/role-trust.ts';
 import { executorOf, type Roster, type RosterNode } from './roster.ts';
 
 type NodeAgent = Pick<RosterNode, 'agentFile' | 'isAgentChosen'>;

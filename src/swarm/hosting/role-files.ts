@@ -2,8 +2,8 @@
 import { electionTraits } from '#definitions/agents/definition.ts';
 import { loadWithWarnings } from '#definitions/agents/load.ts';
 import { type AgentSearch, packagedFile, WORKER_ROLES, type WorkerRole } from '#definitions/agents/roles.ts';
-import { findOwnAgents } from '#work/executors/trust/agent-search.ts';
-import { holderOfRole } from '#work/executors/trust/role-trust.ts';
+import { findOwnAgents } from '#work/executors/agent-files/agent-search.ts';
+import { holderOfRole } from '#work/executors/agent-files/role-trust.ts';
 import { roleOf, warnAboutKeys } from '../data-dir/node-agents.ts';
 import type { Roster } from '../data-dir/roster.ts';
 import { withCandidate } from './plan-swarm.ts';

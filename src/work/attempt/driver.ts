@@ -6,12 +6,12 @@ import { guardSubmodules } from '../worktree/isolation/confinement.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { readFacts } from './delivery/facts.ts';
 import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
-import { recordConcerns } from './delivery/worktree-ending.ts';
+import { RevertRounds } from './delivery/revert-rounds.ts';
 import { endSetupDaemons, noteSharedState, WorktreeSteps } from './delivery/worktree-steps.ts';
+import { recordConcerns } from './endings/worktree-ending.ts';
 import { runToEnd } from './loop.ts';
 import type { ActiveAttempt } from './open-attempt.ts';
 import type { AttemptOutcome } from './outcome.ts';
-import { RevertRounds } from './revert-rounds.ts';
 
 /** How long to wait for files that another instance has reserved. */
 const RESERVED_TIMEOUT_MS = 10 * 60_000;

@@ -3,14 +3,14 @@
 import type { HookRecord, TaskFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
-import type { HardBudget } from '../executors/hard-budget.ts';
+import type { HardBudget } from '../executors/calls/hard-budget.ts';
 import type { WorkEntry } from '../executors/history.ts';
 import type { Execution, ExecutionResult, Executor } from '../executors/port.ts';
 import type { Measure } from '../merge-queue/measure.ts';
 import type { MergeLock } from '../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../merge-queue/port.ts';
 import type { Confinement } from '../worktree/isolation/confinement.ts';
-import type { OutputSource } from './progress-feed.ts';
+import type { OutputSource } from './lease/progress-feed.ts';
 import type { ReviewedWorker } from './reviewer/choice.ts';
 
 /** The lease on a task, and the log as its holder sees it: `LocalLease` on an instance, `RemoteLease` through a client. */

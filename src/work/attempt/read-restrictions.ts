@@ -8,10 +8,10 @@ import { isSecretPath } from '../checks/held/user-secrets.ts';
 import { restrictionsSchema } from '../executors/agent-cli/claude-code/checkout-settings.ts';
 import { readSettingsLayers } from '../executors/agent-cli/claude-code/settings.ts';
 import { homeOf, projectDirectories, readSettingsText } from '../executors/agent-cli/settings-files.ts';
-import { matchesDenyPattern } from '../executors/anthropic-api/tools/permissions.ts';
-import { patternOf, toolOf } from '../executors/restrictions.ts';
-import { findOwnAgents } from '../executors/trust/agent-search.ts';
-import { holderOfRole } from '../executors/trust/role-trust.ts';
+import { findOwnAgents } from '../executors/agent-files/agent-search.ts';
+import { holderOfRole } from '../executors/agent-files/role-trust.ts';
+import { matchesDenyPattern } from '../executors/permissions/path-rules.ts';
+import { patternOf, toolOf } from '../executors/permissions/restrictions.ts';
 import { credentialPaths } from '../sandbox/credentials.ts';
 import { canonical } from '../sandbox/paths.ts';
 

@@ -8,7 +8,7 @@ import { asBlock, asBlocks, BLOCK_NOTICE, splitBlocks, withEscapes } from '#base
 import { asData, asPath, withoutMiddle } from '#base/values/text.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { sandboxRules } from '../sandbox/policy.ts';
-import { hasShell } from './denials.ts';
+import { hasShell } from './permissions/denials.ts';
 import type { Execution } from './port.ts';
 import { type Reporter, resultRules } from './result-rules.ts';
 

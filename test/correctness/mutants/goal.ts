@@ -49,7 +49,7 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
     file: 'work/attempt/goal/tester.ts',
     find: 'if (modified.length > 0) commands.clear();',
     replace: '',
-    killedBy: 'unit/work/attempt/goal/role-attempt.gate.test.ts',
+    killedBy: 'unit/work/attempt/worker/role-attempt.gate.test.ts',
     test: 'met needs a command on the files as setup has left them',
   },
   {

@@ -6,7 +6,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'interrupted-response-fails',
     bug: 'a response that an outage breaks off fails the attempt',
-    file: 'work/executors/model-outage.ts',
+    file: 'work/executors/calls/model-outage.ts',
     find: 'isInterrupted === true || ',
     replace: '',
     killedBy: SIMULATOR,
@@ -14,7 +14,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'outage-reaches-agent',
     bug: 'the error of a model API replaces the feedback for the agent',
-    file: 'work/executors/model-outage.ts',
+    file: 'work/executors/calls/model-outage.ts',
     find: 'isRepeated: true',
     replace: 'isRepeated: true, followUp: outage.detail',
     killedBy: SIMULATOR,

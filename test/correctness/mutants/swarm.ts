@@ -71,10 +71,10 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
   {
     id: 'lease-from-late-answer',
     bug: 'a worker believes in a lease that ended while the answer to its renewal was on the way',
-    file: 'work/attempt/lease-renewer.ts',
+    file: 'work/attempt/lease/lease-renewer.ts',
     find: 'renewedAt.set(keyOf(lease), requestedAt)',
     replace: 'renewedAt.set(keyOf(lease), bootTimeOf(clock))',
-    killedBy: 'unit/work/attempt/lease-renewer.test.ts',
+    killedBy: 'unit/work/attempt/lease/lease-renewer.test.ts',
   },
 
   // Clients

@@ -3,8 +3,8 @@
 import { externalError } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { FAILED } from '#work/executors/failures.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
+import { FAILED } from '#work/executors/results/failures.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import { Violation } from './violation.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { scanAgents } from '#definitions/agents/registry.ts';
-import { searchPlaces } from '#work/executors/trust/agent-search.ts';
+import { searchPlaces } from '#work/executors/agent-files/agent-search.ts';
 import { agentText, installation } from '../../support/agents/installation.ts';
 import { says } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';

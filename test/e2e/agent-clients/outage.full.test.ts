@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
-import { outlastingOutages } from '#work/executors/model-outage.ts';
+import { outlastingOutages } from '#work/executors/calls/model-outage.ts';
 import { fails, says } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { agentWith, executionOf } from '../../support/executors/execution.ts';

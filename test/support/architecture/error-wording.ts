@@ -11,7 +11,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/consensus/storage/wal-damage.ts': 'message',
   'src/consensus/tasks/queue/queue-record.ts': 'notice',
   'src/consensus/tasks/task/submission-gate.ts': 'reason',
-  'src/work/attempt/delivery/stops.ts': 'note',
+  'src/work/attempt/endings/stops.ts': 'note',
   // They classify the errors of the program or library that they call.
   'src/definitions/agents/yaml-causes.ts': 'message',
   'src/consensus/etcd/gateway.ts': 'reason',

@@ -1,5 +1,5 @@
 import type { Note } from '#consensus/tasks/task/note.ts';
-import { AttemptInbox } from '#work/attempt/comments.ts';
+import { AttemptInbox } from '#work/attempt/lease/comments.ts';
 
 export interface TestInbox {
   readonly inbox: AttemptInbox;

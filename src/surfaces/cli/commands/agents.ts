@@ -10,7 +10,7 @@ import { type RegisteredAgent, scanAgents } from '#definitions/agents/registry.t
 import { defaultAgentFiles, shortPath } from '#runs/config/agent-files.ts';
 import { scriptPlace } from '#work/executors/agent-cli/claude-code/checkout-scripts.ts';
 import { guardProblem } from '#work/executors/agent-cli/claude-code/guard-scripts.ts';
-import { searchPlaces } from '#work/executors/trust/agent-search.ts';
+import { searchPlaces } from '#work/executors/agent-files/agent-search.ts';
 import { EXIT } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';

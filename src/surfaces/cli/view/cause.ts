@@ -2,7 +2,7 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { oneLine } from '#base/values/text.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { readDenial, wordsOf } from '#work/attempt/delivery/stops.ts';
+import { readDenial, wordsOf } from '#work/attempt/endings/stops.ts';
 
 /** The reason of a question or a blocked agent is only the start of the agent's words, on one line. */
 export function causeLines(task: TaskJson): readonly string[] {

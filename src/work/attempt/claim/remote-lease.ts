@@ -11,10 +11,10 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { HeldPaths } from '../../executors/port.ts';
 import { MergeLock } from '../../merge-queue/merge-lock.ts';
 import type { CommandLog, QueueLog } from '../../merge-queue/port.ts';
-import { commentsIn } from '../comments.ts';
-import { type HeldLease, LeaseRenewer } from '../lease-renewer.ts';
+import { commentsIn } from '../lease/comments.ts';
+import { type HeldLease, LeaseRenewer } from '../lease/lease-renewer.ts';
+import { type OutputSource, ProgressFeed } from '../lease/progress-feed.ts';
 import type { TaskLease } from '../port.ts';
-import { type OutputSource, ProgressFeed } from '../progress-feed.ts';
 
 /** The log as a claimant reaches it, through a client. */
 export interface ClaimLog extends CommandLog, Pick<TaskLease, 'level' | 'queueLog'> {

@@ -4,10 +4,10 @@ import { present } from '#base/values/present.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
 import { PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
+import { holdOf } from '../endings/holds.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { AttemptEffect, GateFindings } from '../steps.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
-import { holdOf } from './holds.ts';
 import { lostTestsOf } from './lost-tests.ts';
 
 /**

@@ -5,8 +5,8 @@ import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { isTruncated } from '#base/shell/output.ts';
 import { KEYS, type KeyOf, keysOf, type Written } from '#definitions/task-file/fields.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
-import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
+import { objectSchema } from '../../executors/results/agent-result.ts';
 
 /** The most tasks in a plan. It is more than a user reads before approving them. */
 export const MAX_PLANNED_TASKS = 100;

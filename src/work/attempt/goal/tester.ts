@@ -10,7 +10,7 @@ import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { messagesTo, resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
-import { hasShell } from '../../executors/denials.ts';
+import { hasShell } from '../../executors/permissions/denials.ts';
 import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
 import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';

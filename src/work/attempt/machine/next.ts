@@ -9,14 +9,6 @@ import { missingProgramIn } from '../../git/hook-programs.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { firstLine } from '../../merge-queue/output.ts';
 import type { Refusal } from '../../worktree/record/refusal.ts';
-import { stopOf } from '../delivery/stops.ts';
-import {
-  needsEmptyRequest,
-  noChangeIn,
-  resultOfCommit,
-  UNDECLARED_CHANGES,
-  unverifiedNoChange,
-} from '../delivery/worktree-ending.ts';
 import {
   conflictText,
   joinedMessage,
@@ -29,6 +21,14 @@ import {
   setupText,
   unchangedText,
 } from '../delivery/worktree-feedback.ts';
+import { stopOf } from '../endings/stops.ts';
+import {
+  needsEmptyRequest,
+  noChangeIn,
+  resultOfCommit,
+  UNDECLARED_CHANGES,
+  unverifiedNoChange,
+} from '../endings/worktree-ending.ts';
 import { parked } from '../outcome.ts';
 import { isConclusive, type RetryVerdict, type RoundVerdict, subjectOfRejection, uncheckedVerdict } from '../policy.ts';
 import type { CommittedChange, EffectResult } from '../steps.ts';

@@ -2,7 +2,7 @@
 
 import { present } from '#base/values/present.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
-import { resultIn } from '../delivery/worktree-ending.ts';
+import { resultIn } from '../endings/worktree-ending.ts';
 import { NO_REVISIONS } from '../policy.ts';
 import type { RoundReport } from '../steps.ts';
 import type { AttemptFacts, AttemptState, Transition } from './state.ts';

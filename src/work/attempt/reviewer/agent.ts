@@ -10,9 +10,9 @@ import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
 import { scanAgents } from '#definitions/agents/registry.ts';
 import { omitsPermissions, packagedFile, withMethod, withRolePermissions } from '#definitions/agents/roles.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
-import { hasShell } from '../../executors/denials.ts';
-import { covers, deniedRulesOf, ownModeOf, toolOf } from '../../executors/restrictions.ts';
-import { findOwnAgents } from '../../executors/trust/agent-search.ts';
+import { findOwnAgents } from '../../executors/agent-files/agent-search.ts';
+import { hasShell } from '../../executors/permissions/denials.ts';
+import { covers, deniedRulesOf, ownModeOf, toolOf } from '../../executors/permissions/restrictions.ts';
 import { usableAgent } from '../../executors/trust/file-trust.ts';
 
 const READ_TOOLS: readonly string[] = ['Read', 'Grep', 'Glob'];

@@ -6,8 +6,8 @@ import { present } from '#base/values/present.ts';
 import { keptItems, shortened } from '#base/values/text.ts';
 import { REVIEW_VERDICTS, type Review } from '#consensus/tasks/task/evidence.ts';
 import { joinedConcerns } from '#definitions/agents/final-message.ts';
-import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
+import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/results/agent-result.ts';
 
 export type ReviewerVerdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'>;
 

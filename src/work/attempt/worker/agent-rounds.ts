@@ -12,14 +12,14 @@ import {
 } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
 import { REPORT } from '#definitions/agents/report-requests.ts';
-import { FAILED, mayHelp } from '../../executors/failures.ts';
-import { afterSpending, inNewConversation } from '../../executors/further-call.ts';
+import { afterSpending, inNewConversation } from '../../executors/calls/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
-import { resultIn, resultWith } from '../delivery/worktree-ending.ts';
+import { FAILED, mayHelp } from '../../executors/results/failures.ts';
 import { joinedMessage } from '../delivery/worktree-feedback.ts';
+import { resultIn, resultWith } from '../endings/worktree-ending.ts';
 import type { RoundReport } from '../steps.ts';
-import { joinedSummary } from '../summaries.ts';
 import type { LocalLease } from './local-lease.ts';
+import { joinedSummary } from './summaries.ts';
 
 const NEW_CONVERSATION =
   'Your earlier conversation could not be continued. The files may contain part of your work: check what is done, then continue. Avoid reading very large files or outputs. Your result must describe the whole task.';

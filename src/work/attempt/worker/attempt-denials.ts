@@ -1,5 +1,5 @@
 import { MAX_DENIALS } from '#consensus/tasks/task/denial.ts';
-import { type DenialReport, reportOf } from '../../executors/denials.ts';
+import { type DenialReport, reportOf } from '../../executors/permissions/denials.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';
 
 const GRANTED_MEANWHILE = 'The user has meanwhile allowed a command that you were denied. Continue the task.';

@@ -13,9 +13,9 @@ import type { SwarmTools } from '../../executors/port.ts';
 import { MergeLock } from '../../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../../merge-queue/port.ts';
 import type { LocalQueues } from '../../merge-queue/queue-log.ts';
-import { AttemptInbox } from '../comments.ts';
+import { AttemptInbox } from '../lease/comments.ts';
+import { type OutputSource, ProgressFeed } from '../lease/progress-feed.ts';
 import type { TaskLease, TranscriptSink } from '../port.ts';
-import { type OutputSource, ProgressFeed } from '../progress-feed.ts';
 import { AttemptDenials } from './attempt-denials.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 

@@ -15,10 +15,10 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { withMethod } from '#definitions/agents/roles.ts';
 import { scriptPlace } from '../../executors/agent-cli/claude-code/checkout-scripts.ts';
 import { requireGuardScripts } from '../../executors/agent-cli/claude-code/guard-scripts.ts';
-import { narrowed } from '../../executors/narrowing.ts';
+import { findNamedAgents, ownModelOf, searchFor } from '../../executors/agent-files/named-agents.ts';
 import { requireGuard, requireTrustedText, trustIn, usableAgent } from '../../executors/trust/file-trust.ts';
 import { decideHooks } from '../../executors/trust/hook-policy.ts';
-import { findNamedAgents, ownModelOf, searchFor } from '../../executors/trust/named-agents.ts';
+import { narrowed } from '../../executors/trust/narrowing.ts';
 import type { FailedAttempt } from '../outcome.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 

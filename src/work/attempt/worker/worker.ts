@@ -35,7 +35,7 @@ import { withUnpriced } from '#consensus/tasks/task/usage.ts';
 import type { QueueKeeper } from '../../merge-queue/keeper.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { concernsQueues, LocalQueues } from '../../merge-queue/queue-log.ts';
-import { type HeldLease, LeaseRenewer } from '../lease-renewer.ts';
+import { type HeldLease, LeaseRenewer } from '../lease/lease-renewer.ts';
 import { type AttemptOutcome, type CompletedAttempt, completeCommand, failCommand } from '../outcome.ts';
 import type { SpareSupply } from './spare-supply.ts';
 import type { AttemptCleanup, AttemptRunner } from './worker-attempt.ts';

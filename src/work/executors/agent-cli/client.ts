@@ -1,10 +1,10 @@
 import type { Writable } from 'node:stream';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
-import type { Denials } from '../denials.ts';
-import type { Failure } from '../failures.ts';
 import type { WorkEntry } from '../history.ts';
+import type { Denials } from '../permissions/denials.ts';
 import type { Execution, JsonSchema, UsageReport, Wait } from '../port.ts';
+import type { Failure } from '../results/failures.ts';
 
 /** Environment variables of this process or of a client. */
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -2,9 +2,9 @@ import { stripVTControlCharacters } from 'node:util';
 import { failureOf, type ProgramResult } from '#base/shell/program.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
-import { classify, classifyLine, ERROR_LABEL, type FailureReport } from '../failure-table.ts';
-import { FAILED, type Failure, MAX_REASON_CHARS } from '../failures.ts';
 import type { ExecutionResult } from '../port.ts';
+import { classify, classifyLine, ERROR_LABEL, type FailureReport } from '../results/failure-table.ts';
+import { FAILED, type Failure, MAX_REASON_CHARS } from '../results/failures.ts';
 import type { AgentClient, ClientEnd, ClientFailure, Transcript } from './client.ts';
 
 /** Why this process stopped the client: a limit was reached, it cannot succeed, or it did not exit after its result. */

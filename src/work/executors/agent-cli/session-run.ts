@@ -11,12 +11,12 @@ import { clip } from '#base/values/text.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { denialNotice, unclosedStop } from '#definitions/agents/final-message.ts';
-import { type Ending, endingOf, keptAnswer, mayContinue } from '../agent-result.ts';
-import { withRelativeCalls } from '../call-line.ts';
-import { EarlierMessages } from '../earlier-messages.ts';
-import { MAX_REASON_CHARS } from '../failures.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
 import { type Activity, type ExecutionResult, SUSPENDED, WORK_VARIABLE } from '../port.ts';
+import { type Ending, endingOf, keptAnswer, mayContinue } from '../results/agent-result.ts';
+import { withRelativeCalls } from '../results/call-line.ts';
+import { EarlierMessages } from '../results/earlier-messages.ts';
+import { MAX_REASON_CHARS } from '../results/failures.ts';
 import {
   type AgentClient,
   type ClientCall,

@@ -4,13 +4,15 @@ import { DEFAULT_MAX_TURNS } from '#base/limits/tasks.ts';
 import { afterAwake } from '#base/shell/awake-timer.ts';
 import { OutputTail } from '#base/shell/output.ts';
 import { isBound } from '#consensus/tasks/task/usage.ts';
-import { AccountPauses } from '../account-pauses.ts';
-import { endingOf, keptAnswer } from '../agent-result.ts';
-import { withRelativeCalls } from '../call-line.ts';
-import type { DenialReport, Denials } from '../denials.ts';
+import { AccountPauses } from '../calls/account-pauses.ts';
+import { hasPrice, modelOf } from '../calls/anthropic-models.ts';
+import type { DenialReport, Denials } from '../permissions/denials.ts';
+import { SeenFiles } from '../permissions/file-access.ts';
+import { invalidModeError, maxTurnsOf } from '../permissions/restrictions.ts';
 import { type Execution, type ExecutionResult, type Executor, WORK_VARIABLE } from '../port.ts';
 import { nextTaskPrompt, resumePrompt, systemPrompt, taskPrompt } from '../prompt.ts';
-import { invalidModeError, maxTurnsOf } from '../restrictions.ts';
+import { endingOf, keptAnswer } from '../results/agent-result.ts';
+import { withRelativeCalls } from '../results/call-line.ts';
 import {
   type Conversation,
   decodeConversation,
@@ -22,9 +24,7 @@ import {
 } from './conversation.ts';
 import { AgentLoop, type LoopEnd } from './loop.ts';
 import { ModelClient, type ModelClientOptions, missingKeyError } from './model-client.ts';
-import { hasPrice, modelOf } from './models.ts';
 import { type Failure, withoutPrice } from './outcome.ts';
-import { SeenFiles } from './tools/file-access.ts';
 import { openToolbox } from './tools/toolbox.ts';
 
 /** The options of the Messages API executor. See `DEFAULTS` for the default values. */

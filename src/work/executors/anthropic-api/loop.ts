@@ -3,10 +3,12 @@ import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/
 import { nextRetry, RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { durationText } from '#base/values/duration.ts';
 import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
-import { type Answer, endingOf, mayContinue } from '../agent-result.ts';
-import { callLine } from '../call-line.ts';
-import { EarlierMessages } from '../earlier-messages.ts';
+import { addTurn } from '../calls/anthropic-models.ts';
+import type { SeenFiles } from '../permissions/file-access.ts';
 import { type Execution, SUSPENDED } from '../port.ts';
+import { type Answer, endingOf, mayContinue } from '../results/agent-result.ts';
+import { callLine } from '../results/call-line.ts';
+import { EarlierMessages } from '../results/earlier-messages.ts';
 import {
   type Conversation,
   encodeConversation,
@@ -17,10 +19,8 @@ import {
   withUserText,
 } from './conversation.ts';
 import type { ModelClient, ModelResponse } from './model-client.ts';
-import { addTurn } from './models.ts';
 import { type Failure, failureIn, outOfBudget, outOfTurns } from './outcome.ts';
 import { Steering } from './steering.ts';
-import type { SeenFiles } from './tools/file-access.ts';
 import type { AgentTool, ToolOutcome } from './tools/tool.ts';
 
 /** Maximum length of one response: enough for a large file, and supported by every current model. */

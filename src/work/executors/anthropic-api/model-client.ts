@@ -3,8 +3,8 @@ import Anthropic from '@anthropic-ai/sdk';
 import type { Message, MessageParam, Tool } from '@anthropic-ai/sdk/resources/messages';
 import { fetchWithProxy } from '#base/shell/proxy.ts';
 import { retryAfterMs } from '#base/time/service-retry.ts';
+import { type TurnUsage, thinksAdaptively, turnUsageOf } from '../calls/anthropic-models.ts';
 import { withoutBlanks } from './conversation.ts';
-import { type TurnUsage, thinksAdaptively, turnUsageOf } from './models.ts';
 import { type Failure, failureOf, idleTimeoutFailure } from './outcome.ts';
 
 export interface ModelClientOptions {

@@ -4,8 +4,8 @@ import { messageOf } from '#base/errors/errors.ts';
 import { unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import { requestFailureOf } from '#base/time/service-retry.ts';
 import { clip } from '#base/values/text.ts';
-import { classify, classifyFinish, type FailureReport } from '../failure-table.ts';
-import { type Failure as Cause, FAILED, MAX_REASON_CHARS } from '../failures.ts';
+import { classify, classifyFinish, type FailureReport } from '../results/failure-table.ts';
+import { type Failure as Cause, FAILED, MAX_REASON_CHARS } from '../results/failures.ts';
 
 /** Why an attempt ended without completing its task. */
 export interface Failure extends Cause {

@@ -12,8 +12,8 @@ import type { Environment } from '#definitions/hooks/environment.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { PUBLIC_REGISTRIES, registriesInVariables, userRegistries } from '../../sandbox/registries.ts';
 import { type RegistryFile, repositoryRegistries } from '../../sandbox/repository-registries.ts';
-import { hasShell } from '../denials.ts';
-import { ALL_EDIT_TOOLS, toolOf } from '../restrictions.ts';
+import { hasShell } from '../permissions/denials.ts';
+import { ALL_EDIT_TOOLS, toolOf } from '../permissions/restrictions.ts';
 import { openTrustStore } from './hook-policy.ts';
 
 /** The sandbox mode that the agent file asks for. Copies of the packaged coder that predate the key `sandbox` get `auto`. */

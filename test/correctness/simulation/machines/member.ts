@@ -5,7 +5,7 @@ import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import { outcomeOfRound } from '#work/attempt/outcome.ts';
 import { Effort } from '#work/attempt/worker/effort.ts';
 import type { AttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
-import { AccountPauses } from '#work/executors/account-pauses.ts';
+import { AccountPauses } from '#work/executors/calls/account-pauses.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
 import { checkGoal, countUnmet, FIX } from '../merge-queue/goal.ts';
 import { QUEUE } from '../merge-queue/plan.ts';

@@ -5,7 +5,7 @@ import type { TaskFence } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { showDelay } from '#work/attempt/show-delay.ts';
-import { outlastingOutages } from '#work/executors/model-outage.ts';
+import { outlastingOutages } from '#work/executors/calls/model-outage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { unmeasured } from '#work/merge-queue/measure.ts';
 import { Merger } from '#work/merge-queue/merger.ts';

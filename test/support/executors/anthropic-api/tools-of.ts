@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { SeenFiles } from '#work/executors/anthropic-api/tools/file-access.ts';
 import type { ToolOutcome } from '#work/executors/anthropic-api/tools/tool.ts';
 import { openToolbox } from '#work/executors/anthropic-api/tools/toolbox.ts';
+import { SeenFiles } from '#work/executors/permissions/file-access.ts';
 import type { Execution } from '#work/executors/port.ts';
 import { ownFolder, PATH } from '../../shell/playground.ts';
 import { agentWith, executionOf } from '../execution.ts';

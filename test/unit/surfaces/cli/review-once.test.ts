@@ -3,7 +3,7 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { endingLines, taskNeed } from '#surfaces/cli/view/ending.ts';
 import { decidedLines, headerLines, listedLines, outputLines, reminderLines } from '#surfaces/cli/view/review.ts';
 import { wrapLines } from '#surfaces/cli/view/wrap.ts';
-import { stopOf } from '#work/attempt/delivery/stops.ts';
+import { stopOf } from '#work/attempt/endings/stops.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const PARKED: TaskDetail = {

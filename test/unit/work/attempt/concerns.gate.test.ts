@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { concernsIn, joinedConcerns, readFinalMessage } from '#definitions/agents/final-message.ts';
-import { endingOf } from '#work/executors/agent-result.ts';
+import { endingOf } from '#work/executors/results/agent-result.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 test.each([

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { endingOf } from '#work/executors/agent-result.ts';
+import { endingOf } from '#work/executors/results/agent-result.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 

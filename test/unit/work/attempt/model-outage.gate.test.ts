@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
-import { FAILED } from '#work/executors/failures.ts';
+import { FAILED } from '#work/executors/results/failures.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 

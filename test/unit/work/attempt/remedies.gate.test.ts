@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { UNFINISHED_NOTE } from '#work/attempt/worker/handover.ts';
-import { FAILED, type Failure } from '#work/executors/failures.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
+import { FAILED, type Failure } from '#work/executors/results/failures.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { whyScriptDenied } from '#work/executors/anthropic-api/tools/denied-commands.ts';
+import { whyScriptDenied } from '#work/executors/permissions/denied-commands.ts';
 
 const DENIED = ['git push *', 'rm *'];
 

@@ -3,14 +3,14 @@ import type { Millis } from '#base/values/ids.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { shellGrant, shellNote } from '../../anthropic-api/tools/bash.ts';
-import { Permissions } from '../../anthropic-api/tools/permissions.ts';
 import { rulesFor } from '../../anthropic-api/tools/toolbox.ts';
+import { unsupportedRestrictionError } from '../../permissions/grants.ts';
+import { Permissions } from '../../permissions/path-rules.ts';
 import type { Execution } from '../../port.ts';
 import { type AgentClient, type ClientCall, modelOf } from '../client.ts';
 import { CUSTOM_VARIABLES } from '../client-variables.ts';
 import { unaskedShell } from '../confinement/unasked.ts';
 import { CommandLine } from '../custom/command-line.ts';
-import { unsupportedRestrictionError } from '../grants.ts';
 import { promptWithRules, readerOf } from '../prompt.ts';
 import { AcpDialogue } from './dialogue.ts';
 

@@ -17,11 +17,11 @@ import type { Millis } from '#base/values/ids.ts';
 import { asData, oneLine, shortened } from '#base/values/text.ts';
 import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
-import { callLine } from '../../call-line.ts';
-import type { Denials } from '../../denials.ts';
-import { FAILED, MAX_REASON_CHARS } from '../../failures.ts';
+import type { Denials } from '../../permissions/denials.ts';
+import { editsOf } from '../../permissions/restrictions.ts';
 import type { Wait } from '../../port.ts';
-import { editsOf } from '../../restrictions.ts';
+import { callLine } from '../../results/call-line.ts';
+import { FAILED, MAX_REASON_CHARS } from '../../results/failures.ts';
 import {
   type ClientCall,
   type ClientEnd,

@@ -2,9 +2,9 @@
 import type { RequestError } from '@agentclientprotocol/sdk/unstable';
 import { shortened } from '#base/values/text.ts';
 import { hasExplicitResult } from '#definitions/agents/final-message.ts';
-import { classify, classifyFinish } from '../../failure-table.ts';
-import { FAILED, type Failure } from '../../failures.ts';
 import type { Execution } from '../../port.ts';
+import { classify, classifyFinish } from '../../results/failure-table.ts';
+import { FAILED, type Failure } from '../../results/failures.ts';
 import type { ClientEnd } from '../client.ts';
 
 /** What an agent said in reply to one prompt. */

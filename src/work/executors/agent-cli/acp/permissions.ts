@@ -4,17 +4,17 @@ import { dirname, isAbsolute, join } from 'node:path';
 import { isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { authorizeCommand, isGranted, shellGrant, simpleCommand } from '../../anthropic-api/tools/bash.ts';
+import { openFileAccess } from '../../anthropic-api/tools/toolbox.ts';
+import { Denials, grantedCommands, hasShell } from '../../permissions/denials.ts';
 import {
   authorizeRead,
   authorizeWrite,
   checkNewNames,
   type FileAccess,
   SeenFiles,
-} from '../../anthropic-api/tools/file-access.ts';
-import { openFileAccess } from '../../anthropic-api/tools/toolbox.ts';
-import { Denials, grantedCommands, hasShell } from '../../denials.ts';
+} from '../../permissions/file-access.ts';
+import { deniedRulesOf, matchesWildcard } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
-import { deniedRulesOf, matchesWildcard } from '../../restrictions.ts';
 import { splitWords } from '../custom/split-words.ts';
 import type { Approval } from './deviation.ts';
 import {

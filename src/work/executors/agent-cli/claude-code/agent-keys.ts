@@ -12,7 +12,7 @@ import { clientHooks, clientValue, declaredServers } from '#definitions/agents/c
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { unknownEntries } from '#definitions/agents/key-fates.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
-import { deniesServer } from '../../restrictions.ts';
+import { deniesServer } from '../../permissions/restrictions.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
 import { checkoutOf, directoriesUpTo, realPathOf } from '../settings-files.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';

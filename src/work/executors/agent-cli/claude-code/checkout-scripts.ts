@@ -6,7 +6,7 @@ import { isAbsolute, join } from 'node:path';
 import type { Word } from 'unbash';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { ClientLaunch } from '#definitions/agents/client-keys.ts';
-import { nodesOf, wordsOf } from '../../script-syntax.ts';
+import { nodesOf, wordsOf } from '../../permissions/script-syntax.ts';
 import { checkoutOf } from '../../trust/sandbox-trust.ts';
 import type { Environment } from '../client.ts';
 import { directoriesUpTo, homeOf, isFile, realPathOf } from '../settings-files.ts';

@@ -1,9 +1,9 @@
 import { AND_RESTART } from '#base/errors/reasons.ts';
 import { usdOf } from '#consensus/tasks/task/usage.ts';
-import { Denials, hasShell } from '../../denials.ts';
+import { Denials, hasShell } from '../../permissions/denials.ts';
+import { covers } from '../../permissions/restrictions.ts';
 import type { Wait } from '../../port.ts';
 import { systemPrompt } from '../../prompt.ts';
-import { covers } from '../../restrictions.ts';
 import {
   type AgentClient,
   type ClientCall,

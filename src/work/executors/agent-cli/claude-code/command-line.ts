@@ -1,5 +1,4 @@
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import type { Execution, JsonSchema } from '../../port.ts';
 import {
   ALL_EDIT_TOOLS,
   allowsServer,
@@ -10,7 +9,8 @@ import {
   serverRules,
   splitDenied,
   toolOf,
-} from '../../restrictions.ts';
+} from '../../permissions/restrictions.ts';
+import type { Execution, JsonSchema } from '../../port.ts';
 import type { ClientSession, Environment } from '../client.ts';
 import { type ClaudeSettings, isRestrictive } from './settings.ts';
 

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import type { Denials } from '../../denials.ts';
 import { contentText } from '../../history.ts';
+import type { Denials } from '../../permissions/denials.ts';
+import { matchesWildcard } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
-import { matchesWildcard } from '../../restrictions.ts';
 import { isSandboxFailure, STRICT_CAUSE } from '../sandbox-failure.ts';
 import type { AssistantEvent, ClaudeEvent, ResultEvent, Transcript } from './events.ts';
 import { exactCommands } from './sandbox.ts';

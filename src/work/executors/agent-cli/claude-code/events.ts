@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { addUsage, furthest, microsOf, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
-import { reportText } from '../../agent-result.ts';
-import { costOf, type TurnUsage } from '../../anthropic-api/models.ts';
-import { callLine } from '../../call-line.ts';
+import { costOf, type TurnUsage } from '../../calls/anthropic-models.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
+import { reportText } from '../../results/agent-result.ts';
+import { callLine } from '../../results/call-line.ts';
 
 /** The events of the client's stream that this executor uses. */
 export type ClaudeEvent =

@@ -1,7 +1,7 @@
 /** Keeps the restrictions of a repository in force when Claude Code starts in a directory below its top. */
 import { join } from 'node:path';
+import { splitDenied } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
-import { splitDenied } from '../../restrictions.ts';
 import type { Environment } from '../client.ts';
 import { checkoutOf, directoriesUpTo, homeOf, readSettingsFile, realPathOf, table } from '../settings-files.ts';
 import { absolutePaths, anchored, restrictionsSchema } from './checkout-settings.ts';

@@ -2,8 +2,8 @@
 import { basename, dirname, relative } from 'node:path';
 import * as z from 'zod';
 import { runGit } from '#base/shell/git.ts';
+import { patternOf, toolOf } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
-import { patternOf, toolOf } from '../../restrictions.ts';
 import type { Environment } from '../client.ts';
 import { checkoutOf, realPathOf, strings, table } from '../settings-files.ts';
 import { hooklessMode, readSettingsLayers, type SettingsLayer } from './settings.ts';

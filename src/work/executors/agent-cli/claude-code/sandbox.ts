@@ -2,9 +2,9 @@
 import { shellWord } from '#base/values/shell-word.ts';
 import { hiddenPaths, type SandboxPolicy } from '../../../sandbox/policy.ts';
 import { temporaryVariables } from '../../../sandbox/variables.ts';
-import { grantedCommands } from '../../denials.ts';
+import { grantedCommands } from '../../permissions/denials.ts';
+import { editsOf, toolOf } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
-import { editsOf, toolOf } from '../../restrictions.ts';
 import { isUnproxied, LOOPBACK, PRIVATE_NETWORKS } from '../unproxied-hosts.ts';
 import { rulePath } from './checkout-settings.ts';
 import { grantHook } from './grant-hook.ts';

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { MAX_SOCKET_DIRECTORY_BYTES, socketRoot } from '#base/shell/files.ts';
 import { removeStalePlaceholders } from '#base/shell/placeholders.ts';
-import { grantedCommands } from '../../denials.ts';
+import { grantedCommands } from '../../permissions/denials.ts';
 import type { ClientCall, ClientCommand } from '../client.ts';
 import { loginsDirectory } from '../confinement/access.ts';
 import { realPathOf, table } from '../settings-files.ts';

@@ -7,7 +7,7 @@ import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { RELEASED_AGENTS, standardPlaces } from '#definitions/agents/places.ts';
 import { pathsBelow } from '../../../sandbox/paths.ts';
-import { allowsServer, covers, serverOf, serverRules, toolOf } from '../../restrictions.ts';
+import { allowsServer, covers, serverOf, serverRules, toolOf } from '../../permissions/restrictions.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
 import { scriptPlace } from './checkout-scripts.ts';

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { covers, patternOf, toolOf } from '../../restrictions.ts';
+import { covers, patternOf, toolOf } from '../../permissions/restrictions.ts';
 import { strings, table } from '../settings-files.ts';
 import type { Settings } from './parent-settings.ts';
 import { whyNoHooks } from './settings.ts';

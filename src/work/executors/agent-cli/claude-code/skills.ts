@@ -8,7 +8,7 @@ import { isWithin } from '#base/shell/files.ts';
 import { quoted } from '#base/values/words.ts';
 import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { matchesWildcard, patternOf, toolOf } from '../../restrictions.ts';
+import { matchesWildcard, patternOf, toolOf } from '../../permissions/restrictions.ts';
 import type { Environment } from '../client.ts';
 import { table } from '../settings-files.ts';
 import type { ScriptPlace } from './checkout-scripts.ts';

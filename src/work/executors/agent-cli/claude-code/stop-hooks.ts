@@ -6,7 +6,7 @@ import { ifBadInput } from '#base/errors/errors.ts';
 import { AND_RESTART } from '#base/errors/reasons.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
-import { endingOf } from '../../agent-result.ts';
+import { endingOf } from '../../results/agent-result.ts';
 import type { ClientCall, ClientEnd } from '../client.ts';
 import { MAX_HOOK_CHARS } from '../outcome.ts';
 import { table } from '../settings-files.ts';

@@ -2,12 +2,14 @@ import * as z from 'zod';
 import { AND_RESTART } from '#base/errors/reasons.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { NO_USAGE, type Usage, usageSince, withUnpriced } from '#consensus/tasks/task/usage.ts';
-import { reportText } from '../../agent-result.ts';
-import { callLine } from '../../call-line.ts';
-import { Denials } from '../../denials.ts';
-import { FAILED } from '../../failures.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
+import { Denials } from '../../permissions/denials.ts';
+import { commandIn } from '../../permissions/exact-command.ts';
+import { grantsOf, unsupportedRuleError } from '../../permissions/grants.ts';
 import type { Wait } from '../../port.ts';
+import { reportText } from '../../results/agent-result.ts';
+import { callLine } from '../../results/call-line.ts';
+import { FAILED } from '../../results/failures.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -20,8 +22,6 @@ import {
   type Transcript,
 } from '../client.ts';
 import { CODEX_VARIABLES } from '../client-variables.ts';
-import { commandIn } from '../exact-command.ts';
-import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules, readerOf } from '../prompt.ts';
 import { isSandboxFailure, STRICT_CAUSE } from '../sandbox-failure.ts';

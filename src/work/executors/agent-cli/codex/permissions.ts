@@ -1,8 +1,8 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
-import { allowsServer, covers, matchesWildcard, restrictsServers } from '../../restrictions.ts';
+import type { Grants } from '../../permissions/grants.ts';
+import { allowsServer, covers, matchesWildcard, restrictsServers } from '../../permissions/restrictions.ts';
 import type { ClientCommand } from '../client.ts';
-import type { Grants } from '../grants.ts';
 import { permissionProfile } from './sandbox.ts';
 import type { CodexSettings } from './settings.ts';
 

@@ -4,14 +4,14 @@ import { basename, dirname, join } from 'node:path';
 import { isWithin } from '#base/shell/files.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
+import { claudeCodeHome } from '../claude-code/confinement.ts';
 import type { Environment } from '../client.ts';
+import { codexHome } from '../codex/confinement.ts';
+import { geminiHome } from '../gemini/confinement.ts';
+import { openCodeHome } from '../opencode/confinement.ts';
 import { homeOf, realPathOf } from '../settings-files.ts';
 import type { ClientAccess, ClientHome } from './access.ts';
-import { claudeCodeHome } from './claude-code.ts';
-import { codexHome } from './codex.ts';
-import { geminiHome } from './gemini.ts';
 import type { CopyAccess } from './login-copy.ts';
-import { openCodeHome } from './opencode.ts';
 
 /** The `ClientHome` of each client, by executor name. Custom agents have none. */
 export const HOMES: Readonly<Record<string, ClientHome | undefined>> = {

@@ -1,9 +1,9 @@
 /** Lets a client that has no sandbox run any command in ours. */
 
 import { AND_RESTART } from '#base/errors/reasons.ts';
-import { hasShell } from '../../denials.ts';
+import { hasShell } from '../../permissions/denials.ts';
+import { grantsOf } from '../../permissions/grants.ts';
 import type { ClientCall, ClientCommand, ShellRules } from '../client.ts';
-import { grantsOf } from '../grants.ts';
 
 export type ShellSetup = Required<Pick<ClientCommand, 'environment' | 'isUnasked' | 'notices'>>;
 

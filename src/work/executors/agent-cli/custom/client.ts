@@ -1,7 +1,8 @@
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { isStop, readFinalMessage } from '#definitions/agents/final-message.ts';
 import { packagedName } from '#definitions/agents/places.ts';
-import { answerCollector } from '../../agent-result.ts';
+import { unsupportedRestrictionError } from '../../permissions/grants.ts';
+import { answerCollector } from '../../results/agent-result.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -11,7 +12,6 @@ import {
   type Transcript,
 } from '../client.ts';
 import { CUSTOM_VARIABLES } from '../client-variables.ts';
-import { unsupportedRestrictionError } from '../grants.ts';
 import { promptWithRules } from '../prompt.ts';
 import { CommandLine } from './command-line.ts';
 

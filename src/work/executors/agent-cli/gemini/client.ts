@@ -5,12 +5,14 @@ import { AND_RESTART } from '#base/errors/reasons.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
 import { NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
-import { callLine } from '../../call-line.ts';
-import { Denials } from '../../denials.ts';
-import { classifyFinish, type FailureReport } from '../../failure-table.ts';
-import { FAILED } from '../../failures.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
+import { Denials } from '../../permissions/denials.ts';
+import { commandIn, whyNotInGemini } from '../../permissions/exact-command.ts';
+import { grantsOf, unsupportedRuleError } from '../../permissions/grants.ts';
 import type { Wait } from '../../port.ts';
+import { callLine } from '../../results/call-line.ts';
+import { classifyFinish, type FailureReport } from '../../results/failure-table.ts';
+import { FAILED } from '../../results/failures.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -21,8 +23,6 @@ import {
   type Transcript,
 } from '../client.ts';
 import { GEMINI_VARIABLES } from '../client-variables.ts';
-import { commandIn, whyNotInGemini } from '../exact-command.ts';
-import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure, stoppedByHook } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { projectDirectories } from '../settings-files.ts';

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import { stringify } from 'smol-toml';
 import { SwarmError } from '#base/errors/errors.ts';
 import { escapeRegExp } from '#base/values/text.ts';
-import { allowsServer, serverOf } from '../../restrictions.ts';
+import { geminiRegexOf, whyNotInGemini } from '../../permissions/exact-command.ts';
+import type { Grants, OfferedTool } from '../../permissions/grants.ts';
+import { allowsServer, serverOf } from '../../permissions/restrictions.ts';
 import type { ClientCommand } from '../client.ts';
-import { geminiRegexOf, whyNotInGemini } from '../exact-command.ts';
-import type { Grants, OfferedTool } from '../grants.ts';
 import { type GeminiSettings, MAX_PRIORITY, type PolicyRule } from './settings.ts';
 
 const APPROVAL = { allowed: ['--approval-mode=auto_edit'], denied: ['--approval-mode=default'], settings: [] } as const;

@@ -2,10 +2,12 @@ import * as z from 'zod';
 import { AND_RESTART } from '#base/errors/reasons.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
-import { callLine } from '../../call-line.ts';
-import { Denials } from '../../denials.ts';
-import { classifyFinish } from '../../failure-table.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
+import { Denials } from '../../permissions/denials.ts';
+import { commandIn, whyNotInOpenCode } from '../../permissions/exact-command.ts';
+import { grantsOf, unsupportedRuleError } from '../../permissions/grants.ts';
+import { callLine } from '../../results/call-line.ts';
+import { classifyFinish } from '../../results/failure-table.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -17,8 +19,6 @@ import {
   type Transcript,
 } from '../client.ts';
 import { OPENCODE_VARIABLES } from '../client-variables.ts';
-import { commandIn, whyNotInOpenCode } from '../exact-command.ts';
-import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { openCodePermissions } from './permissions.ts';

@@ -4,11 +4,11 @@ import { type ParseError, parse as parseJsonc } from 'jsonc-parser';
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
 import { AND_RETRY } from '#base/errors/reasons.ts';
-import { allowsServer, matchesWildcard, restrictsServers } from '../../restrictions.ts';
+import { whyNotInOpenCode } from '../../permissions/exact-command.ts';
+import type { Grants, OfferedTool } from '../../permissions/grants.ts';
+import { allowsServer, matchesWildcard, restrictsServers } from '../../permissions/restrictions.ts';
 import type { ClientCall } from '../client.ts';
 import { ALLOW_LIST, runsUnasked, type ShellSetup, unaskedShell } from '../confinement/unasked.ts';
-import { whyNotInOpenCode } from '../exact-command.ts';
-import type { Grants, OfferedTool } from '../grants.ts';
 import { directoriesUpTo, table } from '../settings-files.ts';
 import { checkoutRules, type PermissionRule, permissionSchema, toolPrefixOf } from './settings.ts';
 

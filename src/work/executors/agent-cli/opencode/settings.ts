@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { matchesWildcard } from '../../restrictions.ts';
+import { matchesWildcard } from '../../permissions/restrictions.ts';
 import { notInWorktree, onlyInCheckout, requireInWorktree } from '../main-checkout.ts';
 import { readSettingsFile, table } from '../settings-files.ts';
 

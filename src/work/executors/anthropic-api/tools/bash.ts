@@ -4,11 +4,11 @@ import { runBash } from '#base/shell/bash.ts';
 import { failureOf, type ProgramRun } from '#base/shell/program.ts';
 import { runConfined } from '../../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
-import type { Denials } from '../../denials.ts';
-import { mayBeDenied, patternWords, whyScriptDenied } from './denied-commands.ts';
-import type { Permissions } from './permissions.ts';
+import type { Denials } from '../../permissions/denials.ts';
+import { mayBeDenied, patternWords, whyScriptDenied } from '../../permissions/denied-commands.ts';
+import type { Permissions } from '../../permissions/path-rules.ts';
+import { matchesWords } from '../../permissions/wildcard.ts';
 import { type AgentTool, defineTool } from './tool.ts';
-import { matchesWords } from './wildcard.ts';
 
 const DEFAULT_TIMEOUT_MS = 2 * 60 * 1000;
 const MAX_TIMEOUT_MS = 10 * 60 * 1000;

@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
 import { clip } from '#base/values/text.ts';
-import { authorizeRead, authorizeWrite, type FileAccess, readText, writeText } from './file-access.ts';
+import { authorizeRead, authorizeWrite, type FileAccess, readText, writeText } from '../../permissions/file-access.ts';
+import { ifMissing } from '../../permissions/workspace.ts';
 import { globTool, grepTool } from './search.ts';
 import { type AgentTool, defineTool } from './tool.ts';
-import { ifMissing } from './workspace.ts';
 
 const DEFAULT_LINES = 2_000;
 const MAX_LINE_CHARS = 2_000;

@@ -2,16 +2,16 @@ import { filesOf } from '#definitions/agents/definition.ts';
 import type { ToolRules } from '#definitions/agents/fields.ts';
 import { packagedName } from '#definitions/agents/places.ts';
 import { stateSecrets } from '../../../sandbox/policy.ts';
-import { Denials, grantedCommands } from '../../denials.ts';
+import { Denials, grantedCommands } from '../../permissions/denials.ts';
+import { checkNewNames, type FileAccess, GitDirectories, type SeenFiles } from '../../permissions/file-access.ts';
+import { Permissions, READ_ONLY } from '../../permissions/path-rules.ts';
+import { asksBeforeEdits, deniedRulesOf } from '../../permissions/restrictions.ts';
+import { Workspace } from '../../permissions/workspace.ts';
 import type { Execution, SwarmTools } from '../../port.ts';
-import { asksBeforeEdits, deniedRulesOf } from '../../restrictions.ts';
 import { bashTool, shellGrant } from './bash.ts';
-import { checkNewNames, type FileAccess, GitDirectories, type SeenFiles } from './file-access.ts';
 import { FILE_TOOLS } from './files.ts';
-import { Permissions, READ_ONLY } from './permissions.ts';
 import { swarmTools } from './swarm.ts';
 import type { AgentTool } from './tool.ts';
-import { Workspace } from './workspace.ts';
 
 export interface Toolbox {
   readonly tools: readonly AgentTool[];

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { withMarkers } from '#definitions/agents/report-requests.ts';
-import { UNDECLARED_CHANGES } from '#work/attempt/delivery/worktree-ending.ts';
 import {
   conflictText,
   lostTestsText,
@@ -8,6 +7,7 @@ import {
   rejectionText,
   setupText,
 } from '#work/attempt/delivery/worktree-feedback.ts';
+import { UNDECLARED_CHANGES } from '#work/attempt/endings/worktree-ending.ts';
 
 const HUGE = `${'\0'.repeat(20_000)}\nforeign`;
 const conflict = (file: string, theirs = 'abc Add it') => ({ file, theirs, description: '', hasMarkers: true });

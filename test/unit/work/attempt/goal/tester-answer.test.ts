@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { earlierFindings } from '#work/attempt/goal/earlier-findings.ts';
 import { CHECK_SCHEMA, readCheck } from '#work/attempt/goal/tester-answer.ts';
-import { keptAnswer } from '#work/executors/agent-result.ts';
+import { keptAnswer } from '#work/executors/results/agent-result.ts';
 
 const ASKED = {
   id: 'f00',

@@ -3,8 +3,8 @@ import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
 import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
 import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
+import { withTimedWaits } from '#work/executors/calls/timed-waits.ts';
 import type { Execution } from '#work/executors/port.ts';
-import { withTimedWaits } from '#work/executors/timed-waits.ts';
 import { setUpClient } from './setup.ts';
 
 const command = { id: 'a', type: 'command_execution' };

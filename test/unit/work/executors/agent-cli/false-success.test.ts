@@ -5,7 +5,7 @@ import type { AgentClient, Transcript } from '#work/executors/agent-cli/client.t
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
 import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
 import { failedRequestIn, openCode } from '#work/executors/agent-cli/opencode/client.ts';
-import { endingOf } from '#work/executors/agent-result.ts';
+import { endingOf } from '#work/executors/results/agent-result.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 
 function transcriptOf(client: AgentClient, events: readonly object[]): Transcript {

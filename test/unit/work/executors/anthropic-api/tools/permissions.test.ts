@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { isGranted, simpleCommand } from '#work/executors/anthropic-api/tools/bash.ts';
-import { mayBeDenied } from '#work/executors/anthropic-api/tools/denied-commands.ts';
-import { matchesName, matchesPath } from '#work/executors/anthropic-api/tools/wildcard.ts';
+import { mayBeDenied } from '#work/executors/permissions/denied-commands.ts';
+import { matchesName, matchesPath } from '#work/executors/permissions/wildcard.ts';
 import { openBench } from '../../../../../support/executors/anthropic-api/tools-of.ts';
 
 const SWARM = ['swarm_status', 'task_submit', 'task_note', 'reserve_files', 'release_files'];

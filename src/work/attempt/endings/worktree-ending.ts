@@ -1,0 +1,123 @@
+/** Compares the result that an agent reports with the work in its worktree. */
+
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
+import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import {
+  concernsIn,
+  isStop,
+  joinedConcerns,
+  readFinalMessage,
+  unclosedStop,
+} from '#definitions/agents/final-message.ts';
+import { REPORT } from '#definitions/agents/report-requests.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
+import { isMergedInto } from '../../git/place.ts';
+import type { TaskWorktree } from '../../worktree/open/worktree.ts';
+import { changeRecord, readRecord } from '../../worktree/record/record.ts';
+import { outputText } from '../delivery/worktree-feedback.ts';
+import { wordsOf } from './stops.ts';
+
+type Reported = Pick<ExecutionResult, 'output' | 'result'>;
+type Feedback = Record<'message' | 'reason', string>;
+
+/** How much of the agent's words a reason quotes before it names the failure. */
+const MAX_WORDS_CHARS = 250;
+
+/** The result that an agent has reported in a round. Claimants and functions report it only in their output. */
+export function resultIn({ output, result }: Reported): AgentResult | undefined {
+  return result ?? readFinalMessage(output).result ?? unclosedStop(output);
+}
+
+/** The result of a round with `concerns` attached. Concerns need a result, so a message without one counts as done. */
+export function resultWith(round: Reported, concerns: readonly string[] | undefined): AgentResult | undefined {
+  if (concerns === undefined) return resultIn(round);
+  return { status: 'done', summary: '', ...(resultIn(round) ?? noChangeIn(round.output)), concerns };
+}
+
+/** Adds the concerns of a round to those of the earlier ones in this worktree, and returns them all. */
+export async function recordConcerns({ record }: TaskWorktree, round: Reported): Promise<AgentResult['concerns']> {
+  const before = (await readRecord(record))?.concerns;
+  const concerns = joinedConcerns(before, round.result?.concerns, concernsIn(round.output));
+  if (concerns?.at(-1) !== before?.at(-1)) await changeRecord(record, { concerns });
+  return concerns;
+}
+
+/**
+ * Finds a "NO CHANGES" marker on any line of `output`, because a program may print its statistics after the marker. Use
+ * it for an agent that changed nothing and ended without a result.
+ */
+export function noChangeIn(output: string): AgentResult | undefined {
+  const reason = /^[^\w\n]{0,8}NO CHANGES\W{0,8}:\W{0,8}(\w.*)/m.exec(output)?.[1];
+  return reason === undefined ? undefined : { status: 'no-change', summary: shortened(reason, MAX_NOTE_CHARS) };
+}
+
+/**
+ * The result that describes a task's commit. After feedback, an agent need not repeat why it changed tests, and "no
+ * change" refers to that round only.
+ */
+export function resultOfCommit(
+  latest: AgentResult | undefined,
+  earlier: AgentResult | undefined,
+): AgentResult | undefined {
+  if (latest === undefined) return earlier;
+  const summary = latest.status === 'done' ? latest.summary || earlier?.summary : earlier?.summary;
+  const testsNote = latest.testChanges ?? earlier?.testChanges;
+  return { ...latest, status: 'done', summary: summary ?? latest.summary, ...present({ testChanges: testsNote }) };
+}
+
+/** Whether the worktree may have partial work, which only its agent can declare done. */
+export async function isUnfinished(worktree: TaskWorktree): Promise<boolean> {
+  return (await readRecord(worktree.record))?.isUnfinished === true;
+}
+
+/**
+ * Records whether the agent stands behind the changes in its worktree, if there are any, and returns that. With "no
+ * change" it does so only for changes that it has delivered before. Call this before committing them.
+ */
+export async function recordResult(worktree: TaskWorktree, result: AgentResult | undefined): Promise<boolean> {
+  const { isRevising, isUnfinished: before = false, message } = (await readRecord(worktree.record)) ?? {};
+  const isUndelivered = before || message?.commit === undefined;
+  const after = isStop(result) || (result?.status === 'no-change' && isUndelivered);
+  if (after !== before || isRevising)
+    await changeRecord(worktree.record, { isUnfinished: after, isRevising: undefined });
+  return !after;
+}
+
+/** The feedback for an agent that reports "no change" and leaves changes that it never reported as done. */
+export const UNDECLARED_CHANGES: Feedback = {
+  reason: 'the agent reported that no change is needed, but left changes in its worktree',
+  message: `You reported that the task requires no changes, but your worktree has changes. If they complete the task, ${REPORT.done}. If the task requires none, undo them. If you cannot complete it, ${REPORT.blocked}, and why.`,
+};
+
+/** The request that verifies a task without changes: on the head, together with the task's base if the head lacks that. */
+export async function emptyRequest({ place }: TaskWorktree, { base }: WorktreeSpec): Promise<RequestedWork> {
+  const head = place.head ?? base;
+  return (await isMergedInto(place, base, head))
+    ? { commit: head, start: head }
+    : { commit: base, start: base, onto: base };
+}
+
+/** Whether an agent's "no change" goes through the queue: to be verified, or because the base alone may repair a check of CI. */
+export function needsEmptyRequest(
+  { prompt, source }: Readonly<Record<'prompt' | 'source', string | undefined>>,
+  spec: WorktreeSpec,
+): boolean {
+  return prompt !== undefined && (spec.verify !== undefined || source === CI_SOURCE);
+}
+
+/** The feedback for an agent whose "no change" has not passed `verify`. */
+export function unverifiedNoChange({ output, reason }: Rejection, result: AgentResult | undefined): Feedback {
+  return {
+    reason: `${shortened(wordsOf(present({ result })), MAX_WORDS_CHARS).replace(/\.$/, '')}; but ${reason}`,
+    message: [
+      'You reported that the task requires no changes, but verification failed in a clean checkout.',
+      `If this failure is part of your task, fix it, or ${REPORT.blocked}, and why. Otherwise ${REPORT.noChanges} again: the task is completed once other tasks have fixed it. Do not delete, skip or weaken tests.`,
+      outputText({ output, reason }),
+    ].join('\n'),
+  };
+}

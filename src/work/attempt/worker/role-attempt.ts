@@ -1,0 +1,214 @@
+/** The attempt of a tester or planner: one question in a disposable checkout of the result. */
+
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { present } from '#base/values/present.ts';
+import { withEscapes } from '#base/values/quote.ts';
+import { asData, shortened } from '#base/values/text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskRole } from '#consensus/tasks/goal/goal.ts';
+import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
+import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
+import { isUndelivered } from '#consensus/tasks/task/note.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { findNamedAgents, searchFor } from '../../executors/agent-files/named-agents.ts';
+import { withHistoryListener } from '../../executors/history.ts';
+import type { Checkpoint, Execution, Executor, SavedTurn } from '../../executors/port.ts';
+import { FAILED } from '../../executors/results/failures.ts';
+import { gitIn } from '../../git/place.ts';
+import type { SandboxPolicy } from '../../sandbox/policy.ts';
+import { findRepository } from '../../worktree/checkout/check.ts';
+import { enterDirectory } from '../../worktree/files/directory.ts';
+import { guardSubmodules } from '../../worktree/isolation/confinement.ts';
+import { testerEnvironment } from '../../worktree/isolation/environment.ts';
+import { guardSharedState } from '../../worktree/shared-state/guard.ts';
+import { offerOf } from '../goal/agent-offer.ts';
+import { runtimeParagraphs } from '../goal/planner-facts.ts';
+import type { RoleQuestion, RoleSetting } from '../goal/port.ts';
+import { replanQuestion } from '../goal/replanner.ts';
+import { RoleCheckout } from '../goal/role-checkout.ts';
+import { testerQuestion } from '../goal/tester.ts';
+import { commentsIn } from '../lease/comments.ts';
+import type { OpenedAttempt } from '../open-attempt.ts';
+import { type AttemptOutcome, outcomeOfRound, reportOfRound } from '../outcome.ts';
+import { filesNamedIn, newCallId } from '../reviewer/call.ts';
+import { chooseAgent } from '../reviewer/choice.ts';
+import { type ConsultedAgent, consultationOf } from '../reviewer/consultation.ts';
+import { AgentRounds } from './agent-rounds.ts';
+import type { AttemptOptions } from './attempt-options.ts';
+import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
+import type { LocalLease } from './local-lease.ts';
+import { whyNotConfined } from './strict-attempt.ts';
+import { prepareInTurn } from './tester-turns.ts';
+
+/** How often the agent may answer: once, and then with two corrections. */
+const MAX_ANSWERS = 3;
+
+interface RoleAttempt extends Pick<OpenedAttempt, 'host' | 'task'> {
+  readonly options: AttemptOptions;
+  readonly lease: LocalLease;
+  readonly record: TaskRecord;
+  readonly role: TaskRole;
+  /** The execution that an ordinary task would get, which supplies the identity and the limits. */
+  readonly execution: Execution;
+  /** Adds what every call of a task has: transcript, grants, hard budget, and the handling of stalls and outages. */
+  supervise(executor: ConsultedAgent['executor']): Pick<Executor, 'execute'>;
+}
+
+interface Conversation extends RoleAttempt {
+  readonly agent: ConsultedAgent;
+  readonly checkout: RoleCheckout;
+  readonly commit: string;
+  readonly sandbox: SandboxPolicy | undefined;
+}
+
+/**
+ * Runs the attempt of a tester or planner, and returns its outcome.
+ *
+ * @throws SwarmError BAD_INPUT if this machine cannot run the agent; STALE_FENCE; the reason of the lease's signal.
+ */
+export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
+  const { execution, options, record, role, task } = attempt;
+  const { machine } = options;
+  const { base, directory, run } = task.worktree;
+  const commit = machine.queues.get(run)?.head ?? base;
+  const goal = machine.runs.get(record.runId ?? '')?.plan.goal;
+  if (goal === undefined) return { kind: 'failed', next: 'final', reason: `a ${role.name} needs a run with a goal` };
+  const repository = await findRepository(options.workspace);
+  const source = { coders: [options.definition], directory, repository };
+  const agent = await chooseAgent(role, { ...options, ...source, model: execution.model });
+  const unconfined = await whyNotConfined(record.spec, { ...options, definition: agent.definition });
+  if (unconfined !== undefined)
+    return { kind: 'failed', next: 'retry', code: 'SANDBOX_UNAVAILABLE', reason: unconfined };
+  const trusted = filesNamedIn(agent.executor.name, task.worktree);
+  const checkout = await RoleCheckout.open({ ...attempt, commit, trusted });
+  const { path } = checkout.worktree;
+  let sandbox: AttemptSandbox | undefined;
+  try {
+    const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
+    const failed = await prepareInTurn(checkout, { ...attempt, tasks });
+    if (failed !== undefined) return failed;
+    sandbox = await openSandbox({ ...options, ...agent }, record.spec, path);
+    const conversation = { ...attempt, agent, checkout, commit, sandbox: sandbox?.policy };
+    const question = await questionOf(conversation, { checkout: path, goal, record, tasks });
+    return await ask(conversation, {
+      ...question,
+      message: withRunAttachments(question.message, record, machine.runs),
+    });
+  } finally {
+    await checkout.close().finally(() => sandbox?.release());
+  }
+}
+
+async function questionOf(
+  { agent, checkout, commit, host, lease, options, record, role, sandbox, task }: Conversation,
+  setting: RoleSetting,
+): Promise<RoleQuestion> {
+  if (role.name === 'planner') {
+    const question = replanQuestion(setting, offerOf(await assignableAgents(record.spec, options)));
+    const project = { ...task.worktree, environment: host.environment, signal: lease.signal };
+    return {
+      ...question,
+      message: [question.message, ...(await runtimeParagraphs(checkout.worktree, project))].join('\n\n'),
+    };
+  }
+  const tree = (await gitIn(checkout.worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
+  const [{ level }, { restored }] = [options.machine, checkout];
+  return testerQuestion({ ...setting, agent, commit, id: newCallId(), level, restored, sandbox, tree });
+}
+
+async function assignableAgents(spec: TaskSpec, options: AttemptOptions): Promise<readonly AgentDefinition[]> {
+  if (options.machine.level < NAMED_AGENT_LEVEL) return [];
+  return (await findNamedAgents(searchFor(spec, options))).trusted(spec);
+}
+
+async function ask(conversation: Conversation, question: RoleQuestion): Promise<AttemptOutcome> {
+  const { agent, checkout, host, lease, role, supervise } = conversation;
+  const { worktree } = checkout;
+  let answers = 1;
+  const execute = async (call: Execution) => {
+    const environment =
+      role.name === 'tester'
+        ? await testerEnvironment(worktree, host.confinement, call)
+        : { ...call.environment, RAFT_PLAN_ATTEMPT: String(answers) };
+    return agent.executor.execute({ ...withUpdates(call, question), environment });
+  };
+  const inputs = { lease, isSteerable: () => false };
+  const rounds = new AgentRounds(
+    supervise({ ...agent.executor, execute }),
+    executionOf(conversation, question),
+    inputs,
+  );
+  for (let correction: string | undefined; ; answers += 1) {
+    const call = () => guardSubmodules(worktree, host.confinement, () => rounds.run(correction));
+    // A function reports a result of its own, which must not pass for that of the role.
+    const { result: _result, ...answer } = await guardSharedState(worktree, 'client', call);
+    if (answer.outcome !== 'completed') return outcomeOfRound(answer);
+    const [report, modified] = [reportOfRound(answer), await checkout.modifiedFiles()];
+    const reading = question.read({ ...answer, modified });
+    if (!('errors' in reading)) return { ...report, ...reading };
+    if (answers === MAX_ANSWERS) {
+      const reason = plain(`the ${role.name} gave no valid answer: ${reading.errors.join('; ')}`);
+      return {
+        ...report,
+        kind: 'failed',
+        code: FAILED.BROKEN_ANSWER.code,
+        next: 'final',
+        reason: shortened(reason, MAX_LINE_CHARS),
+        ...reading.fallback,
+      };
+    }
+    const failed = modified.length === 0 ? undefined : await checkout.prepare();
+    if (failed !== undefined) return { ...report, ...failed };
+    correction = ['Your answer was rejected. Correct this, and give the whole answer again:', ...reading.errors].join(
+      '\n- ',
+    );
+  }
+}
+
+function executionOf(
+  { agent, checkout, execution, role, sandbox, task }: Conversation,
+  question: RoleQuestion,
+): Execution {
+  const cwd = enterDirectory(checkout.worktree, task.worktree.directory);
+  const variables = { ...checkout.environment, ...question.variables };
+  const consultation = consultationOf(agent, { ...question, checkout: checkout.worktree, cwd, variables });
+  return {
+    ...execution,
+    ...consultation,
+    ...present({ sandbox }),
+    checkpoint: ownCheckpoint(execution),
+    maxTurns: execution.maxTurns,
+    worktree: { ...consultation.worktree, verify: role.name === 'tester' ? task.worktree.verify : undefined },
+  };
+}
+
+/** A checkpoint that logs usage, but never continues an earlier attempt, whose checkout is gone. */
+function ownCheckpoint({ budget, checkpoint }: Execution): Checkpoint {
+  let saved: SavedTurn | undefined;
+  return {
+    load: async () => saved,
+    save(turn) {
+      saved = { ...turn, usage: budget.spent };
+      return checkpoint.save(turn);
+    },
+  };
+}
+
+/**
+ * Adds grants, comments and the follow-up to the message and the prompt of a call. Both must be complete, because a new
+ * conversation gets only the message of a consultation, and a function only the prompt.
+ */
+function withUpdates(call: Execution, { message: opening, onEntry, rules, textFormat }: RoleQuestion): Execution {
+  const followUp = call.followUp && withEscapes(call.followUp);
+  const comments = commentsIn(call.notes.filter((note) => !isUndelivered(note)));
+  const grants = call.granted && `The user has allowed these commands, exactly as written: ${asData(call.granted)}`;
+  const message = [opening, grants, comments && withEscapes(comments), followUp].filter(Boolean).join('\n\n');
+  return {
+    ...call,
+    ...present({ followUp, history: onEntry && withHistoryListener(call.history, onEntry) }),
+    consultation: { ...call.consultation, message, rules },
+    prompt: [rules.join('\n'), message, textFormat].filter(Boolean).join('\n\n'),
+  };
+}

@@ -1,0 +1,68 @@
+/** Waits out outages of a model API, for every executor and for agents, reviewers and planners alike. */
+
+import type { Outage } from '#base/errors/outage.ts';
+import { OutageWait, type OutageWaitOptions } from '#base/time/outage-wait.ts';
+import { withHistoryListener } from '../history.ts';
+import type { Execution, ExecutionResult, Executor } from '../port.ts';
+import { FAILED } from '../results/failures.ts';
+import { afterSpending, joinedResult } from './further-call.ts';
+
+const OUTAGE_CODES: readonly unknown[] = [FAILED.OVERLOADED.code, FAILED.MODEL_TIMEOUT.code, FAILED.UNREACHABLE.code];
+/**
+ * How many repetitions of a consultation may reset the wait for an outage by making progress. A consultation starts
+ * again with each try, so one that always fails halfway would otherwise never reach the limit.
+ */
+const MAX_CONSULTATION_RECOVERIES = 2;
+
+function outageOf({ code, isInterrupted, outcome, reason = outcome }: ExecutionResult): Outage | undefined {
+  const isOutage = outcome === 'failed' && (isInterrupted === true || OUTAGE_CODES.includes(code));
+  return isOutage ? { cause: 'model API', detail: reason } : undefined;
+}
+
+/**
+ * Wraps `executor` so that it repeats a call that an outage has ended, until the call ends in another way, its signal
+ * is aborted or the limit for outages is reached. Each try continues from the checkpoint with the same follow-up and
+ * the whole timeout. The result has the usage of all tries.
+ */
+export function outlastingOutages(
+  executor: Pick<Executor, 'execute'>,
+  options: Omit<OutageWaitOptions, 'signal'>,
+): Pick<Executor, 'execute'> {
+  return {
+    async execute(execution) {
+      const wait = new OutageWait({ ...options, signal: execution.signal });
+      let ending: Promise<unknown> = Promise.resolve();
+      let repetitions = 0;
+      // Clients report errors as text and as turns, but only a model that responds can call a tool.
+      const history = withHistoryListener(execution.history, ({ type }) => {
+        if (type !== 'tool-call') return;
+        if (execution.consultation !== undefined && repetitions > MAX_CONSULTATION_RECOVERIES) return;
+        ending = Promise.all([ending, wait.end()]);
+      });
+      let result = await callOnce(executor, execution);
+      for (let outage = outageOf(result); outage !== undefined; outage = outageOf(result)) {
+        if (!(await wait.pause(outage))) return result;
+        repetitions += 1;
+        const next = await callOnce(executor, { ...afterSpending(execution, result.usage), history, isRepeated: true });
+        await ending;
+        result = joinedResult(result, next);
+      }
+      await wait.end();
+      return result;
+    },
+  };
+}
+
+/** Calls the executor once. A timeout during the client's own retries is reported as an outage, `MODEL_TIMEOUT`. */
+async function callOnce(executor: Pick<Executor, 'execute'>, execution: Execution): Promise<ExecutionResult> {
+  let retryNotice: string | undefined;
+  const result = await executor.execute({
+    ...execution,
+    onActivity(activity) {
+      retryNotice = activity.type === 'retry' ? activity.notice : undefined;
+      execution.onActivity?.(activity);
+    },
+  });
+  if (result.outcome !== 'timed-out' || retryNotice === undefined) return result;
+  return { ...result, outcome: 'failed', reason: retryNotice, ...FAILED.MODEL_TIMEOUT };
+}
