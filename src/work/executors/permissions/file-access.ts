@@ -8,10 +8,12 @@ import { mkdir, open, rename, rm, withFile } from '#base/shell/files.ts';
 import { git } from '#base/shell/git.ts';
 import { asData } from '#base/values/text.ts';
 import { mayMean } from '#consensus/tasks/machine/glob.ts';
-import type { HeldAround, HeldPaths, SwarmTools } from '../port.ts';
+import { filesOf } from '#definitions/agents/definition.ts';
+import { stateSecrets } from '../../sandbox/policy.ts';
+import type { Execution, HeldAround, HeldPaths, SwarmTools } from '../port.ts';
 import { type Autorun, autorunByChange, autorunByName, autorunByNewName, foldPath, isGitHead } from './autorun.ts';
-import type { Permissions } from './path-rules.ts';
-import { ifMissing, ifUnreadable, type Workspace, type WorkspacePath } from './workspace.ts';
+import { Permissions, rulesFor } from './path-rules.ts';
+import { ifMissing, ifUnreadable, Workspace, type WorkspacePath } from './workspace.ts';
 
 /** The state that determines whether a tool may use a file. */
 export interface FileAccess {
@@ -21,6 +23,24 @@ export interface FileAccess {
   readonly seen: SeenFiles;
   readonly swarm: Pick<SwarmTools, 'reservationsAround'>;
   readonly instanceId: string;
+}
+
+/** Opens the workspace with the rules of the agent file. */
+export async function openFileAccess(execution: Execution, seen: SeenFiles): Promise<FileAccess> {
+  const { agent, consultation, cwd, environment, instanceId, sandbox } = execution;
+  // A consulted agent has a checkout of its own, and no access to the swarm.
+  const swarm = consultation === undefined ? execution.swarm : { reservationsAround: async () => [] };
+  const { RAFT_MANAGER_DIR: swarmRoot } = environment;
+  const permissions = new Permissions(rulesFor(execution));
+  const workspace = await Workspace.open({
+    cwd,
+    root: execution.worktree?.root,
+    secrets: swarmRoot === undefined ? [] : stateSecrets(swarmRoot),
+    policy: sandbox?.mode === 'strict' ? sandbox : undefined,
+    protectedFiles: filesOf(agent),
+  });
+  const gitDirectories = await GitDirectories.open(workspace);
+  return { workspace, gitDirectories, permissions, seen, swarm, instanceId };
 }
 
 /**
@@ -207,7 +227,7 @@ function conflictingReservation(
 const HEAD_BYTES = 256;
 
 /** Finds directories of any name from which git runs commands: bare repositories and `core.hooksPath`. */
-export class GitDirectories {
+class GitDirectories {
   readonly #workspace: Workspace;
   readonly #hooks: string | undefined;
 

@@ -1,5 +1,7 @@
 import type { ToolRules } from '#definitions/agents/fields.ts';
+import type { Execution } from '../port.ts';
 import { type Autorun, containsName, foldPath } from './autorun.ts';
+import { asksBeforeEdits, deniedRulesOf } from './restrictions.ts';
 import { alternatives, matchesPath } from './wildcard.ts';
 
 /** How much of a tool an agent file allows. `some` allows only what matches one of the patterns. */
@@ -16,11 +18,26 @@ interface Rule {
 }
 
 /** The tools of an agent file without `tools`. They can only read. */
-export const READ_ONLY: readonly string[] = ['Read', 'Grep', 'Glob'];
+const READ_ONLY: readonly string[] = ['Read', 'Grep', 'Glob'];
 
 /** Tools that show file contents. Denying one of them for a path denies all of them. */
 const READERS: readonly string[] = ['Read', 'Grep', 'Glob'];
 const WRITERS: readonly string[] = ['Write', 'Edit'];
+
+/**
+ * The tool rules for a task. In a worktree, an agent without a tool list may also edit, unless its permission mode
+ * requires approval, and an agent with a shell may run the task's `verify` command.
+ */
+export function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): ToolRules {
+  const { allowed } = agent.tools;
+  const denied = deniedRulesOf(agent);
+  if (worktree === undefined) return { allowed, denied };
+  const defaults = asksBeforeEdits(agent) ? READ_ONLY : [...READ_ONLY, 'Write', 'Edit'];
+  const { verify } = worktree;
+  const check = verify === undefined ? [] : [`Bash(${verify})`, `Bash(${verify} *)`];
+  const hasShell = allowed === undefined || allowed.some((rule) => /^Bash\b/.test(rule));
+  return { allowed: [...(allowed ?? defaults), ...(hasShell ? check : [])], denied };
+}
 
 /** The tool rules of an agent file. Tasks cannot change them. */
 export class Permissions {

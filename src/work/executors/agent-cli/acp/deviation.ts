@@ -1,10 +1,11 @@
 /** Compares what an agent reports about a command with the request that was allowed. */
+
 import { resolve } from 'node:path';
 import type { ToolCallUpdate } from '@agentclientprotocol/sdk/unstable';
 import { isWithin } from '#base/shell/files.ts';
 import { asData, shortened } from '#base/values/text.ts';
 import { canonical } from '../../../sandbox/paths.ts';
-import { simpleCommand } from '../../anthropic-api/tools/bash.ts';
+import { simpleCommand } from '../../permissions/shell-grant.ts';
 import type { Execution } from '../../port.ts';
 import { commandsIn, isDescription, pathsIn, setsVariables } from './tool-call.ts';
 

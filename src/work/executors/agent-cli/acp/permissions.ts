@@ -1,19 +1,20 @@
 /** Decides an agent's requests for permission, with the rules that the executor `claude` applies to its own tools. */
+
 import { realpath } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
 import { isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import { authorizeCommand, isGranted, shellGrant, simpleCommand } from '../../anthropic-api/tools/bash.ts';
-import { openFileAccess } from '../../anthropic-api/tools/toolbox.ts';
 import { Denials, grantedCommands, hasShell } from '../../permissions/denials.ts';
 import {
   authorizeRead,
   authorizeWrite,
   checkNewNames,
   type FileAccess,
+  openFileAccess,
   SeenFiles,
 } from '../../permissions/file-access.ts';
 import { deniedRulesOf, matchesWildcard } from '../../permissions/restrictions.ts';
+import { authorizeCommand, isGranted, shellGrant, simpleCommand } from '../../permissions/shell-grant.ts';
 import type { Execution } from '../../port.ts';
 import { splitWords } from '../custom/split-words.ts';
 import type { Approval } from './deviation.ts';

@@ -1,14 +1,9 @@
-import { filesOf } from '#definitions/agents/definition.ts';
-import type { ToolRules } from '#definitions/agents/fields.ts';
 import { packagedName } from '#definitions/agents/places.ts';
-import { stateSecrets } from '../../../sandbox/policy.ts';
 import { Denials, grantedCommands } from '../../permissions/denials.ts';
-import { checkNewNames, type FileAccess, GitDirectories, type SeenFiles } from '../../permissions/file-access.ts';
-import { Permissions, READ_ONLY } from '../../permissions/path-rules.ts';
-import { asksBeforeEdits, deniedRulesOf } from '../../permissions/restrictions.ts';
-import { Workspace } from '../../permissions/workspace.ts';
+import { checkNewNames, openFileAccess, type SeenFiles } from '../../permissions/file-access.ts';
+import { shellGrant } from '../../permissions/shell-grant.ts';
 import type { Execution, SwarmTools } from '../../port.ts';
-import { bashTool, shellGrant } from './bash.ts';
+import { bashTool } from './bash.ts';
 import { FILE_TOOLS } from './files.ts';
 import { swarmTools } from './swarm.ts';
 import type { AgentTool } from './tool.ts';
@@ -19,21 +14,6 @@ export interface Toolbox {
   readonly missing: readonly string[];
   /** The commands that the shell has denied so far. */
   readonly denials: Denials;
-}
-
-/**
- * The tool rules for a task. In a worktree, an agent without a tool list may also edit, unless its permission mode
- * requires approval, and an agent with a shell may run the task's `verify` command.
- */
-export function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): ToolRules {
-  const { allowed } = agent.tools;
-  const denied = deniedRulesOf(agent);
-  if (worktree === undefined) return { allowed, denied };
-  const defaults = asksBeforeEdits(agent) ? READ_ONLY : [...READ_ONLY, 'Write', 'Edit'];
-  const { verify } = worktree;
-  const check = verify === undefined ? [] : [`Bash(${verify})`, `Bash(${verify} *)`];
-  const hasShell = allowed === undefined || allowed.some((rule) => /^Bash\b/.test(rule));
-  return { allowed: [...(allowed ?? defaults), ...(hasShell ? check : [])], denied };
 }
 
 /**
@@ -50,24 +30,6 @@ function withStrictness({ sandbox, swarm }: Execution): SwarmTools {
         key,
       ),
   };
-}
-
-/** Opens the workspace with the rules of the agent file. */
-export async function openFileAccess(execution: Execution, seen: SeenFiles): Promise<FileAccess> {
-  const { agent, consultation, cwd, environment, instanceId, sandbox } = execution;
-  // A consulted agent has a checkout of its own, and no access to the swarm.
-  const swarm = consultation === undefined ? execution.swarm : { reservationsAround: async () => [] };
-  const { RAFT_MANAGER_DIR: swarmRoot } = environment;
-  const permissions = new Permissions(rulesFor(execution));
-  const workspace = await Workspace.open({
-    cwd,
-    root: execution.worktree?.root,
-    secrets: swarmRoot === undefined ? [] : stateSecrets(swarmRoot),
-    policy: sandbox?.mode === 'strict' ? sandbox : undefined,
-    protectedFiles: filesOf(agent),
-  });
-  const gitDirectories = await GitDirectories.open(workspace);
-  return { workspace, gitDirectories, permissions, seen, swarm, instanceId };
 }
 
 /** Opens the tools that the agent file allows. Tasks cannot change them. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { isGranted, simpleCommand } from '#work/executors/anthropic-api/tools/bash.ts';
 import { mayBeDenied } from '#work/executors/permissions/denied-commands.ts';
+import { isGranted, simpleCommand } from '#work/executors/permissions/shell-grant.ts';
 import { matchesName, matchesPath } from '#work/executors/permissions/wildcard.ts';
 import { openBench } from '../../../../../support/executors/anthropic-api/tools-of.ts';
 
