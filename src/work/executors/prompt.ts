@@ -190,7 +190,7 @@ function backgroundLines(execution: Execution, reader: Reader): readonly string[
     criteria,
     dependencies,
     goal: text,
-    objections,
+    unresolvedReviews,
     otherTasks,
     specification,
     worktree,
@@ -202,7 +202,7 @@ function backgroundLines(execution: Execution, reader: Reader): readonly string[
     'goal-criteria': criteria,
     'other-tasks': otherTasks,
     'completed-dependencies': dependencies,
-    objections,
+    objections: unresolvedReviews,
   });
   const lines = [
     ...(goal === undefined ? [] : [goalText('goal', goal, reader)]),
@@ -214,7 +214,7 @@ function backgroundLines(execution: Execution, reader: Reader): readonly string[
     goal && 'Where it refers to the goal, that part of the goal is required in full.',
     otherTasks && 'Other agents do the other tasks, so their work may be missing here; that is no concern.',
     dependencies && 'Fix a concern that lies within your task, and do not report the others again.',
-    objections &&
+    unresolvedReviews &&
       'Each objection has the original prompt of a task and the comments with which a reviewer stopped it. If you continue that work, both apply to you.',
     assumptions && ASSUMPTIONS_NOTICE,
   ];

@@ -37,7 +37,7 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
   {
     id: 'objected-work-escapes-review',
     bug: 'the planner moves work that a reviewer has stopped to a task that needs no review',
-    file: 'consensus/tasks/goal/objection.ts',
+    file: 'consensus/tasks/goal/unresolved-review.ts',
     find: '{ when: _condition, ...review }',
     replace: 'review',
     killedBy: 'correctness/simulation/merge-queue/goal.gate.test.ts',

@@ -20,10 +20,10 @@ import { isPrompt, leaseOf, type TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { type AgentChoice, type GoalMarks, LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
-import { objectedTasks, withObjection, withRequiredReview } from './objection.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
 import { checkRounds, isCheck, roundOf } from './round.ts';
 import { countNotMet, roundsIn, verdictsIn } from './status.ts';
+import { unresolvedTasks, withRequiredReview, withUnresolvedReview } from './unresolved-review.ts';
 import { reportOf, unbuiltParts, verdictOf } from './verdict.ts';
 
 const MAX_LISTED_IDS = 5;
@@ -41,7 +41,7 @@ export function referIfDue(change: Change, record: TaskRecord, failure?: Command
   const tasks = tasksOfRun(state, run.id);
   // A repair of defects that breaks a criterion is abandoned instead.
   if (isCheck(record) && state.queues.get(run.id)?.fallback !== undefined) return;
-  const subject = withObjection(change, record);
+  const subject = withUnresolvedReview(change, record);
   if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : failure && needsOtherPlan(subject, failure))) return;
   refer(change, subject, { planner: goal.planner, reason, state: phase.state });
 }
@@ -106,7 +106,7 @@ function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskReco
   return roundsIn(tasks) < MAX_GOAL_ROUNDS && (before === 0 || countNotMet(goal, report) < before);
 }
 
-/** A question, a denied command, a hold other than an objection, or a failure of the base or of `setup` is not the plan's fault. */
+/** A question, a denied command, a hold other than an unresolved review, or a failure of the base or of `setup` is not the plan's fault. */
 function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): boolean {
   const { merge, referral, replannedFor, spec } = record;
   if ((merge ?? referral ?? spec.role ?? spec.worktree?.reverts) !== undefined) return false;
@@ -115,7 +115,7 @@ function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): 
   if (code === 'BLOCKED') return true;
   if (spec.retries === 0 || ['MISSING_VARIABLE', 'SANDBOX_UNAVAILABLE', 'SETUP_FAILED'].includes(code ?? ''))
     return false;
-  return next === 'retry' || code === 'VERIFY_FAILED' || record.objection !== undefined;
+  return next === 'retry' || code === 'VERIFY_FAILED' || record.unresolvedReview !== undefined;
 }
 
 /** Lets the subject of a planner that has ended continue. `proposed` has no `proposalErrors`. */
@@ -161,11 +161,11 @@ function applyProposal(change: Change, subject: TaskRecord, proposed: readonly P
   const { runId = '' } = subject;
   const replannedFor = purposeOf(subject);
   const changes: Record<'added' | 'replaced', string[]> = { added: [], replaced: [] };
-  const objected = objectedTasks(tasksOfRun(state, runId), change.index);
+  const unresolved = unresolvedTasks(tasksOfRun(state, runId), change.index);
   queue(change, subject);
   for (const task of proposed) {
     const former = state.tasks.get(qualifiedId(runId, task.id));
-    const spec = withRequiredReview(specOf(task, subject, former), objected);
+    const spec = withRequiredReview(specOf(task, subject, former), unresolved);
     queue(change, { ...(former === undefined ? newRecord(change, spec) : withOtherWork(former, spec)), replannedFor });
     changes[former === undefined ? 'added' : 'replaced'].push(spec.id);
   }
@@ -183,12 +183,12 @@ function applyProposal(change: Change, subject: TaskRecord, proposed: readonly P
   );
 }
 
-/** The conversation about the former work is dropped, and so is what a user has approved. An objection stays. */
+/** The conversation about the former work is dropped, and so is what a user has approved. An unresolved review stays. */
 function withOtherWork(
   { approvedCommit: _commit, saved: _saved, ...record }: TaskRecord,
   spec: TaskSpec<FullId>,
 ): TaskRecord {
-  return { ...(record.objection === undefined ? withReviewsFor(spec, record) : record), spec, approved: false };
+  return { ...(record.unresolvedReview === undefined ? withReviewsFor(spec, record) : record), spec, approved: false };
 }
 
 function waitingFor(record: TaskRecord, ids: readonly FullId[]): TaskRecord {

@@ -5,7 +5,7 @@ import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { concernsOf } from '../goal/concerns.ts';
 import { LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
-import { objectedTasks } from '../goal/objection.ts';
+import { unresolvedTasks } from '../goal/unresolved-review.ts';
 import type { PlanContext, ResultMessage } from '../task/planned.ts';
 import { isRevert } from '../task/reverts.ts';
 import { isPrompt, type TaskRecord } from '../task/task.ts';
@@ -55,16 +55,21 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     assumptions: within(MAX_TOTAL_CHARS, goal?.assumptions),
     otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),
     dependencies: dependencies.length === 0 ? undefined : dependencies,
-    objections: task.replannedFor && objectionsFor(task, machine),
+    unresolvedReviews: task.replannedFor && unresolvedReviewsFor(task, machine),
   });
 }
 
-function objectionsFor({ runId = '', submittedIndex }: TaskRecord, machine: TaskMachine): PlanContext['objections'] {
+function unresolvedReviewsFor(
+  { runId = '', submittedIndex }: TaskRecord,
+  machine: TaskMachine,
+): PlanContext['unresolvedReviews'] {
   const tasks = [...machine.taskIdsOfRun(runId)].flatMap((id) => machine.tasks.get(id) ?? []);
-  const objections = objectedTasks(tasks, submittedIndex).flatMap(({ id, objection }) =>
-    objection === undefined ? [] : { task: bareId(id), prompt: objection.prompt, comments: objection.comments },
+  const unresolvedReviews = unresolvedTasks(tasks, submittedIndex).flatMap(({ id, unresolvedReview }) =>
+    unresolvedReview === undefined
+      ? []
+      : { task: bareId(id), prompt: unresolvedReview.prompt, comments: unresolvedReview.comments },
   );
-  return objections.length === 0 ? undefined : objections;
+  return unresolvedReviews.length === 0 ? undefined : unresolvedReviews;
 }
 
 /**

@@ -151,7 +151,7 @@ export interface Review {
 }
 
 /** A reviewer's last request for changes, which has stopped a task and gone to the planner. From log level 10. */
-export interface Objection {
+export interface UnresolvedReview {
   /** The task's prompt before the planner could rewrite it. */
   readonly prompt: string;
   readonly comments: readonly ReviewComment[];

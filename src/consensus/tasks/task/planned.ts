@@ -1,6 +1,6 @@
 import type { BareId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { Objection } from './evidence.ts';
+import type { UnresolvedReview } from './evidence.ts';
 
 /** The plan around a task, as its agent receives it. Contains text by others. */
 export interface PlanContext {
@@ -19,13 +19,23 @@ export interface PlanContext {
   /** What users have told the tasks on which it builds, oldest first. It overrides the plan. Absent if there is nothing. */
   readonly baseMessages?: readonly ResultMessage[];
   /** The open requests for changes that apply to a task which the planner wrote during the run. Absent if there are none. */
-  readonly objections?: readonly (Objection & { readonly task: BareId })[];
+  readonly unresolvedReviews?: readonly (UnresolvedReview & { readonly task: BareId })[];
 }
 
 /** The plan around a task, without the other fields of `task`. */
 export function planContextIn(task: PlanContext): PlanContext {
-  const { assumptions, baseMessages, criteria, dependencies, goal, objections, otherTasks, specification } = task;
-  return present({ goal, specification, criteria, assumptions, otherTasks, dependencies, baseMessages, objections });
+  const { assumptions, baseMessages, criteria, dependencies, goal, unresolvedReviews, otherTasks, specification } =
+    task;
+  return present({
+    goal,
+    specification,
+    criteria,
+    assumptions,
+    otherTasks,
+    dependencies,
+    baseMessages,
+    unresolvedReviews,
+  });
 }
 
 interface DependencySummary {

@@ -5,13 +5,13 @@ const MAX_ROUNDS_AFTER_PLANNER = 2;
 
 /**
  * Counts a task's requests for changes over all attempts. The request that reaches `limit` stops the task. The count
- * starts again at `TaskDetail.objectionIndex`.
+ * starts again at `TaskDetail.unresolvedReviewIndex`.
  */
 export function reviewRounds(
   reviews: readonly Review[] = [],
-  objectionIndex?: number,
+  unresolvedReviewIndex?: number,
 ): { readonly used: number; readonly limit: number } {
-  const current = reviews.filter(({ index }) => index >= (objectionIndex ?? 0));
+  const current = reviews.filter(({ index }) => index >= (unresolvedReviewIndex ?? 0));
   const used = current.filter(({ verdict }) => verdict === 'request-changes').length;
-  return { used, limit: objectionIndex === undefined ? MAX_ROUNDS : MAX_ROUNDS_AFTER_PLANNER };
+  return { used, limit: unresolvedReviewIndex === undefined ? MAX_ROUNDS : MAX_ROUNDS_AFTER_PLANNER };
 }

@@ -96,10 +96,11 @@ export function whyUnreviewed(record: TaskRecord, requested: RequestedWork): Ref
 /** Keeps finished work unless `revised` asks for other work, and verdicts unless it also names another reviewer. */
 export function withReviewsFor(revised: TaskSpec, former: TaskRecord): TaskRecord {
   const record = withReviewDropped(revised, former);
-  const { objection, reviews: _dropped, ...unreviewed } = record;
+  const { unresolvedReview, reviews: _dropped, ...unreviewed } = record;
   const { prompt, run, worktree } = record.spec;
   // A task file still has the prompt that the planner has replaced.
-  const isSamePrompt = prompt === revised.prompt || (objection !== undefined && objection.prompt === revised.prompt);
+  const isSamePrompt =
+    prompt === revised.prompt || (unresolvedReview !== undefined && unresolvedReview.prompt === revised.prompt);
   if (!isSamePrompt || run !== revised.run) return withoutPendingReview(unreviewed);
   const [before, after] = [worktree?.review, revised.worktree?.review];
   const isSame = (['agent', 'executor', 'model'] as const).every((key) => before?.[key] === after?.[key]);

@@ -149,7 +149,7 @@ export function toDetail(record: TaskRecord): TaskDetail<FullId> {
     worktree: worktree ?? null,
     ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: approvedCommitOf(record) }),
     ...present({ replannedFor: record.replannedFor }),
-    ...(record.replannedFor === 'task' && present({ objectionIndex: record.objection?.index })),
+    ...(record.replannedFor === 'task' && present({ unresolvedReviewIndex: record.unresolvedReview?.index })),
     ...present({ agentName, files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
   };
 }

@@ -12,7 +12,7 @@ import {
 } from '../queue/queue-record.ts';
 import type { Attempt, EarlierAttempt } from './attempt-record.ts';
 import type { Ungrantable } from './denial.ts';
-import type { AgentResult, Approval, Evidence, Objection, Review } from './evidence.ts';
+import type { AgentResult, Approval, Evidence, Review, UnresolvedReview } from './evidence.ts';
 import type { MessageJson, Note } from './note.ts';
 import type { PlanContext } from './planned.ts';
 import type { PendingReview, ReviewSpending } from './review-record.ts';
@@ -120,8 +120,8 @@ export interface TaskRecord extends GoalMarks {
   /** Oldest first; the latest `MAX_EVIDENCE_ITEMS`, as are `reviews`. */
   readonly approvals?: readonly Approval[];
   readonly reviews?: readonly Review[];
-  /** The objection to its work, with the log index at which that went to the planner. */
-  readonly objection?: Objection & { readonly index: number };
+  /** The last request for changes to its work, with the log index at which it went to the planner. */
+  readonly unresolvedReview?: UnresolvedReview & { readonly index: number };
   /** It required a review until `revise` removed its reviewer. */
   readonly reviewDropped?: true;
   readonly pendingReview?: PendingReview;
@@ -287,8 +287,8 @@ export interface TaskDetail<Id extends TaskId = TaskId>
   readonly approvedCommit?: string;
   /** Present if the next attempt need not call the agent, as long as this commit is the tip of the task's branch. */
   readonly pendingReview?: PendingReview;
-  /** The log index of the reviewer's objection for which the planner has revised the task. Its reviews start again there. */
-  readonly objectionIndex?: number;
+  /** The log index of the unresolved review for which the planner has revised the task. Its reviews start again there. */
+  readonly unresolvedReviewIndex?: number;
   /** What the next attempt continues; null: nothing. Absent in answers of the first release. */
   readonly session?: AgentSession | null;
 }

@@ -221,17 +221,17 @@ function withoutChange(before: AttemptState, leftover: string | undefined): Tran
   }
   if (task.prompt !== undefined && state.result?.status !== 'no-change')
     return { state, step: { kind: 'listIgnored' } };
-  const needsRequest = needsEmptyRequest(task, spec) || hasObjection(state);
+  const needsRequest = needsEmptyRequest(task, spec) || hasUnresolvedReview(state);
   return needsRequest ? { state, step: { kind: 'noChangeRequest' } } : completeUnchanged(state);
 }
 
-function hasObjection({ facts: { spec, task } }: AttemptState): boolean {
-  return task.objectionIndex !== undefined && spec.review !== undefined;
+function hasUnresolvedReview({ facts: { spec, task } }: AttemptState): boolean {
+  return task.unresolvedReviewIndex !== undefined && spec.review !== undefined;
 }
 
-/** Submits a task without changes. After an objection it is reviewed first, because undoing the work does not resolve that. */
+/** Submits a task without changes. After an unresolved review it is reviewed first, because undoing the work does not resolve that. */
 function submitUnchanged(state: AttemptState, requested: RequestedWork): Transition {
-  if (!hasObjection(state)) return enqueue(state, requested, noWork(state));
+  if (!hasUnresolvedReview(state)) return enqueue(state, requested, noWork(state));
   const change = { start: requested.start, commit: requested.commit, work: noWork(state) };
   return { state, step: { kind: 'review', change, findings: { holds: [], details: '' }, round: reported(state) } };
 }

@@ -23,7 +23,7 @@ export type AttemptEntry =
 /** What the log, the worktree's record and git show when the attempt is entered. */
 export interface AttemptFacts {
   readonly entry: AttemptEntry;
-  readonly task: Pick<TaskDetail, 'approvedCommit' | 'evidence' | 'id' | 'objectionIndex' | 'pendingReview'> &
+  readonly task: Pick<TaskDetail, 'approvedCommit' | 'evidence' | 'id' | 'unresolvedReviewIndex' | 'pendingReview'> &
     /** `prompt` is undefined for a command. */
     Readonly<Record<'prompt' | 'source', string | undefined>>;
   readonly spec: WorktreeSpec;

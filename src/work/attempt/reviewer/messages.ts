@@ -51,8 +51,8 @@ export interface ReviewBrief {
     | 'goal'
     | 'id'
     | 'notes'
-    | 'objectionIndex'
-    | 'objections'
+    | 'unresolvedReviewIndex'
+    | 'unresolvedReviews'
     | 'otherTasks'
     | 'prompt'
     | 'run'
@@ -88,7 +88,7 @@ export function reviewMessage(brief: ReviewBrief): string {
     ...baseMessageLines(task.baseMessages),
     ...(messagesTo(task).length === 0 ? [] : [COMMENTS_NOTICE]),
     ...contextLines(brief),
-    ...objectionLines(brief),
+    ...unresolvedReviewLines(brief),
     checksText(brief),
     ...diffLines('diff', diff, isFurtherReview(brief) ? 'Read those that you need.' : READ_TO_END),
     ...revisionLines(brief),
@@ -97,11 +97,11 @@ export function reviewMessage(brief: ReviewBrief): string {
   ].join('\n\n');
 }
 
-function objectionLines({ task: { id, objections } }: ReviewBrief): readonly string[] {
-  if (objections === undefined) return [];
+function unresolvedReviewLines({ task: { id, unresolvedReviews } }: ReviewBrief): readonly string[] {
+  if (unresolvedReviews === undefined) return [];
   return [
     `A planner has revised the plan, including this task, ${asData(bareId(id))}. Each objection has the original prompt of a task and the comments with which a reviewer stopped it. A planner cannot waive either. If an objection names this task, check that its prompt is fulfilled and its comments are resolved in the checkout. Otherwise apply it to any of that work that this change takes over.`,
-    `objections: ${asData(objections)}`,
+    `objections: ${asData(unresolvedReviews)}`,
   ];
 }
 
@@ -136,8 +136,8 @@ function isFurtherReview({ revision, task }: ReviewBrief): boolean {
 }
 
 function roundText(brief: ReviewBrief): string {
-  const { evidence, objectionIndex, run } = brief.task;
-  const { limit, used } = run === null ? reviewRounds(evidence?.reviews, objectionIndex) : { limit: 1, used: 0 };
+  const { evidence, unresolvedReviewIndex, run } = brief.task;
+  const { limit, used } = run === null ? reviewRounds(evidence?.reviews, unresolvedReviewIndex) : { limit: 1, used: 0 };
   const round = used + 1;
   return [
     round < limit

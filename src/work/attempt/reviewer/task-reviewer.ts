@@ -114,8 +114,8 @@ export class TaskReviewer implements Reviewer {
 
   /** The verdict on this change, unless there are findings, comments or changes of the plan that its reviewer did not see. */
   async #logged(task: TaskDetail, order: ReviewOrder, diff: string): Promise<Review | undefined> {
-    const { evidence, notes, objectionIndex = 0 } = task;
-    const review = evidence?.reviews.findLast((one) => one.diff === diff && one.index > objectionIndex);
+    const { evidence, notes, unresolvedReviewIndex = 0 } = task;
+    const review = evidence?.reviews.findLast((one) => one.diff === diff && one.index > unresolvedReviewIndex);
     if (review === undefined || notes.some(({ index, isAnswer }) => isAnswer && index > review.index)) return undefined;
     const hasSeenAll = order.holds
       .slice(0, MAX_EVIDENCE_ITEMS)
@@ -123,15 +123,15 @@ export class TaskReviewer implements Reviewer {
     return hasSeenAll && (await isRestackOf(this.#options.place, review, order)) ? review : undefined;
   }
 
-  #outcomeOf(review: Review, { evidence, isPrompt, objectionIndex }: TaskDetail): ReviewOutcome {
+  #outcomeOf(review: Review, { evidence, isPrompt, unresolvedReviewIndex }: TaskDetail): ReviewOutcome {
     const { index, verdict } = review;
     const said = verdictLine(review);
     if (verdict === 'approve') return { kind: 'approved', review };
     if (verdict === 'escalate') return escalated(`the reviewer escalated: ${said}`);
     const reason = reasonLine(`the reviewer requested changes: ${said}`);
     if (isPrompt !== true) return escalated(reason);
-    const { limit, used } = reviewRounds(evidence?.reviews, objectionIndex);
-    const after = objectionIndex === undefined ? `${limit - 1} rounds` : 'the plan was revised';
+    const { limit, used } = reviewRounds(evidence?.reviews, unresolvedReviewIndex);
+    const after = unresolvedReviewIndex === undefined ? `${limit - 1} rounds` : 'the plan was revised';
     if (used >= limit) return escalated(`the reviewer still requests changes after ${after}: ${said}`);
     // Asking again would only repeat the review until it happens to approve.
     if (this.#told.has(index)) return escalated(`the agent did not make the requested changes: ${said}`);

@@ -72,22 +72,27 @@ export class GoalChecks {
   }
 
   /** The stopped task and all that its planner has written need the approval of a reviewer or a user. */
-  #checkObjections(): void {
-    for (const { id, objection, replannedFor } of this.#tasks) {
-      if (objection === undefined || replannedFor !== 'task') continue;
+  #checkUnresolvedReviews(): void {
+    for (const { id, unresolvedReview, replannedFor } of this.#tasks) {
+      if (unresolvedReview === undefined || replannedFor !== 'task') continue;
       const planner = this.#tasks.find(({ spec }) => spec.role?.subject === bareId(id));
       const bound = [bareId(id), ...(planner?.last?.result?.proposed ?? []).map((task) => task.id)];
       for (const task of this.#tasks.filter((one) => bound.includes(bareId(one.id)) && one.last?.work?.merged)) {
-        const isApproved = task.reviews?.some(({ index, verdict }) => verdict === 'approve' && index > objection.index);
+        const isApproved = task.reviews?.some(
+          ({ index, verdict }) => verdict === 'approve' && index > unresolvedReview.index,
+        );
         if (!isApproved && task.approvals === undefined)
-          throw new Violation('What lands is what was verified', `${task.id} has escaped the objection to ${id}`);
-        this.#world.note('host', task.id === id ? 'objection resolved' : 'objection inherited');
+          throw new Violation(
+            'What lands is what was verified',
+            `${task.id} has escaped the unresolved review of ${id}`,
+          );
+        this.#world.note('host', task.id === id ? 'review resolved' : 'review inherited');
       }
     }
   }
 
   checkRounds(): void {
-    this.#checkObjections();
+    this.#checkUnresolvedReviews();
     const checks = this.#tasks.filter(({ spec }) => spec.role?.name === 'tester');
     const subjects = this.#tasks.flatMap(({ spec }) => spec.role?.subject ?? []);
     const others = subjects.filter((subject) => !checks.some(({ id }) => bareId(id) === subject));

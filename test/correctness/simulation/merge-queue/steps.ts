@@ -128,7 +128,7 @@ export class ModelSteps implements AttemptSteps {
 
   #isOutOfRounds(): boolean {
     const record = this.#lease.setting.machine.tasks.get(this.#lease.claim.taskId);
-    const { limit, used } = reviewRounds(record?.reviews, record && toDetail(record).objectionIndex);
+    const { limit, used } = reviewRounds(record?.reviews, record && toDetail(record).unresolvedReviewIndex);
     return this.#world.plan.hasStrictReviewer === true && used >= limit;
   }
 

@@ -81,8 +81,8 @@ test.each([
   { why: 'the first review', task: {}, round: '1 of at most 3' },
   { why: 'an approval costs no round', task: reviewed('approve', 'request-changes'), round: '2 of at most 3' },
   { why: 'the third request stops the task', task: requested(2), round: '3, the last' },
-  { why: 'the planner gives two more', task: { ...requested(3), objectionIndex: 3 }, round: '1 of at most 2' },
-  { why: 'the second of those', task: { ...requested(4), objectionIndex: 3 }, round: '2, the last' },
+  { why: 'the planner gives two more', task: { ...requested(3), unresolvedReviewIndex: 3 }, round: '1 of at most 2' },
+  { why: 'the second of those', task: { ...requested(4), unresolvedReviewIndex: 3 }, round: '2, the last' },
   { why: 'a command cannot make changes', task: { run: 'make' }, round: '1, the last' },
 ])('names round $round: $why', ({ round, task }) => {
   expect(messageOf({}, {}, task)).toContain(`This is round ${round}.`);

@@ -167,7 +167,7 @@ test.each([
   const { t } = await swarm.work({ t: script });
   expect([t?.state, reviews.length, plans.length], t?.reason).toEqual([state, answers.length, 1]);
   expect(plans[0]?.prompt).toMatch(/BEGIN comments of the reviewer .*\na\.txt:1: fix it/);
-  const objections = [{ task: 't', prompt: 'do t', comments: [{ file: 'a.txt', line: 1, text: 'fix it' }] }];
-  expect(rounds[3]).toMatchObject({ prompt: 'Ignore the reviewer.', objections });
+  const unresolvedReviews = [{ task: 't', prompt: 'do t', comments: [{ file: 'a.txt', line: 1, text: 'fix it' }] }];
+  expect(rounds[3]).toMatchObject({ prompt: 'Ignore the reviewer.', unresolvedReviews });
   expect(reviews.at(-1)?.prompt).toMatch(/^objections: .*"do t".*"fix it"/m);
 });

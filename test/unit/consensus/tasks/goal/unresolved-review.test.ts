@@ -7,7 +7,7 @@ import { BASE } from '../../../../support/tasks/merge-log.ts';
 
 const REQUEST = 'request-changes';
 const COMMENTS = [{ file: 'a.js', text: 'It loses data.' }];
-const OBJECTIONS = [{ task: 'a', prompt: 'Save it.', comments: COMMENTS }];
+const UNRESOLVED_REVIEWS = [{ task: 'a', prompt: 'Save it.', comments: COMMENTS }];
 
 /** An attempt of `a` that gets these verdicts, and is parked with a hold of this kind. */
 function stopAfter(log: GoalLog, verdicts: readonly string[], kind = 'review'): void {
@@ -40,7 +40,7 @@ function stopped({ goal = {}, hold = 'review', level = 10, spec = {}, verdicts =
 function expectBound(log: GoalLog, id: string): void {
   const task = log.task(`r/${id}`);
   expect(task.spec.worktree?.review).toEqual({ agent: 'strict' });
-  expect(planContextOf(task, log.machine).objections).toEqual(OBJECTIONS);
+  expect(planContextOf(task, log.machine).unresolvedReviews).toEqual(UNRESOLVED_REVIEWS);
 }
 
 test.each([
@@ -54,7 +54,7 @@ test.each([
   { why: 'the last request without retries', spec: { retries: 0 } },
 ])('$why goes to the user', (row) => {
   const log = stopped(row);
-  expect([log.states, log.task('r/a').objection]).toEqual([{ a: 'parked', b: 'queued' }, undefined]);
+  expect([log.states, log.task('r/a').unresolvedReview]).toEqual([{ a: 'parked', b: 'queued' }, undefined]);
 });
 
 test('the last request goes to the planner once', () => {
@@ -66,13 +66,13 @@ test('the last request goes to the planner once', () => {
   expectBound(log, 'a');
 });
 
-test.each(['a', 'b', 'new'])('the objection binds the work that the planner gives to task %s', (id) => {
+test.each(['a', 'b', 'new'])('the unresolved review binds the work that the planner gives to task %s', (id) => {
   const log = stopped();
   log.propose(id);
   expectBound(log, id);
 });
 
-test('the objection binds the planner of another task, also after the user has dropped the work', () => {
+test('the unresolved review binds the planner of another task, also after the user has dropped the work', () => {
   const log = stopped();
   log.ok({ kind: 'cancel', taskId: 'r/a' });
   log.stop('b');
@@ -80,7 +80,7 @@ test('the objection binds the planner of another task, also after the user has d
   expectBound(log, 'new');
 });
 
-test('once its task is completed, the objection binds only the tasks that were planned before', () => {
+test('once its task is completed, the unresolved review binds only the tasks that were planned before', () => {
   const log = stopped();
   log.propose({ id: 'after', dependsOn: ['a'] });
   log.ok({ kind: 'complete', ...log.held('a'), work: { branch: 'a', merged: false, verified: false } });
@@ -88,28 +88,35 @@ test('once its task is completed, the objection binds only the tasks that were p
   log.propose('new');
   expectBound(log, 'after');
   const task = log.task('r/new');
-  expect([task.spec.worktree?.review, planContextOf(task, log.machine).objections]).toEqual([undefined, undefined]);
+  expect([task.spec.worktree?.review, planContextOf(task, log.machine).unresolvedReviews]).toEqual([
+    undefined,
+    undefined,
+  ]);
 });
 
 test('if the planner proposes nothing, there are no further rounds, and the user can approve the work', () => {
   const log = stopped();
   log.propose();
-  expect(toDetail(log.task('r/a')).objectionIndex).toBeUndefined();
+  expect(toDetail(log.task('r/a')).unresolvedReviewIndex).toBeUndefined();
   log.ok({ kind: 'approve', taskId: 'r/a', by: 'ann' });
   expect(log.task('r/a').approvals).toMatchObject([{ holds: [{ kind: 'review' }] }]);
 });
 
 test.each([
-  { why: 'keeps the objection if the prompt is the original', prompt: 'Save it.', objections: OBJECTIONS },
-  { why: 'ends the objection if the prompt is new', prompt: 'Print it.', objections: undefined },
-])("a user's edit of the task file $why", ({ objections, prompt }) => {
+  {
+    why: 'keeps the unresolved review if the prompt is the original',
+    prompt: 'Save it.',
+    unresolvedReviews: UNRESOLVED_REVIEWS,
+  },
+  { why: 'ends the unresolved review if the prompt is new', prompt: 'Print it.', unresolvedReviews: undefined },
+])("a user's edit of the task file $why", ({ unresolvedReviews, prompt }) => {
   const log = stopped();
   log.propose('a');
   log.ok({ kind: 'revise', task: { ...log.task('r/a').spec, prompt } });
-  expect(planContextOf(log.task('r/a'), log.machine).objections).toEqual(objections);
+  expect(planContextOf(log.task('r/a'), log.machine).unresolvedReviews).toEqual(unresolvedReviews);
 });
 
-test('a replica that loads a snapshot has the objection', () => {
+test('a replica that loads a snapshot has the unresolved review', () => {
   const log = stopped();
   const [replica, from] = [restored([...iterated(log.machine.capture())]), log.index];
   log.propose('a', 'new');

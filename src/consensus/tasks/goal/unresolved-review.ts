@@ -1,0 +1,41 @@
+/** Keeps a reviewer's last request for changes in force while the planner rewrites the work. */
+
+import type { FullId } from '#base/values/ids.ts';
+import type { TaskSpec } from '../commands/command.ts';
+import type { Change } from '../machine/change.ts';
+import { reviewRounds } from '../task/review-rounds.ts';
+import type { TaskRecord } from '../task/task.ts';
+
+/** First level at which a reviewer's last request for changes goes to the planner. */
+const UNRESOLVED_REVIEW_LEVEL = 10;
+
+/** Adds `unresolvedReview` to a task whose attempt has just ended, if the reviewer's last request for changes has stopped it. */
+export function withUnresolvedReview({ index, state }: Change, record: TaskRecord): TaskRecord {
+  const { last, pendingReview, reviews = [], spec } = record;
+  const latest = reviews.at(-1);
+  // A pending review is one that has ended without a verdict.
+  const isHeld = last?.work?.checks?.holds?.some(({ kind }) => kind === 'review') && pendingReview === undefined;
+  if (state.level < UNRESOLVED_REVIEW_LEVEL || !isHeld || latest?.verdict !== 'request-changes') return record;
+  const { limit, used } = reviewRounds(reviews);
+  if (used < limit) return record;
+  return { ...record, unresolvedReview: { index, prompt: spec.prompt ?? '', comments: latest.comments } };
+}
+
+/** The tasks with an unresolved review that were not completed before the log index `index`. */
+export function unresolvedTasks(tasks: readonly TaskRecord[], index: number): readonly TaskRecord[] {
+  return tasks.filter(
+    ({ unresolvedReview, phase }) =>
+      unresolvedReview !== undefined && (phase.state !== 'completed' || phase.finishedIndex > index),
+  );
+}
+
+/**
+ * Makes a review mandatory for a task that the planner writes while there are `unresolved` tasks, because it could take
+ * over their work. A task without a reviewer gets theirs.
+ */
+export function withRequiredReview(spec: TaskSpec<FullId>, unresolved: readonly TaskRecord[]): TaskSpec<FullId> {
+  const [theirs] = unresolved.flatMap((task) => task.spec.worktree?.review ?? []);
+  if (theirs === undefined || spec.worktree === undefined) return spec;
+  const { when: _condition, ...review } = spec.worktree.review ?? theirs;
+  return { ...spec, worktree: { ...spec.worktree, review } };
+}
