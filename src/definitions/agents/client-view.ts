@@ -1,4 +1,5 @@
 import type { Finding } from './diagnostic.ts';
+import { toolOf } from './tool-rule.ts';
 import type { Fields } from './yaml-fields.ts';
 
 /**
@@ -74,7 +75,7 @@ function bare(name: string): string {
 
 /** Whether a word such as `Bash(git:*)` names a tool that Claude Code can have. */
 export function isTool(word: string): boolean {
-  return TOOLS.includes(word.replace(/\(.*$/s, '')) || word.startsWith('mcp__');
+  return TOOLS.includes(toolOf(word)) || word.startsWith('mcp__');
 }
 
 /** The tool that a denied `entry` means. The client ignores `bash`, which would leave the agent what its file denies. */
@@ -85,7 +86,7 @@ export function deniedTool(entry: string): string {
 
 /** Reports entries of `tools` that have no effect. Tools of MCP servers cannot be checked. */
 export function reportTools(fields: Fields, allowed: readonly string[]): void {
-  const names = new Set(allowed.map((entry) => entry.replace(/\(.*$/s, '').trim()));
+  const names = new Set(allowed.map(toolOf));
   const unknown = [...names].filter((name) => !KNOWN.has(name) && !name.startsWith('mcp__'));
   if (unknown.length === 0) return;
   const shown = unknown.slice(0, MAX_SHOWN).map((name) => `\`${name.slice(0, 60)}\``);

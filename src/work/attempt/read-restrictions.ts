@@ -3,6 +3,7 @@
 import { dirname, join, relative, resolve } from 'node:path';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { WORKER_ROLES } from '#definitions/agents/roles.ts';
+import { patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { isSecretPath } from '../checks/held/user-secrets.ts';
 import { restrictionsSchema } from '../executors/agent-cli/claude-code/checkout-settings.ts';
@@ -11,7 +12,6 @@ import { homeOf, projectDirectories, readSettingsText } from '../executors/agent
 import { findOwnAgents } from '../executors/agent-files/agent-search.ts';
 import { holderOfRole } from '../executors/agent-files/role-trust.ts';
 import { matchesDenyPattern } from '../executors/permissions/path-rules.ts';
-import { patternOf, toolOf } from '../executors/permissions/restrictions.ts';
 import { credentialPaths } from '../sandbox/credentials.ts';
 import { canonical } from '../sandbox/paths.ts';
 

@@ -1,8 +1,10 @@
 /** Reads `package.json` files, and the workspaces that they form. */
+
 import { posix } from 'node:path';
 import { parseDocument } from 'yaml';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
+import { matchesSegments, matchesStars } from '#base/values/wildcard.ts';
 import type { GitTree } from './tree.ts';
 
 /** Parses the `package.json` in `directory`. Undefined if the file is missing or is not a JSON object. */
@@ -50,28 +52,5 @@ async function patternsOf(tree: GitTree, root: string): Promise<readonly string[
 
 /** Whether a path matches a glob, both split at their slashes. Supports `**` and `*`. */
 function matches(glob: readonly string[], names: readonly string[]): boolean {
-  return matchesWildcards(glob, names, '**', (pattern, name) =>
-    matchesWildcards([...pattern], [...name], '*', (left, right) => left === right),
-  );
-}
-
-/**
- * Whether `items` match `pattern`, in which `wildcard` stands for any number of items. It backtracks only to the last
- * wildcard, so the time is at most the product of the lengths.
- */
-function matchesWildcards(
-  pattern: readonly string[],
-  items: readonly string[],
-  wildcard: string,
-  isMatch: (part: string, item: string) => boolean,
-): boolean {
-  let [at, star, resume] = [0, -1, 0];
-  for (let item = 0; item < items.length; ) {
-    const part = pattern[at];
-    if (part === wildcard) [star, resume, at] = [at, item, at + 1];
-    else if (part !== undefined && isMatch(part, items[item] ?? '')) [at, item] = [at + 1, item + 1];
-    else if (star === -1) return false;
-    else [at, item, resume] = [star + 1, resume + 1, resume + 1];
-  }
-  return pattern.slice(at).every((part) => part === wildcard);
+  return matchesSegments(glob, names, matchesStars);
 }

@@ -9,10 +9,11 @@ import { loadAgentFile } from '#definitions/agents/load.ts';
 import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
 import { scanAgents } from '#definitions/agents/registry.ts';
 import { omitsPermissions, packagedFile, withMethod, withRolePermissions } from '#definitions/agents/roles.ts';
+import { toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { findOwnAgents } from '../../executors/agent-files/agent-search.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
-import { covers, deniedRulesOf, ownModeOf, toolOf } from '../../executors/permissions/restrictions.ts';
+import { covers, deniedRulesOf, ownModeOf } from '../../executors/permissions/restrictions.ts';
 import { usableAgent } from '../../executors/trust/file-trust.ts';
 
 const READ_TOOLS: readonly string[] = ['Read', 'Grep', 'Glob'];

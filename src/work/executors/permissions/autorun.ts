@@ -1,6 +1,6 @@
 import { getNodeValue, parseTree } from 'jsonc-parser';
+import { matchesPath } from '#base/values/wildcard.ts';
 import { lintAgent } from '#definitions/agents/load.ts';
-import { matchesPath } from './wildcard.ts';
 
 /** A file that other programs execute or follow automatically, so that writing it has effects outside the task. */
 export interface Autorun {

@@ -1,7 +1,8 @@
 import { clip } from '#base/values/text.ts';
 import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#consensus/tasks/task/denial.ts';
+import { toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Execution, ExecutionResult } from '../port.ts';
-import { covers, deniedRulesOf, toolOf } from './restrictions.ts';
+import { covers, deniedRulesOf } from './restrictions.ts';
 
 export type DenialReport = Pick<ExecutionResult, 'denied' | 'ungrantable'>;
 

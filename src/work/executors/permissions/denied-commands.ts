@@ -1,8 +1,10 @@
 /** Applies the deny rules of an agent file to a shell script. */
+
 import { basename } from 'node:path';
 import type { Word } from 'unbash';
+import { matchesWords } from '#base/values/wildcard.ts';
+import { canonicalCommand } from '#definitions/agents/tool-rule.ts';
 import { nodesOf, wordsOf } from './script-syntax.ts';
-import { matchesWords } from './wildcard.ts';
 
 /**
  * Whether the command may match a deny rule, that is, contains the pattern's words as a subsequence: `git -C . push` is
@@ -15,10 +17,9 @@ export function mayBeDenied(patterns: readonly string[], words: readonly string[
   });
 }
 
-/** Splits a command pattern into words. `git:*` is Claude Code's older form of `git *`. */
+/** Splits a command pattern into words. */
 export function patternWords(pattern: string): readonly string[] {
-  return pattern
-    .replace(/:\*$/, ' *')
+  return canonicalCommand(pattern)
     .split(/\s+/)
     .filter((word) => word !== '');
 }

@@ -1,18 +1,16 @@
 import type { ToolRules } from '#definitions/agents/fields.ts';
+import { canonicalCommand, commandsOf, patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Execution } from '../port.ts';
 import { grantedCommands } from './denials.ts';
 import {
   asksBeforeEdits,
-  commandsOf,
   covers,
   deniedRulesOf,
   editsOf,
   invalidModeError,
   ownModeOf,
-  patternOf,
   serverOf,
   TEXT_EDIT_TOOLS,
-  toolOf,
 } from './restrictions.ts';
 
 /** Tools that clients offer without a permission prompt, with their names in agent files. */
@@ -83,12 +81,9 @@ function listedGrants(allowed: readonly string[], verify: readonly string[]): Gr
   };
 }
 
-/**
- * The command patterns that the `Bash` rules allow, and `verify`. `Bash` alone allows every command. `Bash(git:*)` is
- * an older form of `Bash(git *)`.
- */
+/** The command patterns that the `Bash` rules allow, and `verify`. `Bash` alone allows every command. */
 function commandsIn(rules: readonly string[], verify: readonly string[]): 'all' | readonly string[] {
-  const patterns = rules.flatMap(commandsOf).map((pattern) => pattern.replace(/:\*$/, ' *'));
+  const patterns = rules.flatMap(commandsOf).map(canonicalCommand);
   return patterns.includes('*') ? 'all' : [...new Set([...patterns, ...verify])];
 }
 

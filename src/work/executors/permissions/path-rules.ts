@@ -1,21 +1,15 @@
+import { alternatives, matchesPath } from '#base/values/wildcard.ts';
 import type { ToolRules } from '#definitions/agents/fields.ts';
+import { parseRule, type ToolRule } from '#definitions/agents/tool-rule.ts';
 import type { Execution } from '../port.ts';
 import { type Autorun, containsName, foldPath } from './autorun.ts';
 import { asksBeforeEdits, deniedRulesOf } from './restrictions.ts';
-import { alternatives, matchesPath } from './wildcard.ts';
 
 /** How much of a tool an agent file allows. `some` allows only what matches one of the patterns. */
 export type Grant =
   | { readonly kind: 'none' }
   | { readonly kind: 'all' }
   | { readonly kind: 'some'; readonly patterns: readonly string[] };
-
-/** One entry of an agent file's `tools`, such as `Read` or `Bash(git *)`. */
-interface Rule {
-  readonly tool: string;
-  /** The text in parentheses; undefined for the whole tool. */
-  readonly pattern: string | undefined;
-}
 
 /** The tools of an agent file without `tools`. They can only read. */
 const READ_ONLY: readonly string[] = ['Read', 'Grep', 'Glob'];
@@ -41,8 +35,8 @@ export function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktre
 
 /** The tool rules of an agent file. Tasks cannot change them. */
 export class Permissions {
-  readonly #allowed: readonly Rule[];
-  readonly #denied: readonly Rule[];
+  readonly #allowed: readonly ToolRule[];
+  readonly #denied: readonly ToolRule[];
 
   constructor({ allowed, denied }: ToolRules) {
     this.#allowed = (allowed ?? READ_ONLY).map(ruleOf);
@@ -96,11 +90,10 @@ export class Permissions {
   }
 }
 
-function ruleOf(text: string): Rule {
-  const parts = /^([^()\s]+)\s*\(([\s\S]*)\)$/.exec(text.trim());
-  return parts?.[1] === undefined
-    ? { tool: text.trim(), pattern: undefined }
-    : { tool: parts[1], pattern: parts[2]?.trim() ?? '' };
+/** Parses a rule. A malformed one, such as `Bash(git *`, counts as the name of an unknown tool, and so allows nothing. */
+function ruleOf(text: string): ToolRule {
+  const rule = parseRule(text.trim());
+  return rule.pattern !== undefined && /^[^)\s]+$/.test(rule.tool) ? rule : { tool: text.trim(), pattern: undefined };
 }
 
 /**

@@ -1,6 +1,8 @@
+import { matchesWildcard } from '#base/values/wildcard.ts';
 import { clientValue, declaredServers } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { ToolRules } from '#definitions/agents/fields.ts';
+import { commandsOf, patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Execution } from '../port.ts';
 
 /** The permission modes of Claude Code. Source: https://code.claude.com/docs/en/permission-modes */
@@ -33,23 +35,6 @@ export function deniedRulesOf(agent: AgentDefinition): readonly string[] {
 export function splitDenied(denied: readonly string[]): readonly string[] {
   const single = denied.filter((rule) => toolOf(rule) === 'Bash' && rule.includes(',')).flatMap(commandsOf);
   return [...denied, ...single.map((pattern) => `Bash(${pattern})`)];
-}
-
-/** The patterns of a `Bash` rule; `*` for the whole tool. */
-export function commandsOf(rule: string): readonly string[] {
-  const patterns = (patternOf(rule) ?? '*').split(',');
-  return patterns.map((pattern) => pattern.trim()).filter((pattern) => pattern !== '');
-}
-
-/** The tool name of a rule, such as `Bash` for `Bash(git *)`. */
-export function toolOf(rule: string): string {
-  return rule.replace(/\s*\(.*$/s, '').trim();
-}
-
-/** The text in the parentheses of a rule; undefined when the rule covers the whole tool. */
-export function patternOf(rule: string): string | undefined {
-  const pattern = /\((.*)\)$/s.exec(rule)?.[1]?.trim();
-  return pattern === '*' ? undefined : pattern;
 }
 
 /** Whether one of the rules covers one of the tools without restriction. */
@@ -107,12 +92,6 @@ function nameInRules(server: string): string {
 /** The turn limit of the task, otherwise of the instance, otherwise of the agent file. */
 export function maxTurnsOf({ agent, maxTurns }: Pick<Execution, 'agent' | 'maxTurns'>): number | undefined {
   return maxTurns ?? clientValue(agent, 'maxTurns');
-}
-
-/** Whether `pattern` matches all of `text`. `*` matches any text, and `?` one character. */
-export function matchesWildcard(pattern: string, text: string): boolean {
-  const literal = pattern.replaceAll(/[.+^${}()|[\]\\]/g, '\\$&');
-  return new RegExp(`^${literal.replaceAll('?', '.').replaceAll(/\*+/g, '.*')}$`, 's').test(text);
 }
 
 /** Whether the rules restrict the tools of any MCP server. */

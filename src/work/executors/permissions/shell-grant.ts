@@ -1,10 +1,10 @@
 /** Decides which shell commands an agent may run, and whether they run in the sandbox. */
 import { SwarmError } from '#base/errors/errors.ts';
+import { matchesWords } from '#base/values/wildcard.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import type { Denials } from './denials.ts';
 import { mayBeDenied, patternWords, whyScriptDenied } from './denied-commands.ts';
 import type { Permissions } from './path-rules.ts';
-import { matchesWords } from './wildcard.ts';
 
 /** The state that determines whether a command may run, besides the rules of the agent file. */
 export interface CommandAccess {

@@ -1,20 +1,18 @@
 /** Restricts the agent that a task names to the permissions of the worker that runs the task. */
 
 import { present } from '#base/values/present.ts';
+import { matchesWildcard } from '#base/values/wildcard.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { canonicalCommand, commandsOf, patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import { hasShell } from '../permissions/denials.ts';
 import {
   asksBeforeEdits,
-  commandsOf,
   covers,
   deniesServer,
-  matchesWildcard,
   ownModeOf,
-  patternOf,
   serverOf,
   serverRules,
-  toolOf,
 } from '../permissions/restrictions.ts';
 import { requestedSandbox } from './sandbox-trust.ts';
 
@@ -106,7 +104,7 @@ function isShellRule(rule: string): boolean {
 function singleRules(rules: readonly string[]): readonly string[] {
   return rules.flatMap((rule) =>
     isShellRule(rule) && patternOf(rule) !== undefined
-      ? commandsOf(rule).map((command) => `Bash(${command.replace(/:\*$/, ' *')})`)
+      ? commandsOf(rule).map((command) => `Bash(${canonicalCommand(command)})`)
       : rule,
   );
 }

@@ -1,4 +1,5 @@
 /** What agent files and other files of a repository may add to a sandbox. */
+
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isWithin } from '#base/shell/files.ts';
@@ -8,12 +9,13 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { SandboxMode, SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { RELEASED_AGENTS } from '#definitions/agents/places.ts';
+import { toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { PUBLIC_REGISTRIES, registriesInVariables, userRegistries } from '../../sandbox/registries.ts';
 import { type RegistryFile, repositoryRegistries } from '../../sandbox/repository-registries.ts';
 import { hasShell } from '../permissions/denials.ts';
-import { ALL_EDIT_TOOLS, toolOf } from '../permissions/restrictions.ts';
+import { ALL_EDIT_TOOLS } from '../permissions/restrictions.ts';
 import { openTrustStore } from './hook-policy.ts';
 
 /** The sandbox mode that the agent file asks for. Copies of the packaged coder that predate the key `sandbox` get `auto`. */

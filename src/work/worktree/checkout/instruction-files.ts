@@ -38,7 +38,10 @@ export function instructionNames(checkout: string): InstructionNames {
   return { isLoaded, isSetup: (path) => isLoaded(path) || SETUP.test(path) };
 }
 
-/** Matches the paths that end as `glob` does. */
+/**
+ * An expression for the paths that end as `glob` does. The syntax is not that of `matchesPath`: only stars are special,
+ * because most settings hold plain file names, and `**` also crosses directories inside a name, as in `**.md`.
+ */
 function expressionOf(glob: string): RegExp {
   const literal = glob.replaceAll(/[.+?^${}()|[\]\\]/g, '\\$&');
   return new RegExp(`(?:^|/)${literal.replaceAll(/(\*\*+\/?)+|\*/g, (stars) => (stars === '*' ? '[^/]*' : '.*'))}$`);

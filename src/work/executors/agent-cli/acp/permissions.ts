@@ -4,6 +4,7 @@ import { realpath } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
 import { isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
+import { matchesWildcard } from '#base/values/wildcard.ts';
 import { Denials, grantedCommands, hasShell } from '../../permissions/denials.ts';
 import {
   authorizeRead,
@@ -13,7 +14,7 @@ import {
   openFileAccess,
   SeenFiles,
 } from '../../permissions/file-access.ts';
-import { deniedRulesOf, matchesWildcard } from '../../permissions/restrictions.ts';
+import { deniedRulesOf } from '../../permissions/restrictions.ts';
 import { authorizeCommand, isGranted, shellGrant, simpleCommand } from '../../permissions/shell-grant.ts';
 import type { Execution } from '../../port.ts';
 import { splitWords } from '../custom/split-words.ts';

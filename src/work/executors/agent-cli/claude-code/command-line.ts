@@ -1,4 +1,5 @@
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { toolOf } from '#definitions/agents/tool-rule.ts';
 import {
   ALL_EDIT_TOOLS,
   allowsServer,
@@ -8,7 +9,6 @@ import {
   serverOf,
   serverRules,
   splitDenied,
-  toolOf,
 } from '../../permissions/restrictions.ts';
 import type { Execution, JsonSchema } from '../../port.ts';
 import type { ClientSession, Environment } from '../client.ts';
@@ -106,8 +106,7 @@ function unlistedServers({ agent, settings }: ClaudeCall): readonly string[] {
 
 /** The names of the built-in tools in `rules`, such as `Bash` for `Bash(git:*)`. Tools of MCP servers are not built in. */
 function builtIn(rules: readonly string[]): readonly string[] {
-  const names = rules.map((rule) => rule.replace(/\(.*$/s, ''));
-  return [...new Set(names.filter((name) => !name.startsWith('mcp__')))];
+  return [...new Set(rules.map(toolOf).filter((name) => !name.startsWith('mcp__')))];
 }
 
 /**

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { matchesWildcard } from '#base/values/wildcard.ts';
 import { contentText } from '../../history.ts';
 import type { Denials } from '../../permissions/denials.ts';
-import { matchesWildcard } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
 import { isSandboxFailure, STRICT_CAUSE } from '../sandbox-failure.ts';
 import type { AssistantEvent, ClaudeEvent, ResultEvent, Transcript } from './events.ts';

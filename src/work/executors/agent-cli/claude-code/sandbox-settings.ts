@@ -1,8 +1,9 @@
 /** What the settings files of Claude Code say about its sandbox. */
+
 import { basename, dirname, relative } from 'node:path';
 import * as z from 'zod';
 import { runGit } from '#base/shell/git.ts';
-import { patternOf, toolOf } from '../../permissions/restrictions.ts';
+import { canonicalCommand, patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Execution } from '../../port.ts';
 import type { Environment } from '../client.ts';
 import { checkoutOf, realPathOf, strings, table } from '../settings-files.ts';
@@ -79,7 +80,7 @@ export async function readSandboxSettings(
 /** The patterns of the rules for `Bash`. `git:*` is an older form of `git *`. */
 export function commandPatterns(rules: readonly string[]): readonly string[] {
   const shell = rules.filter((rule) => toolOf(rule) === 'Bash');
-  return shell.map((rule) => (patternOf(rule) ?? '*').replace(/:\*$/, ' *'));
+  return shell.map((rule) => canonicalCommand(patternOf(rule) ?? '*'));
 }
 
 function obstacleIn({ allowManagedPermissionRulesOnly, path, sandbox, source }: Layer): string | undefined {

@@ -1,9 +1,11 @@
 /** Expresses a sandbox policy in the settings of Claude Code. Source: https://code.claude.com/docs/en/sandboxing */
+
 import { shellWord } from '#base/values/shell-word.ts';
+import { toolOf } from '#definitions/agents/tool-rule.ts';
 import { hiddenPaths, type SandboxPolicy } from '../../../sandbox/policy.ts';
 import { temporaryVariables } from '../../../sandbox/variables.ts';
 import { grantedCommands } from '../../permissions/denials.ts';
-import { editsOf, toolOf } from '../../permissions/restrictions.ts';
+import { editsOf } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
 import { isUnproxied, LOOPBACK, PRIVATE_NETWORKS } from '../unproxied-hosts.ts';
 import { rulePath } from './checkout-settings.ts';

@@ -1,4 +1,5 @@
 /** Names the parts of the user's setup of Claude Code that the agent of a task does not get. */
+
 import { basename, join } from 'node:path';
 import { runGit } from '#base/shell/git.ts';
 import { clip } from '#base/values/text.ts';
@@ -6,8 +7,9 @@ import { quoted } from '#base/values/words.ts';
 import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { RELEASED_AGENTS, standardPlaces } from '#definitions/agents/places.ts';
+import { toolOf } from '#definitions/agents/tool-rule.ts';
 import { pathsBelow } from '../../../sandbox/paths.ts';
-import { allowsServer, covers, serverOf, serverRules, toolOf } from '../../permissions/restrictions.ts';
+import { allowsServer, covers, serverOf, serverRules } from '../../permissions/restrictions.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
 import { scriptPlace } from './checkout-scripts.ts';

@@ -2,10 +2,12 @@
  * Keeps the tool `Skill` from adding to the permissions of a task. The client has no setting for that, and it runs
  * inline commands past the `PreToolUse` guards. So a hook answers in its place for a skill that is more than text.
  */
+
 import { join } from 'node:path';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { covers, patternOf, toolOf } from '../../permissions/restrictions.ts';
+import { patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
+import { covers } from '../../permissions/restrictions.ts';
 import { strings, table } from '../settings-files.ts';
 import type { Settings } from './parent-settings.ts';
 import { whyNoHooks } from './settings.ts';

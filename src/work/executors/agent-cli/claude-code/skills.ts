@@ -2,13 +2,15 @@
  * Turns skills into text for an agent. Claude Code preloads the `skills` of an agent file only for a subagent.
  * Source: https://code.claude.com/docs/en/skills
  */
+
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { isWithin } from '#base/shell/files.ts';
+import { matchesWildcard } from '#base/values/wildcard.ts';
 import { quoted } from '#base/values/words.ts';
 import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { matchesWildcard, patternOf, toolOf } from '../../permissions/restrictions.ts';
+import { patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Environment } from '../client.ts';
 import { table } from '../settings-files.ts';
 import type { ScriptPlace } from './checkout-scripts.ts';

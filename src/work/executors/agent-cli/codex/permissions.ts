@@ -1,7 +1,8 @@
 import { SwarmError } from '#base/errors/errors.ts';
+import { matchesWildcard } from '#base/values/wildcard.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import type { Grants } from '../../permissions/grants.ts';
-import { allowsServer, covers, matchesWildcard, restrictsServers } from '../../permissions/restrictions.ts';
+import { allowsServer, covers, restrictsServers } from '../../permissions/restrictions.ts';
 import type { ClientCommand } from '../client.ts';
 import { permissionProfile } from './sandbox.ts';
 import type { CodexSettings } from './settings.ts';

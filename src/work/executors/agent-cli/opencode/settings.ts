@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { matchesWildcard } from '../../permissions/restrictions.ts';
+import { matchesWildcard } from '#base/values/wildcard.ts';
 import { notInWorktree, onlyInCheckout, requireInWorktree } from '../main-checkout.ts';
 import { readSettingsFile, table } from '../settings-files.ts';
 

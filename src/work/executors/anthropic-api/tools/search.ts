@@ -4,8 +4,8 @@ import { createContext, Script } from 'node:vm';
 import * as z from 'zod';
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { asPath, clip } from '#base/values/text.ts';
+import { matchesPath } from '#base/values/wildcard.ts';
 import { authorizeRead, type FileAccess, readText } from '../../permissions/file-access.ts';
-import { matchesPath } from '../../permissions/wildcard.ts';
 import { ifMissing, ifUnreadable, type Workspace, type WorkspacePath, walkFiles } from '../../permissions/workspace.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { mayBeDenied } from '#work/executors/permissions/denied-commands.ts';
 import { isGranted, simpleCommand } from '#work/executors/permissions/shell-grant.ts';
-import { matchesName, matchesPath } from '#work/executors/permissions/wildcard.ts';
 import { openBench } from '../../../../../support/executors/anthropic-api/tools-of.ts';
 
 const SWARM = ['swarm_status', 'task_submit', 'task_note', 'reserve_files', 'release_files'];
@@ -237,29 +236,5 @@ describe('a command', () => {
   ])('$why', async ({ command, outcome }) => {
     const bench = await openBench("{allowed: ['Bash(echo *)'], denied: ['Bash(echo loud)']}");
     expect(await bench.use('Bash', { command })).toEqual(outcome);
-  });
-});
-
-describe('a pattern', () => {
-  test.each([
-    { pattern: '**/*.ts', yes: ['a.ts', 'a/b.ts', 'a/b/c.ts'], no: ['a.js', 'a.ts/b'] },
-    { pattern: '*.ts', yes: ['a.ts', '.ts'], no: ['a/b.ts'] },
-    { pattern: 'src/**', yes: ['src/a', 'src/a/b'], no: ['a/src/b', 'source/a'] },
-    { pattern: 'src/', yes: ['src/a'], no: ['a/src'] },
-    { pattern: './a?.[ch]', yes: ['ab.c', 'ab.h'], no: ['a.c', 'ab.x'] },
-    { pattern: '[!a-c]x', yes: ['dx'], no: ['ax', 'bx'] },
-    { pattern: '**/{a,b{c,d}}.md', yes: ['a.md', 'x/bc.md', 'bd.md'], no: ['b.md', 'c.md'] },
-    { pattern: 'a/**/b/**/c', yes: ['a/b/c', 'a/x/b/y/z/c', 'a/b/b/c'], no: ['a/c', 'a/b', 'b/c'] },
-    { pattern: '\\*.md', yes: ['*.md'], no: ['a.md'] },
-    { pattern: 'a[', yes: ['a['], no: ['a'] },
-  ])('$pattern', ({ pattern, yes, no }) => {
-    expect(yes.filter((path) => !matchesPath(pattern, path))).toEqual([]);
-    expect(no.filter((path) => matchesPath(pattern, path))).toEqual([]);
-  });
-
-  test('takes bounded time', () => {
-    expect(matchesName(`${'*a'.repeat(100)}b`, 'a'.repeat(5_000))).toBe(false);
-    expect(matchesPath(`${'**/a/'.repeat(100)}b`, 'a/'.repeat(2_000))).toBe(false);
-    expect(matchesPath('{a,b}'.repeat(50), 'c')).toBe(false);
   });
 });

@@ -1,3 +1,5 @@
+/** Matches text, paths and commands against patterns with wildcards. All syntaxes share one algorithm. */
+
 /** Defines what a pattern consists of: elements that match any number of items, and elements that match one. */
 interface Alphabet<Element, Item> {
   isStar(element: Element): boolean;
@@ -34,6 +36,17 @@ function matches<Element, Item>(
     }
   }
   return pattern.slice(at).every(isStar);
+}
+
+/** Whether `pattern` matches all of `text`. `*` matches any text, and every other character is literal. */
+export function matchesStars(pattern: string, text: string): boolean {
+  return matches([...pattern], [...text], { isStar: (char) => char === '*', matchesItem: Object.is });
+}
+
+/** Whether `pattern` matches all of `text`. `*` matches any text, and `?` one UTF-16 code unit. There are no escapes. */
+export function matchesWildcard(pattern: string, text: string): boolean {
+  const matchesItem = (char: string, other: string): boolean => char === '?' || char === other;
+  return matches(pattern.split(''), text.split(''), { isStar: (char) => char === '*', matchesItem });
 }
 
 type Token =
@@ -90,7 +103,17 @@ function classOf(chars: readonly string[]): Token {
   return { kind: 'class', ranges, negated };
 }
 
-const SEGMENTS: Alphabet<string, string> = { isStar: (segment) => segment === '**', matchesItem: matchesName };
+/**
+ * Whether a glob matches a path, both split at their slashes. The segment `**` matches any number of names, and
+ * `matchesItem` defines the syntax of the other segments.
+ */
+export function matchesSegments(
+  segments: readonly string[],
+  names: readonly string[],
+  matchesItem: (segment: string, name: string) => boolean,
+): boolean {
+  return matches(segments, names, { isStar: (segment) => segment === '**', matchesItem });
+}
 
 /**
  * Whether a glob matches `path`. `**` matches any number of directories. Both arguments are relative to the same
@@ -100,7 +123,7 @@ export function matchesPath(pattern: string, path: string): boolean {
   const names = path.split('/');
   return alternatives(pattern).some((one) => {
     const segments = one.split('/').filter((segment) => segment !== '' && segment !== '.');
-    return matches(one.endsWith('/') ? [...segments, '**'] : segments, names, SEGMENTS);
+    return matchesSegments(one.endsWith('/') ? [...segments, '**'] : segments, names, matchesName);
   });
 }
 
