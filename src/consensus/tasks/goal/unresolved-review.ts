@@ -3,21 +3,21 @@
 import type { FullId } from '#base/values/ids.ts';
 import type { TaskSpec } from '../commands/command.ts';
 import type { Change } from '../machine/change.ts';
-import { reviewRounds } from '../task/review-rounds.ts';
 import type { TaskRecord } from '../task/task.ts';
 
 /** First level at which a reviewer's last request for changes goes to the planner. */
 const UNRESOLVED_REVIEW_LEVEL = 10;
 
-/** Adds `unresolvedReview` to a task whose attempt has just ended, if the reviewer's last request for changes has stopped it. */
+/**
+ * Adds `unresolvedReview` to a task whose attempt has just ended, if a request for changes has stopped it: the request of the
+ * last round, or one after which the author has changed nothing.
+ */
 export function withUnresolvedReview({ index, state }: Change, record: TaskRecord): TaskRecord {
   const { last, pendingReview, reviews = [], spec } = record;
   const latest = reviews.at(-1);
   // A pending review is one that has ended without a verdict.
   const isHeld = last?.work?.checks?.holds?.some(({ kind }) => kind === 'review') && pendingReview === undefined;
   if (state.level < UNRESOLVED_REVIEW_LEVEL || !isHeld || latest?.verdict !== 'request-changes') return record;
-  const { limit, used } = reviewRounds(reviews);
-  if (used < limit) return record;
   return { ...record, unresolvedReview: { index, prompt: spec.prompt ?? '', comments: latest.comments } };
 }
 

@@ -46,7 +46,7 @@ function expectBound(log: GoalLog, id: string): void {
 test.each([
   { why: 'an escalation', verdicts: [REQUEST, REQUEST, 'escalate'] },
   { why: 'an escalation after the last request', verdicts: [REQUEST, REQUEST, REQUEST, 'escalate'] },
-  { why: 'a request that the author disputes', verdicts: [REQUEST, REQUEST] },
+  { why: 'a disputed request below level 10', verdicts: [REQUEST], level: 9 },
   { why: 'a review without a verdict', verdicts: [REQUEST, REQUEST, REQUEST, 'none'] },
   { why: 'held-back content', hold: 'content' },
   { why: 'the last request below level 10', level: 9 },
@@ -57,10 +57,13 @@ test.each([
   expect([log.states, log.task('r/a').unresolvedReview]).toEqual([{ a: 'parked', b: 'queued' }, undefined]);
 });
 
-test('the last request goes to the planner once', () => {
-  const log = stopped();
+test.each([
+  { why: 'the last request', verdicts: [REQUEST, REQUEST, REQUEST] },
+  { why: 'a request that the author disputes', verdicts: [REQUEST] },
+])('$why goes to the planner once', ({ verdicts }) => {
+  const log = stopped({ verdicts });
   log.propose('a');
-  expect(log.task('r/a').reviews).toHaveLength(3);
+  expect(log.task('r/a').reviews).toHaveLength(verdicts.length);
   stopAfter(log, [REQUEST, REQUEST]);
   expect(log.states).toEqual({ a: 'parked', b: 'queued', replan: 'completed' });
   expectBound(log, 'a');
