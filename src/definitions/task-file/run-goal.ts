@@ -1,6 +1,7 @@
 /** Combines the keys of `goal-keys.ts` into the goal of a run. */
 import { present } from '#base/values/present.ts';
 import type { AgentChoice, RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { isContainedIn } from '#consensus/tasks/goal/specification.ts';
 import type { Fields } from './fields.ts';
 import type { GOAL } from './goal-keys.ts';
 
@@ -12,9 +13,13 @@ export function lostCriteria(
   return criteria.filter(({ text }) => !edited?.criteria.some((kept) => kept.text === text)).map(({ id }) => id);
 }
 
-/** Whether `edited` lacks any of the specification. Text that is added at its start or end loses nothing. */
-export function losesSpecification({ specification = '' }: RunGoal, edited?: RunGoal): boolean {
-  return !(edited?.specification ?? '').includes(specification);
+/** The key whose text `edited` has shortened or reworded, if any. Text that is added at its start or end loses nothing. */
+export function shortenedKey(
+  { specification = '', text = '' }: RunGoal,
+  edited?: RunGoal,
+): 'goal' | 'specification' | undefined {
+  if (!isContainedIn(specification, edited ?? {})) return 'specification';
+  return isContainedIn(text, edited ?? {}) ? undefined : 'goal';
 }
 
 /** The last of `layers` that is set decides, and `true` keeps the agent of an earlier one. Undefined: turned off. */

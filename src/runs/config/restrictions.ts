@@ -15,7 +15,7 @@ import {
   type ProjectKey,
   type ProjectKeys,
 } from '#definitions/task-file/project-keys.ts';
-import { effectiveAgent, losesSpecification, lostCriteria } from '#definitions/task-file/run-goal.ts';
+import { effectiveAgent, lostCriteria, shortenedKey } from '#definitions/task-file/run-goal.ts';
 import { requestName } from '#views/request-name.ts';
 import type { RunSettings } from '../record/settings.ts';
 
@@ -133,8 +133,7 @@ export function checkGoalWithin({ project, tester }: RunSettings['besides'], goa
 
 /** The key from which `goal` has lost a requirement of `saved`, if there is one. */
 function weakenedKey(saved: RunGoal, goal: RunGoal | undefined): string | undefined {
-  if (lostCriteria(saved, goal).length > 0) return 'criteria';
-  return losesSpecification(saved, goal) ? 'specification' : undefined;
+  return lostCriteria(saved, goal).length > 0 ? 'criteria' : shortenedKey(saved, goal);
 }
 
 /**

@@ -2,7 +2,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { effectiveAgent, losesSpecification, lostCriteria } from '#definitions/task-file/run-goal.ts';
+import { effectiveAgent, lostCriteria, shortenedKey } from '#definitions/task-file/run-goal.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 
 /** Turns the tester on or off, also for later resumptions. @throws SwarmError BAD_INPUT as `withGoal` */
@@ -29,9 +29,10 @@ export function withGoal({ goal: _replaced, ...run }: PlannedRun, goal: RunGoal 
 export function lostCheckWarnings({ file, goal }: PlannedRun, edited: RunGoal | undefined): readonly string[] {
   if (goal?.tester === undefined) return [];
   const lost = lostCriteria(goal, edited);
+  const shortened = edited && shortenedKey(goal, edited);
   return [
     ...(lost.length > 0 ? [`criteria were removed or reworded in ${file}: ${lost.join(', ')}`] : []),
-    ...(losesSpecification(goal, edited) ? [`the specification was shortened or reworded in ${file}`] : []),
+    ...(shortened ? [`the ${shortened} was shortened or reworded in ${file}`] : []),
     ...(edited?.tester ? [] : [`after the edits to ${file}, no tester checks the result before it lands`]),
   ];
 }

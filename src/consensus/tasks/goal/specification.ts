@@ -20,13 +20,19 @@ export function isExcerpt(text = ''): boolean {
   return STORED_NOTICE.test(text);
 }
 
+/** Whether the text or the specification of `goal` has all of `text`, apart from the notice of an excerpt. */
+export function isContainedIn(text: string, goal: Pick<RunGoal, 'specification' | 'text'>): boolean {
+  const whole = [goal.text, goal.specification].join('\n\n');
+  return text.split(STORED_NOTICE).every((part) => whole.includes(part.trim()));
+}
+
 /** The goal as an agent reads it: its text and then its specification. An excerpt that adds nothing is left out. */
 export function wholeGoal({
   specification,
   text,
 }: { readonly [Key in 'specification' | 'text']?: string | undefined }): string | undefined {
   if (text === undefined || specification === undefined) return text ?? specification;
-  const isRepeated = isExcerpt(text) && text.split(STORED_NOTICE).every((part) => specification.includes(part.trim()));
+  const isRepeated = isExcerpt(text) && isContainedIn(text, { specification });
   return isRepeated ? specification : `${text}\n\n${specification}`;
 }
 

@@ -49,3 +49,10 @@ test('a session may add to the specification, but remove nothing', () => {
   expect(resume(`${specification} Add tags.`)).not.toThrow();
   expect(resume('Add pages.')).toThrow('removes or rewords `specification`');
 });
+
+test.each([9, 10])('a session may add to a goal that was stored at level %i, but remove nothing', (level) => {
+  const goal = specifiedRun({ text: 'A blog. Be brief.' }).run('r').plannedGoal ?? expect.unreachable();
+  const resume = (text: string) => () => checkGoalWithin({}, { ...goal, text }, goalAt(level, goal));
+  expect(resume('A blog. Be brief. Add tags.')).not.toThrow();
+  expect(resume('A blog.')).toThrow('removes or rewords `goal`');
+});
