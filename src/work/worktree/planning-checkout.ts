@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { endMarked, type Mark, processStart } from '#base/shell/processes.ts';
 import type { RunPlace, Worktree } from '../git/place.ts';
-import { copyLocalInstructions } from './checkout/local-instructions.ts';
+import { copyLocalInstructions, findLocalInstructions } from './checkout/local-instructions.ts';
 import { recordMiseTrust } from './checkout/mise-trust.ts';
 import { cleanWorktrees, runsWithLeftovers } from './cleanup/clean-up.ts';
 import { openCheckout } from './open/merge-checkout.ts';
@@ -23,7 +23,8 @@ export function withPlanningCheckout<T>(request: Request, use: (checkout: Worktr
   return withDisposablePlace(request, async (place) => {
     const checkout = await inTurn(() => openCheckout(place, { signal }));
     try {
-      await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
+      const local = await findLocalInstructions(checkout.place.repository, signal);
+      await Promise.all([copyLocalInstructions(checkout, local), recordMiseTrust(checkout, signal)]);
       return await use(checkout);
     } finally {
       checkout.release();

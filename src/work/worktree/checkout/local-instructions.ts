@@ -44,9 +44,9 @@ export async function findLocalInstructions(
   );
 }
 
-/** Copies the files of `findLocalInstructions` that the worktree lacks. A link becomes a file. */
-export async function copyLocalInstructions({ path, place }: Worktree, signal: AbortSignal | undefined): Promise<void> {
-  for (const file of await findLocalInstructions(place.repository, signal)) {
+/** Copies those `files` of `findLocalInstructions` that the worktree lacks. A link becomes a file. */
+export async function copyLocalInstructions({ path, place }: Worktree, files: readonly string[]): Promise<void> {
+  for (const file of files) {
     const [original, copy] = [join(place.repository, file), join(canonical(path), file)];
     const text = readSettings(original);
     // A committed link could lead out of the worktree.

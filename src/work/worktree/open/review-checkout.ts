@@ -88,7 +88,7 @@ async function restoreClientFiles(checkout: Worktree, request: Request): Promise
     restored.push(...paths);
     paths = [...new Set(instructions().flatMap((path) => changesAt(checkout, path, [...changes.keys()])))];
   } while (paths.length > 0);
-  if (local.length > 0) await copyLocalInstructions(checkout, signal);
+  await copyLocalInstructions(checkout, local);
   await redirectImports(checkout, { base, changed: [...changes.keys()], loaded: instructions().filter(isLoaded) });
   return restored;
 }

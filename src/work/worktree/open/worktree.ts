@@ -27,7 +27,7 @@ import {
 import { checkOutHead } from '../checkout/checkout-files.ts';
 import { directoryName } from '../checkout/directory-names.ts';
 import { copyIncluded } from '../checkout/include.ts';
-import { copyLocalInstructions, LOCAL_INSTRUCTIONS } from '../checkout/local-instructions.ts';
+import { copyLocalInstructions, findLocalInstructions, LOCAL_INSTRUCTIONS } from '../checkout/local-instructions.ts';
 import { recordMiseTrust } from '../checkout/mise-trust.ts';
 import { type CurrentRecord, forgetLostWorktree, lockSlots, readCurrentRecord } from '../checkout/moved.ts';
 import { recoverSubmodules } from '../checkout/moved-submodules.ts';
@@ -296,7 +296,8 @@ export async function populate(
   await checkOutHead(worktree, signal);
   const isBare = gitFolderOf(place.repository) === undefined;
   const missing = isBare ? [] : await include(worktree, signal);
-  if (branch !== undefined) await copyLocalInstructions(worktree, signal);
+  if (branch !== undefined)
+    await copyLocalInstructions(worktree, await findLocalInstructions(worktree.place.repository, signal));
   if (!isBare && branch !== undefined) await copyHooks(worktree, signal);
   await Promise.all([startProvenance(worktree), refreshUnchanged(worktree, signal)]);
   await changeRecord(record, { isReady: true, isUnused: true });
