@@ -13,7 +13,7 @@ import { ruleOutOutage, setupKeyOf } from '../../merge-queue/setup-outage.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
 import { whyNoDirectory } from '../../worktree/files/directory.ts';
 import { daemonMark, endAbandonedDaemons, endDaemons } from '../../worktree/isolation/daemons.ts';
-import { saveInstructions } from '../../worktree/open/kept-instructions.ts';
+import { saveInstructions, watchInstructions } from '../../worktree/open/kept-instructions.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
 import { resetReviewCheckout } from '../../worktree/open/review-checkout.ts';
 import { fetchCommits } from '../../worktree/result/result-branch.ts';
@@ -35,6 +35,7 @@ export class RoleCheckout {
   restored: readonly string[] = [];
   readonly #request: Request;
   #prepared: ReadonlyMap<string, string> | undefined;
+  #changedInstructions = async (): Promise<readonly string[]> => [];
 
   private constructor(worktree: Worktree, request: Request) {
     this.worktree = worktree;
@@ -74,15 +75,17 @@ export class RoleCheckout {
     const failed = await patiently(this.#request, () => this.#setUp(), outageOf);
     if (failed !== undefined) return failed;
     this.#prepared = await this.#differences();
+    this.#changedInstructions = await watchInstructions(this.worktree);
     await showPhase(this.#request, { phase: 'working', reason: undefined });
     return undefined;
   }
 
-  /** The tracked files that differ from what `prepare` has left. */
+  /** The tracked files and the instructions that differ from what `prepare` has left. */
   async modifiedFiles(): Promise<readonly string[]> {
     const now = await this.#differences();
     const paths = new Set([...now.keys(), ...(this.#prepared?.keys() ?? [])]);
-    return [...paths].filter((path) => now.get(path) !== this.#prepared?.get(path));
+    const tracked = [...paths].filter((path) => now.get(path) !== this.#prepared?.get(path));
+    return [...new Set([...tracked, ...(await this.#changedInstructions())])];
   }
 
   /** Ends the checkout's daemons, and releases it. The directory is removed with the run's other checkouts. */

@@ -67,11 +67,13 @@ test('met needs a command on the files as setup has left them', async () => {
   const swarm = swarmWith({ setup: 'cp a.txt built' });
   const task = await check(swarm, (call, round) => {
     for (const file of ['a.txt', 'built']) expect(readFileSync(join(call.cwd, file), 'utf8')).toBe('a\n');
-    if (round !== 2) shell(call, round === 1 ? 'echo b | tee a.txt built' : 'touch scratch');
+    if (round !== 2) shell(call, round === 1 ? 'echo b | tee a.txt built AGENTS.md' : 'touch scratch');
     return { ...verdict('met'), usage: { ...NO_USAGE, turns: 1 } };
   });
   expect(task, task?.reason ?? '').toMatchObject({ state: 'completed', usage: { turns: 3 } });
-  expect(swarm.told.get('check')?.join()).toMatch(/tracked files were changed.*a\.txt.*no command was executed/s);
+  expect(swarm.told.get('check')?.join()).toMatch(
+    /tracked files were changed.*a\.txt.*AGENTS\.md.*no command was executed/s,
+  );
 });
 
 test('a denied command is no evidence, and its grant starts a new conversation', async () => {

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { screenCommit } from '#work/checks/held/screen.ts';
 import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
-import { saveInstructions } from '#work/worktree/open/kept-instructions.ts';
+import { saveInstructions, watchInstructions } from '#work/worktree/open/kept-instructions.ts';
 import { withReviewCheckout } from '#work/worktree/open/review-checkout.ts';
 import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
 import { bash, openTask } from '../../../../support/worktree/isolation.ts';
@@ -149,6 +149,7 @@ test.each([
   { why: 'edits', setup: 'echo task | tee CLAUDE.md d/a.md .claude/settings.json' },
   { why: 'new files', setup: 'echo task | tee d/AGENTS.md .mcp.json .claude/settings.local.json rules/b.md' },
   { why: 'links', setup: 'mv .claude e; ln -s e .claude; rm -r d; ln -s e d; ln -sf built CLAUDE.md' },
+  { why: "a client's variables", setup: 'echo GEMINI_SYSTEM_MD=task >d/.env' },
   { why: 'deletions', setup: 'rm -r .claude d CLAUDE.md' },
   { why: 'read-only directories', setup: 'mkdir .codex; echo task >.codex/config.toml; chmod 500 .codex' },
 ])('setup keeps its output, and cannot instruct the tester through $why', async ({ setup }) => {
@@ -166,4 +167,25 @@ test.each([
       '.env\nbuilt',
     );
   });
+});
+
+test('setup cannot change an import from an installed package or another repository', async () => {
+  const { path, worktree } = await openTask(await startedRun({ 'CLAUDE.md': '@node_modules/a.md @sub/a.md' }));
+  bash(path, 'git init -q sub; mkdir node_modules; echo user | tee node_modules/a.md sub/a.md');
+  const restore = await saveInstructions(worktree, { base: 'HEAD', trusted: [] });
+  bash(path, 'echo task | tee node_modules/a.md sub/a.md');
+  await restore();
+  expect(loaded(join(path, 'CLAUDE.md'))).toBe('user user');
+});
+
+test('changed instructions and imports are noticed, and other output of a check is not', async () => {
+  const files = { 'CLAUDE.md': '@.env @node_modules/a.md', 'src/a.js': '', '.gitignore': '.env\nAGENTS.md\n' };
+  const { path, worktree } = await openTask(await startedRun(files));
+  write(path, { 'AGENTS.md': 'user' });
+  const changes = await watchInstructions(worktree);
+  const noticed = ['.claude/rules/a.md', '.env', 'node_modules/a.md', 'src/GEMINI.md'];
+  const others = ['copy/CLAUDE.md', 'node_modules/b/AGENTS.md', '.opencode/package.json', 'src/.env', 'notes.md'];
+  write(path, Object.fromEntries([...noticed, ...others].map((name) => [name, 'task'])));
+  bash(path, 'rm AGENTS.md; touch CLAUDE.md CLAUDE.local.md');
+  expect((await changes()).toSorted()).toEqual([...noticed, 'AGENTS.md'].toSorted());
 });
