@@ -5,7 +5,6 @@ import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
 import { workingTreesAround } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { listText } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { Succession } from '#consensus/tasks/run/succession.ts';
@@ -35,6 +34,7 @@ import { checkStrict } from '../submit/strict-checks.ts';
 import { planWorktrees, runName, type WorktreeOptions } from '../submit/worktree-plan.ts';
 import { notifyTargetIn, workerOptionsIn } from './file-options.ts';
 import { followSettings } from './follow-options.ts';
+import { limitWarnings } from './limit-warnings.ts';
 import { unclaimedPlanning } from './planning-cost.ts';
 import { overridesText, projectKeysForRun } from './run-defaults.ts';
 
@@ -149,7 +149,9 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
         await setupWarnings(taskFile.tasks, roster, environment),
         await testerWarnings(goal, settings, environment),
       ];
-  for (const text of aboutAgents.flat()) warn(text);
+  const search = { directory: taskDirectory(parsed, cwd), environment };
+  const aboutLimits = await limitWarnings(taskFile, { options: given, project: besides.project, search });
+  for (const text of [...aboutAgents.flat(), ...aboutLimits]) warn(text);
   return {
     key,
     name,
@@ -233,18 +235,10 @@ function hardBudgetOf(
   return { hardBudget: true, isHardInRoster: (given.budgetUsd ?? given.budgetTokens) !== undefined };
 }
 
-function warningsOf(
-  { runGoal, tasks, topLevel, warnings }: TaskFile,
-  { maxTurns = Infinity, tester }: PlanOptions,
-): readonly string[] {
-  // A planner may have written these limits before the user chose the option.
-  const longer = tasks.filter((task) => (task.maxTurns ?? 0) > maxTurns).map(({ id }) => id);
+function warningsOf({ runGoal, tasks, topLevel, warnings }: TaskFile, { tester }: PlanOptions): readonly string[] {
   const isTesterIdle = (tester ?? topLevel.tester) && runGoal?.tester === undefined;
   return warnings.concat(
     secretWarning(tasks) ?? [],
-    longer.length > 0
-      ? `--max-turns does not lower the \`maxTurns\` of ${listText(longer, 5)}; edit the task file for that`
-      : [],
     isTesterIdle ? 'no tester runs, because the plan has no `criteria`' : [],
   );
 }

@@ -26,14 +26,16 @@ test('the limits of a large task are corrected, shown, and reach the run', async
   expect(planLines(plan, [], {}).join('\n')).toMatch(/^timeout +3h +\(only task all\)\nmaxTurns +400 /m);
 
   const { file: path } = savePlan(plan.text, { path: 'plan.yaml' }, context);
+  await writeAllowed(bench.repository.top, 'timeout: 10m\n');
   const run = await planRun({ path }, { ...BOOTSTRAP_DEFAULTS, budgetTokens: 1_000, maxTurns: 20 }, context);
   expect(run.tasks.flatMap(({ maxTurns, timeoutMs }) => [timeoutMs, maxTurns])).toEqual([
     10_800_000,
     400,
-    undefined,
+    600_000,
     undefined,
   ]);
-  expect(warnings.join()).toContain('--max-turns does not lower the `maxTurns` of all;');
+  expect(warnings.join()).toContain('`maxTurns` of all overrides your lower limit from the options;');
+  expect(warnings.join()).toContain('`timeout` of all overrides your lower limit from raft-manager.yaml;');
   expect(deliveryWarnings(run).join()).toContain('before any tester starts');
 });
 
