@@ -225,6 +225,11 @@ export function ifSwarmError(error: unknown): undefined {
   if (!(error instanceof SwarmError)) throw error;
 }
 
+/** A `catch` handler that returns undefined if `isSystemError` holds, and rethrows every other error. */
+export function ifSystemError(error: unknown): undefined {
+  if (!isSystemError(error)) throw error;
+}
+
 /** What `work` returns, or what `rescue` makes of its error: `catch` for functions without a promise. */
 export function orElse<T, R>(work: () => T, rescue: (error: unknown) => R): T | R {
   try {

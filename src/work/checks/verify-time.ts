@@ -2,7 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isSystemError } from '#base/errors/errors.ts';
+import { ifSystemError } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdir, writeFile } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
@@ -21,22 +21,17 @@ export async function recordVerifyTime(place: Repository, command: VerifyCommand
   const file = fileOf(place, command);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 })
     .then(() => writeFile(file, `${Math.round(durationMs)}\n`, { mode: 0o600 }))
-    .catch(ifUnusable);
+    .catch(ifSystemError);
 }
 
 /** The duration of the command's latest pass. Undefined if it has never passed here, or its record is damaged. */
 export async function lastVerifyTime(place: Repository, command: VerifyCommand): Promise<Millis | undefined> {
   if (command.verify === undefined) return undefined;
-  const text = await readFile(fileOf(place, command), 'utf8').catch(ifUnusable);
+  const text = await readFile(fileOf(place, command), 'utf8').catch(ifSystemError);
   return /^\d{1,12}\n$/.test(text ?? '') ? Number(text) : undefined;
 }
 
 function fileOf({ repository }: Repository, { directory = '', verify = '' }: VerifyCommand): string {
   const name = sha256Of(JSON.stringify([directory, verify])).slice(0, 16);
   return join(gitFolder(repository), 'raft-manager', 'verify-times', name);
-}
-
-function ifUnusable(error: unknown): undefined {
-  if (!isSystemError(error)) throw error;
-  return undefined;
 }

@@ -28,7 +28,8 @@ const PROBE_TIMEOUT_MS = 10_000;
 /** How long a key is not tested again after it may have shown a prompt that nobody answered. */
 const PROMPT_INTERVAL_MS = 10 * 60_000;
 
-const FALLBACK_IDENTITY = {
+/** The author and committer of temporary commits, and of all commits if git has no identity for the user. */
+export const FALLBACK_IDENTITY = {
   GIT_AUTHOR_NAME: 'raft-manager',
   GIT_AUTHOR_EMAIL: 'raft-manager@localhost',
   GIT_COMMITTER_NAME: 'raft-manager',

@@ -5,7 +5,7 @@ import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '#base/she
 import { lastValue } from '#base/shell/git-settings.ts';
 import { omittedPaths } from './omitted-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
-import { type CommitSettings, commitSettings, signingOption } from './signing.ts';
+import { type CommitSettings, commitSettings, FALLBACK_IDENTITY, signingOption } from './signing.ts';
 import { loadIndex } from './temporary-index.ts';
 
 export interface Commit {
@@ -26,14 +26,6 @@ export type Tip = Pick<Commit, 'id' | 'tree'>;
 export type Merged = { readonly tree: string } | { readonly conflicts: readonly string[] };
 
 const FORMAT = ['%H', '%T', '%P', '%an', '%ae', '%ad', '%B'];
-
-/** The author and committer of commits that only describe a change to `git cherry-pick`. */
-const SCRATCH_IDENTITY = {
-  GIT_AUTHOR_NAME: 'raft-manager',
-  GIT_AUTHOR_EMAIL: 'raft-manager@localhost',
-  GIT_COMMITTER_NAME: 'raft-manager',
-  GIT_COMMITTER_EMAIL: 'raft-manager@localhost',
-};
 
 /**
  * Merges trees and writes commits without changing the HEAD, index or files of the checkout, whose lock the caller holds.
@@ -110,7 +102,7 @@ export class TreeMerger {
     let change = theirs.id;
     if (theirs.parents.join() !== base) {
       const squash = ['commit-tree', '--no-gpg-sign', '-m', 'Squash', '-p', base, theirs.tree];
-      change = (await this.git(squash, { environment: SCRATCH_IDENTITY })).stdout.trim();
+      change = (await this.git(squash, { environment: FALLBACK_IDENTITY })).stdout.trim();
     }
     // With `--no-commit`, git merges into the index and ignores HEAD.
     const pick = ['cherry-pick', '--no-commit', ...(await this.#strategyOptions()), change];

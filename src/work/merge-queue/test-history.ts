@@ -1,11 +1,12 @@
 /** Keeps the test results of recent trees in the git directory, where the next holder on this machine finds them. */
 
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { hasCode, ifMissing, ifSwarmError, isSystemError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { mkdir, rename, rm, writeFile } from '#base/shell/files.ts';
 import { confinementKey } from '#consensus/tasks/queue/check-key.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
@@ -142,7 +143,7 @@ function commandKey({ worktree: { directory, setup, testReport, verify } }: Chec
 }
 
 function hashOf(value: unknown): string {
-  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
+  return sha256Of(JSON.stringify(value)).slice(0, 16);
 }
 
 /**

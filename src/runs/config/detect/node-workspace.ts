@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path';
 import { parseDocument } from 'yaml';
+import { parseJson } from '#base/protocol/stored-format.ts';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
 import { matchesSegments, matchesStars } from '#base/values/wildcard.ts';
@@ -9,12 +10,7 @@ import type { GitTree } from './tree.ts';
 
 /** Parses the `package.json` in `directory`. Undefined if the file is missing or is not a JSON object. */
 export async function readPackage(tree: GitTree, directory: string): Promise<Table | undefined> {
-  try {
-    return tableAt(JSON.parse(await tree.read(directory, 'package.json')));
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  return tableAt(parseJson(await tree.read(directory, 'package.json')));
 }
 
 /** The directories of the packages in the workspace at `root`, without `root` itself. */

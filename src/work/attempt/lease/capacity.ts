@@ -28,7 +28,7 @@ interface CapacityOptions {
  */
 export class AttemptCapacity {
   readonly #options: CapacityOptions;
-  /** The use that was last reported. Undefined at the start, and after `endChecks`. */
+  /** The last reported use of the attempt's agent. Undefined at the start, and after `endChecks`. */
   #use: CapacityUse | undefined;
   /**
    * Settles when the latest report is sent. Reports are sent one at a time, so that a release cannot overtake a later

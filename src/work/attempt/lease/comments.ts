@@ -12,7 +12,7 @@ export function followUpOf({ notes }: Pick<TaskRecord, 'notes'>): Pick<Execution
   return followUp === undefined ? {} : { followUp };
 }
 
-/** The follow-up from those messages whose delivery the log does not track. `AttemptInbox` delivers the others. */
+/** The users' messages whose delivery the log does not track, as one text. `AttemptInbox` delivers the tracked ones. */
 export function untrackedFollowUpOf({ notes }: Pick<TaskRecord, 'notes'>): Pick<Execution, 'followUp'> {
   return followUpOf({ notes: notes.filter(({ deliveredAt }) => deliveredAt === undefined) });
 }

@@ -103,7 +103,7 @@ export class ProgressFeed {
     if (!this.#pending.isEmpty) this.#schedule();
   }
 
-  /** Sends `text`, which is of the current source, after the earlier parts. */
+  /** Sends the unsent output of earlier sources, and then `text`, the output of the current source. */
   async #send(text: string, timeoutMs: Millis): Promise<void> {
     const { machine, session } = this.#options;
     const parts = [...this.#earlier.splice(0), { text, source: this.#source }].filter((part) => part.text !== '');
@@ -120,7 +120,7 @@ export class ProgressFeed {
     }
   }
 
-  /** Takes whole lines; all of the text when it has no line end yet. */
+  /** Removes and returns the complete lines of the pending output, or all of it if no line is complete. */
   #take(): string {
     const text = this.#pending.take();
     const end = text.lastIndexOf('\n') + 1;

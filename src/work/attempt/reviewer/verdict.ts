@@ -1,6 +1,8 @@
 /** Reads the verdict in a reviewer's answer. Anything but one valid verdict is an error. */
+
 import * as z from 'zod';
 import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_REVIEW_COMMENT_CHARS } from '#base/limits/tasks.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
 import { isTruncated } from '#base/shell/output.ts';
 import { present } from '#base/values/present.ts';
 import { keptItems, shortened } from '#base/values/text.ts';
@@ -84,12 +86,7 @@ export function markedValues(output: string, id: string): readonly unknown[] {
 
 /** Parses `text` as one JSON value, which the end of a code block may follow. Undefined if it is not one. */
 function parse(text: string): unknown {
-  try {
-    return JSON.parse(text.trimEnd().replace(/\n```$/, ''));
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  return parseJson(text.trimEnd().replace(/\n```$/, ''));
 }
 
 function validate(value: unknown): ReviewerVerdict | { readonly error: string } {

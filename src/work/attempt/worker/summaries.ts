@@ -7,7 +7,7 @@ import { shortened } from '#base/values/text.ts';
 
 const SEPARATOR = '\n\nAfter a follow-up:\n';
 
-/** The most summaries that are joined. More would leave too little of each. */
+/** Maximum number of summaries that are joined. With more, each would be cut too short. */
 const MAX_PARTS = 6;
 
 /**

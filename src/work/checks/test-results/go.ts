@@ -3,6 +3,9 @@
  * passes counts as one test.
  */
 
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { tableAt } from '#base/values/table.ts';
+import { parentsOf } from '../../worktree/files/dependency-folders.ts';
 import type { Format, FormatContext } from './format.ts';
 import { SEPARATOR, Tally, type TestRun, type TestStatus, totalOf } from './results.ts';
 
@@ -62,7 +65,7 @@ export class GoFormat implements Format {
    * programs' JSON, are left to the other formats.
    */
   #readEvent(line: string): boolean {
-    const event = /"Action":"(?:pass|fail|skip)"/.test(line) ? parse(line) : undefined;
+    const event = /"Action":"(?:pass|fail|skip)"/.test(line) ? tableAt(parseJson(line)) : undefined;
     const status = STATUS.get(event?.Action);
     if (status === undefined || typeof event?.Package !== 'string') return false;
     if (typeof event.Test === 'string') this.#add(event.Package, status, event.Test);
@@ -94,19 +97,11 @@ export class GoFormat implements Format {
   }
 }
 
-function parse(line: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
-}
-
 /** Puts the package before each name. Go passes a test whose subtests were all skipped; here it is skipped. */
 function qualified(name: string, { counts, tests }: Tally): TestRun {
-  const parents = new Set(tests.flatMap((test) => ancestorsOf(test.name)));
+  const parents = new Set(tests.flatMap((test) => parentsOf(test.name)));
   const leaves = tests.filter((test) => test.status !== 'skipped' && !parents.has(test.name));
-  const exercised = new Set(leaves.flatMap((test) => ancestorsOf(test.name)));
+  const exercised = new Set(leaves.flatMap((test) => parentsOf(test.name)));
   const all = { ...counts };
   const named = tests.map((test) => {
     const isSkipped = test.status === 'passed' && parents.has(test.name) && !exercised.has(test.name);
@@ -118,8 +113,4 @@ function qualified(name: string, { counts, tests }: Tally): TestRun {
     };
   });
   return { counts: all, tests: named };
-}
-
-function ancestorsOf(name: string): string[] {
-  return [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index));
 }

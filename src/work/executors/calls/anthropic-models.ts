@@ -164,7 +164,7 @@ const MODELS: ReadonlyMap<string, KnownModel> = new Map<string, KnownModel>([
 
 interface Alias {
   readonly id: string;
-  /** Claude Code's variable that overrides the id. */
+  /** The environment variable of Claude Code that overrides the alias's model id. */
   readonly variable: string;
 }
 

@@ -9,7 +9,7 @@ export interface Autorun {
    * lower case.
    */
   readonly names: readonly string[];
-  /** Which program executes or follows it, and when. */
+  /** A phrase that says which program executes or follows the file, and when. */
   readonly why: string;
 }
 

@@ -210,7 +210,7 @@ function checkGrant({ permissions }: FileAccess, tool: string, { relativePath }:
   throw new SwarmError('BAD_INPUT', `this agent is not allowed to use ${tool} on ${relativePath}`);
 }
 
-/** A reservation that prevents the write. Shared ones do not if this instance has also reserved the file. */
+/** Finds a reservation that prevents a write. A shared one is ignored if this instance has also reserved the file. */
 function conflictingReservation(
   { isOurs, names, reservations }: HeldAround,
   instanceId: string,

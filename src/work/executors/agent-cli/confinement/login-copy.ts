@@ -3,7 +3,7 @@ import { closeSync, constants, fstatSync, lstatSync, readdirSync, readFileSync }
 import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { hasCode, ifCode, isCode, isSystemError, orElse } from '#base/errors/errors.ts';
+import { hasCode, ifCode, ifSystemError, isCode, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdirSync, openSync, renameSync, rm, rmSync, writeFileSync } from '#base/shell/files.ts';
@@ -106,7 +106,7 @@ export class LoginCopy {
     if (this.#update() === undefined) return;
     this.#withLock(() => {
       if (this.#timer !== undefined) this.#sync();
-    }).catch(ignoreSystemError);
+    }).catch(ifSystemError);
   }
 
   #sync(): void {
@@ -161,7 +161,7 @@ function mergedAccounts(texts: Record<'agreed' | 'copy' | 'original', string>): 
   return changed.length === 0 ? undefined : JSON.stringify({ ...original, ...Object.fromEntries(changed) });
 }
 
-const entryAt = (path: string) => orElse(() => lstatSync(path), ignoreSystemError);
+const entryAt = (path: string) => orElse(() => lstatSync(path), ifSystemError);
 
 const agreedFileOf = (directory: string): string => `${directory}.agreed`;
 
@@ -176,10 +176,6 @@ async function removeAbandoned(parent: string): Promise<void> {
   for (const name of readdirSync(parent)) {
     if (ownerOf(name) > 0 && processStart(ownerOf(name)) === undefined) await removeCopy(join(parent, name));
   }
-}
-
-function ignoreSystemError(error: unknown): undefined {
-  if (!isSystemError(error)) throw error;
 }
 
 /**
@@ -199,7 +195,7 @@ function readLogin(path: string): string | undefined {
         closeSync(file);
       }
     },
-    (error) => (hasCode(error, 'BAD_INPUT') ? undefined : ignoreSystemError(error)),
+    (error) => (hasCode(error, 'BAD_INPUT') ? undefined : ifSystemError(error)),
   );
 }
 
