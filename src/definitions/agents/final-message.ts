@@ -100,13 +100,16 @@ function closingSections(sections: readonly Section[]): readonly Section[] {
 }
 
 /**
- * The `BLOCKED` or `QUESTION` of a message without a result, in which ordinary text follows that marker. It counts if the
+ * The last `BLOCKED` or `QUESTION` of a message, even if ordinary text or another result follows it. It counts if the
  * agent cannot be asked for its result or gives none, because its work must not be merged as if it were finished.
  */
 export function unclosedStop(message: string): AgentResult | undefined {
-  const last = sectionsOf(parseLines(message)).findLast(({ marker }) => marker in STATUSES);
-  const result = last?.rest ? resultOf([last], '') : undefined;
-  return isStop(result) ? result : undefined;
+  const last = sectionsOf(parseLines(message)).findLast(isStopSection);
+  return last?.rest ? resultOf([last], '') : undefined;
+}
+
+function isStopSection({ marker }: Section): boolean {
+  return marker === 'BLOCKED' || marker === 'QUESTION';
 }
 
 /** The texts of the `CONCERN:` lines, which count anywhere in a message and have no effect on its result. */
@@ -171,8 +174,7 @@ function resultOf(closing: readonly Section[], body: string): AgentResult | unde
 function doubtOf(lines: readonly Line[], sections: readonly Section[]): FinalMessage['doubt'] {
   if (isQuestion(lines.at(-1))) return 'question';
   const beforeList = lines.findLast(({ text }) => text !== '' && !LIST_ITEM.test(text));
-  const hasStop = sections.some(({ marker }) => marker === 'BLOCKED' || marker === 'QUESTION');
-  return hasStop || isQuestion(beforeList) ? 'possible' : undefined;
+  return sections.some(isStopSection) || isQuestion(beforeList) ? 'possible' : undefined;
 }
 
 function isQuestion(line: Line | undefined): boolean {

@@ -230,7 +230,8 @@ export class SessionRun {
     const earlier = this.#messages.before(answer);
     const { doubt, output, ...ending } = endingOf({ ...answer, earlier }, call.execution);
     // The output of a custom agent may be a log, and calling it again repeats its work.
-    const isDoubted = doubt === 'question' || (doubt !== undefined && !isPlainProgram(client.name));
+    const isDoubted =
+      doubt === 'question' || doubt === 'continued' || (doubt !== undefined && !isPlainProgram(client.name));
     const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);
     const { blockedTools, deniedTools: tools = [] } = end;
     const text = keptAnswer(

@@ -122,7 +122,10 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
     const isRemark = earlier?.verdict !== undefined && structured === undefined && last !== '' && !hasJsonObject(last);
     return { output: isRemark ? `${last}\n\n${earlier.verdict}` : last, ...present({ structured }) };
   }
-  return (earlier?.reports ?? []).reduceRight(withEarlierReport, lastEnding(answer));
+  const ending = (earlier?.reports ?? []).reduceRight(withEarlierReport, lastEnding(answer));
+  // The text of an agent that does not separate its messages may have several turns.
+  const stop = structured === undefined && ending.result && !isStop(ending.result) && unclosedStop(last);
+  return stop ? { ...ending, result: stop, doubt: 'continued' } : ending;
 }
 
 /**
@@ -130,9 +133,11 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
  * that only a remark follows. Both are in doubt, because the later turn may have changed the outcome.
  */
 function withEarlierReport(later: Ending, report: string): Ending {
-  const { commit, result: stated = unclosedStop(report) } = readFinalMessage(report);
-  const first: AgentResult = stated ?? { status: 'question', summary: lastParagraph(report) };
-  const commitMessage = later.commitMessage ?? readFinalMessage(later.output).commit ?? commit;
+  const own = endingOf({ text: report, hasSchema: true }, {});
+  const question = own.doubt === 'question' ? { status: own.doubt, summary: lastParagraph(report) } : undefined;
+  const first = own.result ?? unclosedStop(report) ?? question;
+  if (first === undefined) return later;
+  const commitMessage = commitOf(later) ?? commitOf(own);
   const kept = { ...later, ...present({ commitMessage }) };
   if (isStop(first) ? !isStop(later.result) : (later.result ?? later.doubt) === undefined) {
     return { ...kept, output: `${later.output}\n\n${report}`.trim(), result: first, doubt: 'continued' };
@@ -141,6 +146,10 @@ function withEarlierReport(later: Ending, report: string): Ending {
   const summaries = [first.status === later.result.status ? first.summary : '', later.result.summary];
   const summary = shortened([...new Set(summaries)].join('\n\n').trim(), MAX_NOTE_CHARS);
   return { ...kept, output: `${report}\n\n${later.output}`, result: { ...first, ...later.result, summary } };
+}
+
+function commitOf({ commitMessage, output }: Ending): string | undefined {
+  return commitMessage ?? readFinalMessage(output).commit;
 }
 
 /** The ending that the last message has by itself. */

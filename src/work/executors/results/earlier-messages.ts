@@ -42,7 +42,8 @@ export class EarlierMessages {
     const { next, text } = this.#latest;
     // A question before a tool call is one that the agent asks itself.
     const isQuestion = next !== 'tool-call' && readFinalMessage(text).doubt === 'question';
-    const isReport = isQuestion || hasExplicitResult(text) || unclosedStop(text) !== undefined;
+    const hasStatusField = /^\{/m.test(text) && text.includes('"status"');
+    const isReport = isQuestion || hasStatusField || hasExplicitResult(text) || unclosedStop(text) !== undefined;
     return isReport ? [...this.#reports, text].slice(-MAX_REPORTS) : this.#reports;
   }
 }

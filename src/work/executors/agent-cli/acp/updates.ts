@@ -18,6 +18,9 @@ import { MAX_MESSAGE_CHARS } from './wire.ts';
 export const MAX_OPEN_CALLS = 100;
 const MAX_NAME_CHARS = 60;
 
+/** Matches the start of a block or question that is joined to the previous message, because neither has a message id. */
+const JOINED_STOP = /(?<=[\p{Ll}\d.!)]|DONE)(?=(?:BLOCKED|QUESTION): )/gu;
+
 interface OpenCall {
   readonly call: ToolCall;
   /** Whether the transcript has the call. An agent may announce one before its model has written the input. */
@@ -65,7 +68,10 @@ export class Updates {
 
   /** The text since the latest tool call. JSON can encode half of a surrogate pair, and the log cannot. */
   get text(): string {
-    return this.#message.text.replaceAll(/\p{Cs}/gu, '\uFFFD').trim();
+    return this.#message.text
+      .replaceAll(/\p{Cs}/gu, '\uFFFD')
+      .replaceAll(JOINED_STOP, '\n')
+      .trim();
   }
 
   /** Whether the latest call with this id has ended. */
@@ -194,7 +200,7 @@ export class Updates {
   }
 
   #flush(): void {
-    const text = this.#unrecorded.text.trim();
+    const text = this.#unrecorded.text.replaceAll(JOINED_STOP, '\n').trim();
     this.#unrecorded = new OutputTail();
     if (text !== '') this.#report({ text: `${text}\n`, isTurn: false, entries: textEntries('text', text) });
   }

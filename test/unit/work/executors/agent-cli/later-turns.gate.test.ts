@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
+import { customClient } from '#work/executors/agent-cli/custom/client.ts';
 import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
 import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { endingOf } from '#work/executors/results/agent-result.ts';
@@ -9,7 +10,7 @@ import { EarlierMessages } from '#work/executors/results/earlier-messages.ts';
 import { text as said, says, use, wants } from '../../../../support/anthropic-api/script.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 import { openGarden } from '../anthropic-api/garden.ts';
-import { setUpClient } from './setup.ts';
+import { CLIENT, setUpClient } from './setup.ts';
 
 const TOOL = 'a tool call';
 const BLOCKED = 'Half is written.\n\nBLOCKED: no key';
@@ -38,6 +39,16 @@ test.each([
   { why: 'a remark stays out of the commit', first: [DONE, REMARK], reply: ['DONE', REMARK], is: WHOLE },
   { why: 'a bare marker follows the details', first: [DONE, TOOL, 'DONE'], is: WHOLE },
   { why: 'the reply has a new subject', first: [DONE, REMARK], reply: ['COMMIT: Cut'], is: { commitMessage: 'Cut' } },
+  { why: 'two turns are one text', first: [`${BLOCKED}\nDONE`], reply: [`${BLOCKED}\nDONE`], is: STOPPED },
+  { why: 'a remark follows such a text', first: [`${BLOCKED}\nDONE`, REMARK], reply: [REMARK], is: STOPPED },
+  { why: 'the reply to such a text is clear', first: [`${BLOCKED}\nDONE`], reply: [DONE], is: WHOLE },
+  {
+    why: 'a block in JSON',
+    first: ['{"status": "blocked", "reason": "no key"}', REMARK],
+    reply: [REMARK],
+    is: STOPPED,
+  },
+  { why: 'other JSON', first: ['{"status": 404}', REMARK], is: { output: REMARK } },
   { why: 'a plain question', first: ['Which key?', REMARK], reply: [REMARK], is: { result: { status: 'question' } } },
   {
     why: 'thinking aloud',
@@ -102,6 +113,11 @@ test.each([
   },
 ])('$client.title keeps a block that a remark follows', async ({ client, lines }) => {
   const { execute } = setUpClient(client, [{ lines }], { RAFT_MANAGER_STEERING: 'off' });
+  expect(await execute()).toMatchObject({ ...STOPPED, doubt: 'continued' });
+});
+
+test('an exec: agent that reports done after a block is asked again', async () => {
+  const { execute } = setUpClient(customClient(`exec: ${CLIENT}`), [{ lines: [BLOCKED, 'DONE'] }]);
   expect(await execute()).toMatchObject({ ...STOPPED, doubt: 'continued' });
 });
 

@@ -402,3 +402,11 @@ test.each([
   const agent = setUp({ turns: [[message('1', 'Half.\n\nBLOCKED: no key'), ...later]] });
   expect(await agent.call()).toMatchObject({ result: { status: 'blocked', summary: 'no key' }, doubt: 'continued' });
 });
+
+test.each([
+  { texts: ['BLOCKED: no key', 'Noted.\n\nDONE'] },
+  { texts: ['DONE\nCOMMIT: Prune', 'BLOCKED: lint fails'] },
+])('a block counts among messages without ids: $texts', async ({ texts }) => {
+  const agent = setUp({ turns: [texts.map((say) => ({ say }))] });
+  expect(await agent.call()).toMatchObject({ result: { status: 'blocked' } });
+});
