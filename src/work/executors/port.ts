@@ -131,6 +131,8 @@ export interface Execution extends PlanContext {
   readonly newBaseMessages?: PlanContext['baseMessages'];
   /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
   readonly isRepeated?: true;
+  /** Turns off structured output, because an earlier call has ended with `hookFeedback`. */
+  readonly isUnstructured?: true;
   /** The messages that users send during this call. Absent below log level 6, and for a consultation. */
   readonly inbox?: Inbox;
   readonly agent: AgentDefinition;
@@ -240,6 +242,8 @@ export interface ExecutionResult {
   readonly doubt?: NonNullable<FinalMessage['doubt']> | 'silent' | 'unmarked' | 'continued';
   /** The commands that were killed because the agent reported its work as finished while they were running. */
   readonly abandoned?: readonly string[];
+  /** The text with which a `Stop` hook has sent the agent back, if structured output has kept it from the agent. */
+  readonly hookFeedback?: string;
   /** The commit message of a structured result. A `COMMIT:` line in `output` takes precedence. */
   readonly commitMessage?: string;
   /** The answer to `answerSchema`, which the caller must validate. Absent if the agent answered only in prose. */

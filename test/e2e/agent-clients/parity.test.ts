@@ -63,7 +63,7 @@ function filesOf(source: Source, log: string): Files {
     [`hooks/${source}.sh`]: `echo MARK-$1:${source} >>${log}
 case $1 in
 SessionStart | UserPromptSubmit) echo MARK-$1-context:${source} ;;
-Stop) grep -q '"stop_hook_active":true' || { echo ${mark('objection')} >&2; exit 2; } ;;
+Stop) grep -q '"stop_hook_active":true' || { echo ${mark('stop-feedback')} >&2; exit 2; } ;;
 esac`,
   };
 }
@@ -155,13 +155,14 @@ const TURNS = [
   () => wants(use('Write', { file_path: 'work.txt', content: 'work' })),
 ];
 
+const RESULT = { status: 'done', summary: 'Done.', reason: '', commitMessage: 'Work', testChanges: '' };
+
 function answer({ body: { messages, tools = [] } }: ApiRequest) {
   if (JSON.stringify(messages[0]).includes('Be a subagent.')) return says('Helped.');
   const turn = TURNS[messages.filter(({ role }) => role === 'assistant').length];
-  const result = { status: 'done', summary: 'Done.', reason: '', commitMessage: '', testChanges: '' };
   return (
     turn?.() ??
-    (tools.some(({ name }) => name === 'StructuredOutput') ? wants(use('StructuredOutput', result)) : says('DONE'))
+    (tools.some(({ name }) => name === 'StructuredOutput') ? wants(use('StructuredOutput', RESULT)) : says('DONE'))
   );
 }
 
@@ -172,6 +173,46 @@ function documented(): readonly string[] {
   return rows.flatMap((row) => row.split('|')[1]?.match(/(?<=`)[\w:-]+(?=`)/g) ?? []);
 }
 
+function variablesFor(api: { readonly url: string }, config: string) {
+  return {
+    RAFT_MANAGER_CLAUDE: CLIENT,
+    // In the sandbox every command is allowed, so a skill's permission would not show.
+    RAFT_MANAGER_NO_SANDBOX: '1',
+    CLAUDE_CONFIG_DIR: config,
+    ANTHROPIC_BASE_URL: api.url,
+    CLAUDE_CODE_OAUTH_TOKEN: 'made-up',
+    CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
+  };
+}
+
+/** Runs one task to its completion, and returns the run's standard error. */
+async function runTask(project: ReturnType<typeof openProject>, cwd: string): Promise<string> {
+  const plan = { workspace: 'worktree', verify: 'true', tasks: [{ id: 'a', prompt: 'Go.' }] };
+  const args = ['run', project.write('plan.json', JSON.stringify(plan)), '--agents=1', '--executor=claude-code'];
+  const { exitCode, stderr } = await project.start(args, { cwd }).ended;
+  expect(exitCode, stderr).toBe(0);
+  return stderr;
+}
+
+test('a Stop hook that only the client can find sends the coder back', async () => {
+  const [project, repository] = [openProject(), new TestRepository('shop')];
+  repository.git('commit', '--allow-empty', '--message=Start');
+  const [client, kit] = [join(project.folder, 'client'), join(project.folder, 'kit')];
+  writeFiles(kit, {
+    '.claude-plugin/plugin.json': { name: 'kit' },
+    'hooks/hooks.json': { hooks: { Stop: hook('test -e news.txt || { echo MARK-news >&2; exit 2; }') } },
+  });
+  writeFileSync(client, `#!/bin/sh\nexec "${CLIENT}" --plugin-dir="${kit}" "$@"`, { mode: 0o755 });
+  const write = wants(use('Write', { file_path: 'news.txt', content: 'news' }));
+  const api = await startClaudeApi([wants(use('StructuredOutput', RESULT)), write, says('DONE')], () => undefined);
+  Object.assign(project.env, variablesFor(api, join(project.folder, 'claude')), { RAFT_MANAGER_CLAUDE: client });
+  await runTask(project, repository.top);
+  const second = api.requests[1]?.body;
+  expect(JSON.stringify(second?.messages)).toMatch(/"tool_use".*MARK-news/);
+  expect(second?.tools?.map(({ name }) => name)).not.toContain('StructuredOutput');
+  expect(repository.git('log', '--all', '--format=%s', '--', 'news.txt')).toContain('Work');
+});
+
 test.each(SOURCES)(
   'a coder differs from the client alone only as the manual says, with the %s style',
   async (chosen) => {
@@ -179,29 +220,14 @@ test.each(SOURCES)(
     const { config, log, top } = setUp(project.folder, chosen);
     const marksOf = async (session: () => Promise<unknown>): Promise<readonly string[]> => {
       const api = await startClaudeApi(Array(30).fill(answer), () => undefined);
-      Object.assign(project.env, {
-        RAFT_MANAGER_CLAUDE: CLIENT,
-        // In the sandbox every command is allowed, so a skill's permission would not show.
-        RAFT_MANAGER_NO_SANDBOX: '1',
-        CLAUDE_CONFIG_DIR: config,
-        ANTHROPIC_BASE_URL: api.url,
-        CLAUDE_CODE_OAUTH_TOKEN: 'made-up',
-        CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
-      });
+      Object.assign(project.env, variablesFor(api, config));
       writeFileSync(log, '');
       await session();
       const seen = JSON.stringify(api.requests.map(({ body }) => body)) + readFileSync(log, 'utf8');
       return [...new Set(seen.match(/(?<=MARK-)[\w-]+:[a-z]+/g))].sort();
     };
     const inTask = await marksOf(async () => {
-      const plan = project.write(
-        'plan.json',
-        JSON.stringify({ workspace: 'worktree', verify: 'true', tasks: [{ id: 'a', prompt: 'Go.' }] }),
-      );
-      const { exitCode, stderr } = await project.start(['run', plan, '--agents=1', '--executor=claude-code'], {
-        cwd: top,
-      }).ended;
-      expect(exitCode, stderr).toBe(0);
+      const stderr = await runTask(project, top);
       expect(
         stderr.match(/only the text of these skills|does not get these MCP servers|these subagents/g),
       ).toHaveLength(3);
@@ -218,7 +244,7 @@ test.each(SOURCES)(
 
     const kinds = [
       ...CAUSED,
-      'objection',
+      'stop-feedback',
       'skill',
       'wide-skill',
       'command',

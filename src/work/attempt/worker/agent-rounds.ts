@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { present } from '#base/values/present.ts';
+import { asBlock } from '#base/values/quote.ts';
 import { asData, withoutMiddle } from '#base/values/text.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
@@ -38,7 +39,7 @@ interface RoundInputs {
  */
 export class AgentRounds {
   readonly #executor: Pick<Executor, 'execute'>;
-  readonly #execution: Execution;
+  #execution: Execution;
   readonly #inputs: RoundInputs;
   #usage: Usage | undefined;
   readonly #deniedTools = new Set<string>();
@@ -90,13 +91,23 @@ export class AgentRounds {
 
   /** Runs one round. An agent that may be waiting for a user, or may not have finished, is asked once for its result. */
   async #round(message: string | undefined): Promise<ExecutionResult> {
-    const first = await this.#call(message);
+    const first = await this.#callWithHooks(message);
     if (first.outcome !== 'completed' || (first.doubt ?? first.abandoned) === undefined) return first;
     // A comment may answer the question that the agent is waiting on.
     const comments = await this.#inputs.lease.takeComments();
     if (comments !== undefined) return this.#round(comments);
-    const second = await this.#call(resultRequest(first));
+    const second = await this.#callWithHooks(resultRequest(first));
     return second.outcome === 'completed' ? combined(first, second) : second;
+  }
+
+  /** Makes a call, and a second one with its `hookFeedback`. Without structured output, the client then delivers feedback itself. */
+  async #callWithHooks(message: string | undefined): Promise<ExecutionResult> {
+    const first = await this.#call(message);
+    if (first.hookFeedback === undefined) return first;
+    this.#execution = { ...this.#execution, isUnstructured: true };
+    const reply = await this.#call(hookRequest(first.hookFeedback));
+    if (reply.outcome !== 'completed') return reply;
+    return combined(first, { ...(reply.result === undefined && { doubt: 'continued' }), ...reply });
   }
 
   /**
@@ -193,11 +204,21 @@ function resultRequest({ abandoned, doubt, output }: ExecutionResult): string {
   ].join('\n');
 }
 
+/** Maximum length of the feedback of hooks in a prompt. */
+const MAX_FEEDBACK_CHARS = 10_000;
+
+function hookRequest(feedback: string): string {
+  return [
+    'A Stop hook of the user does not let you finish yet. Its feedback states the rest of your task. Do that, then report the result of the whole task again, in your final message: structured output is now unavailable.',
+    asBlock('feedback of the hook', feedback, { maxChars: MAX_FEEDBACK_CHARS }),
+  ].join('\n');
+}
+
 /** Maximum length of an agent's words in the reason of a failure. */
 const MAX_QUOTED_CHARS = 300;
 
 /**
- * One result for an answer and the reply to `resultRequest`. A question or block that still has no result counts, and
+ * One result for an answer and the reply to a request for it. A question or block that still has no result counts, and
  * a silent or unmarked reply is a failure.
  */
 function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResult {

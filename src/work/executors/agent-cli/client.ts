@@ -225,6 +225,8 @@ export type ClientEnd =
       readonly needsMarker?: boolean;
       /** The commands that were still running at the end, and have been killed. */
       readonly abandoned?: readonly string[];
+      /** See `ExecutionResult.hookFeedback`. */
+      readonly hookFeedback?: string;
       /** The tools whose use the client denied. */
       readonly deniedTools?: readonly string[];
       /** The tools in `deniedTools` that a hook has blocked. */

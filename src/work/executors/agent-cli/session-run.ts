@@ -233,7 +233,7 @@ export class SessionRun {
     const isDoubted =
       doubt === 'question' || doubt === 'continued' || (doubt !== undefined && !isPlainProgram(client.name));
     const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);
-    const { blockedTools, deniedTools: tools = [] } = end;
+    const { blockedTools, deniedTools: tools = [], hookFeedback } = end;
     const text = keptAnswer(
       tools.length === 0 ? output : `${output}\n${denialNotice(tools, blockedTools)}`,
       call.execution,
@@ -241,7 +241,7 @@ export class SessionRun {
     const deniedTools = tools.filter((tool) => tool !== 'Bash');
     return {
       ...ending,
-      ...present({ blockedTools, result }),
+      ...present({ blockedTools, hookFeedback, result }),
       output: text,
       ...(isDoubted && { doubt }),
       ...(deniedTools.length > 0 && { deniedTools }),

@@ -37,7 +37,15 @@ export interface Answer {
 
 export type Ending = Pick<
   ExecutionResult,
-  'abandoned' | 'blockedTools' | 'commitMessage' | 'deniedTools' | 'doubt' | 'output' | 'result' | 'structured'
+  | 'abandoned'
+  | 'blockedTools'
+  | 'commitMessage'
+  | 'deniedTools'
+  | 'doubt'
+  | 'hookFeedback'
+  | 'output'
+  | 'result'
+  | 'structured'
 >;
 
 type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'worktree'>;
@@ -205,8 +213,8 @@ export function reportText(value: unknown): string | undefined {
 
 /**
  * Whether the conversation may continue after this ending: with the result of a check in a worktree, with a request for
- * the result, or with a user's answer.
+ * the result, with the feedback of a hook, or with a user's answer.
  */
-export function mayContinue({ abandoned, doubt, result }: Ending, { worktree }: Asked): boolean {
-  return worktree !== undefined || doubt !== undefined || abandoned !== undefined || isStop(result);
+export function mayContinue({ abandoned, doubt, hookFeedback, result }: Ending, { worktree }: Asked): boolean {
+  return worktree !== undefined || (doubt ?? abandoned ?? hookFeedback) !== undefined || isStop(result);
 }

@@ -26,7 +26,7 @@ import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './plac
 import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 import { isSteeringOn, Steering, withSteering } from './steering.ts';
-import { maySendBack, withObjection } from './stop-hooks.ts';
+import { hasKnownStopHook, withStopFeedback } from './stop-hooks.ts';
 
 /**
  * The variables that turn off the client's memory and git instructions, because a reviewer, planner or tester keeps no
@@ -47,7 +47,9 @@ export const claudeCode: AgentClient = {
   reports: 'cost',
   forks: 'anywhere',
   takesSchema: async (call) =>
-    !covers(call.execution.agent.tools.denied, STRUCTURED_TOOL) && !(await maySendBack(call)),
+    !covers(call.execution.agent.tools.denied, STRUCTURED_TOOL) &&
+    call.execution.isUnstructured !== true &&
+    !(await hasKnownStopHook(call)),
   isSteerable: isSteeringOn,
   validate: ({ agent }, processEnv) => claudeAgentError(agent, processEnv),
   command: async ({ environment, execution, processEnv, schema, session, tempDir }) => {
@@ -211,6 +213,7 @@ class ClaudeReport implements Report {
     const text = result.isError ? result.text : result.text.trim() || transcript.lastText;
     const end = endOf({ ...result, text }, transcript, { ...this.#call.execution, remedy: this.#remedy });
     const isSilent = result.text.trim() === '' && transcript.closingText === '';
-    this.#end = withObjection(end.kind === 'done' && isSilent ? { ...end, isSilent } : end, transcript.objection);
+    const feedback = this.#call.execution.consultation ? [] : transcript.stopFeedback;
+    this.#end = withStopFeedback(end.kind === 'done' && isSilent ? { ...end, isSilent } : end, feedback);
   }
 }

@@ -5,6 +5,7 @@ import { costOf, type TurnUsage } from '../../calls/anthropic-models.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import { reportText } from '../../results/agent-result.ts';
 import { callLine } from '../../results/call-line.ts';
+import { readStopFeedback, type StopFeedback } from './stop-hooks.ts';
 
 /** The events of the client's stream that this executor uses. */
 export type ClaudeEvent =
@@ -20,8 +21,8 @@ export type ClaudeEvent =
   | { readonly type: 'retrying'; readonly attempt: number; readonly status: number | undefined; readonly error: string }
   /** An ask rule of the user has denied the call `id`. */
   | { readonly type: 'asked'; readonly id: string }
-  /** A `Stop` hook has refused to let the agent finish. */
-  | { readonly type: 'objection'; readonly text: string }
+  /** A `Stop` hook sends the agent back. */
+  | ({ readonly type: 'stop-hook' } & StopFeedback)
   /** A usage limit is exceeded. `resetsAt` is Unix time in ms. */
   | { readonly type: 'limited'; readonly resetsAt: number }
   /** The session has received the input message `uuid`. */
@@ -85,9 +86,6 @@ const system = z.object({
   decision_reason_type: textSchema,
 });
 
-const stopHook = z.object({ hook_event: z.literal('Stop'), exit_code: count, stdout: textSchema, stderr: textSchema });
-const blocking = z.object({ decision: z.literal('block'), reason: textSchema });
-
 /** A streamed part of a response of the session's own model. The client sends these with `--include-partial-messages`. */
 const responsePart = z.object({ event: z.object({ usage: tokensSchema }), parent_tool_use_id: z.null().optional() });
 
@@ -148,6 +146,8 @@ const user = z
     isSubagent: parent_tool_use_id !== undefined,
     results: message.content.filter(({ type }) => type === 'tool_result'),
     isReminder: message.content.some(({ text }) => text.startsWith(REMINDER)),
+    /** The reasons of `Stop` hooks that block. A hook of the type `prompt` has no other event. */
+    stopBlocks: message.content.flatMap(({ text }) => /^Stop hook feedback:\n(.*)/s.exec(text)?.[1] ?? []),
     /** The calls that a decision of the user denied, each with its `refused_by`. */
     refused: tool_result_meta.flatMap(({ id, refused_by: by }) => (by === undefined ? [] : { id, by })),
   }));
@@ -280,16 +280,11 @@ function readLimits(value: object): ClaudeEvent | undefined {
   return info?.status === 'rejected' ? { type: 'limited', resetsAt: info.resetsAt * 1_000 } : undefined;
 }
 
-function readObjection(value: object): ClaudeEvent | undefined {
-  const { data: hook } = stopHook.safeParse(value);
-  const text = hook?.exit_code === 2 ? hook.stderr : blocking.safeParse(parseJson(hook?.stdout ?? '')).data?.reason;
-  return text === undefined ? undefined : { type: 'objection', text: text.trim() };
-}
-
 function readSystem(value: object): ClaudeEvent | undefined {
   const { data } = system.safeParse(value);
   if (data?.subtype === 'init') return { type: 'started', model: data.model };
-  if (data?.subtype === 'hook_response') return readObjection(value);
+  const feedback = data?.subtype === 'hook_response' && readStopFeedback(value);
+  if (feedback) return { type: 'stop-hook', ...feedback };
   if (data?.subtype === 'thinking_tokens') return { type: 'streaming', outputTokens: 0 };
   if (data?.subtype === 'permission_denied' && data.decision_reason_type === 'rule')
     return { type: 'asked', id: data.tool_use_id };
@@ -343,8 +338,8 @@ export class Transcript {
   /** The last message of the session itself, which may have the cause of an error. */
   last: Pick<AssistantEvent, 'error' | 'stopReason'> | undefined;
   end: ResultEvent | undefined;
-  /** What a `Stop` hook has objected to the model's last message. */
-  objection: string | undefined;
+  /** The answers of `Stop` hooks to the model's last message. */
+  stopFeedback: StopFeedback[] = [];
   /** The model of the session. Its subagents may use others. */
   model: string | undefined;
   /** Unix time in ms at which the exceeded limit resets. */
@@ -405,11 +400,12 @@ export class Transcript {
       case 'tool-result':
         for (const { tool_use_id: id } of event.results) this.running.delete(id);
         for (const { by, id } of event.refused) this.refused.set(id, by);
+        if (!event.isSubagent) this.stopFeedback.push(...event.stopBlocks.map((text) => ({ text, isBlocking: true })));
         if (event.isReminder && !event.isSubagent) [this.remindedText, this.isEnding] = [this.lastText, true];
         return '';
-      case 'objection':
-        this.objection = event.text;
-        return `a Stop hook objects: ${event.text}\n`;
+      case 'stop-hook':
+        this.stopFeedback.push(event);
+        return `a Stop hook ${event.isBlocking ? 'blocks' : 'adds'}: ${event.text}\n`;
       case 'asked':
         this.asked.add(event.id);
         return '';
@@ -435,7 +431,7 @@ export class Transcript {
     if (event.isSubagent) return '';
     if (event.messageId !== this.#messageId) this.#turns += 1;
     this.#messageId = event.messageId;
-    this.objection = undefined;
+    this.stopFeedback = [];
     this.last = { error: event.error, stopReason: event.stopReason };
     const texts = event.texts.filter((text) => text.trim() !== '');
     if (texts.length > 0) this.lastText = this.closingText = texts.join('\n').trim();

@@ -2,8 +2,10 @@
  * Lets a `Stop` hook send the agent back to work. Structured output would end the session, even if the hook blocks.
  * Source: https://code.claude.com/docs/en/hooks#stop
  */
+
+import * as z from 'zod';
 import { ifBadInput } from '#base/errors/errors.ts';
-import { AND_RESTART } from '#base/errors/reasons.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import { endingOf } from '../../results/agent-result.ts';
@@ -14,8 +16,39 @@ import { hasStopHook } from './agent-hooks.ts';
 import { pluginHooks } from './plugins.ts';
 import { readSettingsLayers } from './settings.ts';
 
-/** Whether a hook may send the agent back. Those of the settings and plugins ask for work that only a coder can do. */
-export async function maySendBack({
+/** The text with which a `Stop` hook answers the agent's last message. */
+export interface StopFeedback {
+  readonly text: string;
+  /** False for `additionalContext`, which sends the agent back but does not forbid it to finish. */
+  readonly isBlocking: boolean;
+}
+
+const text = z.string().trim().catch('');
+const response = z.object({
+  hook_event: z.literal('Stop'),
+  exit_code: z.number().catch(0),
+  stdout: text,
+  stderr: text,
+});
+const blocking = z.object({ decision: z.literal('block'), reason: text });
+const context = z.object({ hookSpecificOutput: z.object({ additionalContext: text }) });
+
+/** Reads the client's event `hook_response`; undefined unless a `Stop` hook sends the agent back. */
+export function readStopFeedback(event: object): StopFeedback | undefined {
+  const { data: hook } = response.safeParse(event);
+  const output = parseJson(hook?.stdout ?? '');
+  const reason = hook?.exit_code === 2 ? hook.stderr : blocking.safeParse(output).data?.reason;
+  if (reason !== undefined) return { text: reason, isBlocking: true };
+  const added = context.safeParse(output).data?.hookSpecificOutput.additionalContext;
+  return added ? { text: added, isBlocking: false } : undefined;
+}
+
+/**
+ * Whether a readable file has a `Stop` hook for this call. Those of the settings and plugins ask for work that only a
+ * coder can do. `withStopFeedback` cannot replace this search: after structured output, the client does not report the
+ * answer of a hook of the type `prompt`.
+ */
+export async function hasKnownStopHook({
   environment,
   execution: { agent, consultation, cwd, userDirectory = cwd },
 }: Pick<ClientCall, 'environment' | 'execution'>): Promise<boolean> {
@@ -28,16 +61,15 @@ export async function maySendBack({
 }
 
 /**
- * Parks a task that ends although its hook has an `objection`. The client overrules a hook that keeps blocking, and
- * may have one from a source that `maySendBack` cannot read.
+ * Applies the `feedback` that the agent has not answered. After structured output it is returned for a further call.
+ * Otherwise the client has overruled a hook that keeps blocking, and the task is parked.
  */
-export function withObjection(end: ClientEnd, objection: string | undefined): ClientEnd {
-  if (end.kind !== 'done' || objection === undefined) return end;
-  if (isStop(endingOf({ ...end, text: end.answer }, {}).result)) return end;
-  const remedy =
-    end.structured === undefined
-      ? 'fix what it reports or change the hook'
-      : `to let the agent hear it, set RAFT_MANAGER_STRUCTURED_OUTPUT=off ${AND_RESTART}`;
-  const reason = `a Stop hook does not let the agent finish (${clip(oneLine(objection), MAX_HOOK_CHARS)}); ${remedy}, then retry the task`;
+export function withStopFeedback(end: ClientEnd, feedback: readonly StopFeedback[]): ClientEnd {
+  if (end.kind !== 'done' || feedback.length === 0) return end;
+  if (isStop(endingOf({ ...end, text: end.answer, hasSchema: true }, {}).result)) return end;
+  if (end.structured !== undefined) return { ...end, hookFeedback: feedback.map((one) => one.text).join('\n\n') };
+  const block = feedback.find(({ isBlocking }) => isBlocking);
+  if (block === undefined) return end;
+  const reason = `a Stop hook does not let the agent finish (${clip(oneLine(block.text), MAX_HOOK_CHARS)}); fix what it reports or change the hook, then retry the task`;
   return { kind: 'failed', reason, code: 'PERMISSION_DENIED', next: 'park' };
 }

@@ -41,7 +41,12 @@ test.each([
   { why: 'the reply has a new subject', first: [DONE, REMARK], reply: ['COMMIT: Cut'], is: { commitMessage: 'Cut' } },
   { why: 'two turns are one text', first: [`${BLOCKED}\nDONE`], reply: [`${BLOCKED}\nDONE`], is: STOPPED },
   { why: 'a remark follows such a text', first: [`${BLOCKED}\nDONE`, REMARK], reply: [REMARK], is: STOPPED },
-  { why: 'the reply to such a text is clear', first: [`${BLOCKED}\nDONE`], reply: [DONE], is: WHOLE },
+  {
+    why: 'the reply to such a text is clear',
+    first: [`${BLOCKED}\nDONE`],
+    reply: [DONE],
+    is: { result: WHOLE.result },
+  },
   {
     why: 'a block in JSON',
     first: ['{"status": "blocked", "reason": "no key"}', REMARK],
@@ -124,4 +129,13 @@ test('an exec: agent that reports done after a block is asked again', async () =
 test('the Messages API executor keeps a block that a remark follows', async () => {
   const garden = await openGarden([wants(said(BLOCKED), use('Glob', { pattern: '*' })), says(REMARK)]);
   expect(await garden.work()).toMatchObject({ ...STOPPED, doubt: 'continued' });
+});
+
+test('a task is parked if Claude Code overrules a Stop hook of the type prompt', async () => {
+  const lines = [
+    { type: 'user', message: { content: [{ type: 'text', text: 'Stop hook feedback:\n[Is it tidy?]: No.' }] } },
+    { type: 'result', subtype: 'success', result: 'DONE' },
+  ];
+  const { execute } = setUpClient(claudeCode, [{ lines }], { RAFT_MANAGER_STEERING: 'off' });
+  expect(await execute()).toMatchObject({ next: 'park', reason: expect.stringContaining('tidy') });
 });

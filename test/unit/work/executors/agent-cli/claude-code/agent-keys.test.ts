@@ -6,7 +6,11 @@ import { agentKeys } from '#work/executors/agent-cli/claude-code/agent-keys.ts';
 import { lendLocalMemory } from '#work/executors/agent-cli/claude-code/local-memory.ts';
 import { sessionSettings } from '#work/executors/agent-cli/claude-code/session-settings.ts';
 import { setupNotices } from '#work/executors/agent-cli/claude-code/setup-notices.ts';
-import { maySendBack, withObjection } from '#work/executors/agent-cli/claude-code/stop-hooks.ts';
+import {
+  hasKnownStopHook,
+  readStopFeedback,
+  withStopFeedback,
+} from '#work/executors/agent-cli/claude-code/stop-hooks.ts';
 import { writeFiles } from '../../../../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../../../../support/executors/execution.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';
@@ -135,14 +139,22 @@ test.each<{ why: string; files: Parameters<typeof writeFiles>[1]; is?: false }>(
   { why: 'a file in a manifest', files: { [MANIFEST]: { hooks: ['./h.json'] }, [`${KIT}/h.json`]: STOP } },
   { why: 'nobody', files: { '.claude/settings.json': { hooks: { Stop: [] } } }, is: false },
 ])('a Stop hook of $why decides about structured output', async ({ files, is = true }) => {
-  expect(await maySendBack(callWith(files))).toBe(is);
+  expect(await hasKnownStopHook(callWith(files))).toBe(is);
 });
 
+const BLOCKS = { decision: 'block', reason: 'Lint.' };
+const ADDS = { hookSpecificOutput: { additionalContext: 'Lint.' } };
+
 test.each([
-  { status: 'done', is: { next: 'park', reason: expect.stringMatching(/Lint.*STRUCTURED_OUTPUT=off/) } },
-  { status: 'blocked', is: { kind: 'done' } },
-])('an objection that the agent has not heard, after $status', ({ is, status }) => {
-  expect(withObjection({ kind: 'done', answer: '', structured: { status } }, 'Lint.')).toMatchObject(is);
+  { why: 'blocks structured output', output: BLOCKS, status: 'done', is: 'Lint.' },
+  { why: 'adds context to structured output', output: ADDS, status: 'done', is: 'Lint.' },
+  { why: 'blocks an agent that waits for the user', output: BLOCKS, status: 'blocked', is: undefined },
+  { why: 'is overruled', output: BLOCKS, is: 'park' },
+  { why: 'keeps adding context', output: ADDS, is: undefined },
+])('the end of a call whose Stop hook $why', ({ is, output, status }) => {
+  const feedback = readStopFeedback({ hook_event: 'Stop', stdout: JSON.stringify(output) });
+  const end = withStopFeedback({ kind: 'done', answer: '', structured: status && { status } }, [feedback ?? []].flat());
+  expect(end.kind === 'done' ? end.hookFeedback : end.next).toBe(is);
 });
 
 test.each([
