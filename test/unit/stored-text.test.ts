@@ -2,7 +2,6 @@
 
 import { expect, test } from 'vitest';
 import { asksToRemoveBudget, heldBackReason } from '#base/errors/reasons.ts';
-import { asBlock, hasBlock } from '#base/values/quote.ts';
 import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { baseFailureNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
@@ -10,6 +9,7 @@ import { grantNote, isGrantNote, isStopNote } from '#consensus/tasks/task/note.t
 import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.ts';
 import { REPORT, withMarkers } from '#definitions/agents/report-requests.ts';
+import { asBlock, hasBlock } from '#prompts/blocks.ts';
 import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
 import { noteStop, readDenial, stopOf } from '#work/attempt/endings/stops.ts';

@@ -2,7 +2,7 @@
  * The phrases with which feedback asks an agent for a report. Claimants and functions have no system prompt that says how
  * to give one, so their feedback gets an explanation of each phrase that it has.
  */
-import { BLOCK_NOTICE, hasBlock } from '#base/values/quote.ts';
+import { BLOCK_NOTICE, hasBlock } from '#prompts/blocks.ts';
 
 export const REPORT = {
   keep: 'report which version of a path',

@@ -12,6 +12,7 @@ import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { type TaskDetail, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { withMarkers } from '#definitions/agents/report-requests.ts';
+import { outputTail } from '#prompts/blocks.ts';
 import { execute, recordOf } from '#swarm/client/task-requests.ts';
 import { type ClaimResult, startClaim, submitClaim } from '#work/attempt/claim/claim-steps.ts';
 import { isHeld } from '#work/attempt/claim/remote-lease.ts';
@@ -27,7 +28,6 @@ import {
   failCommand,
 } from '#work/attempt/outcome.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
-import { outputTail } from '#work/merge-queue/output.ts';
 import { closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
 import { enterDirectory } from '#work/worktree/files/directory.ts';
 import { type ClaimContext, type ClaimSwarm, type WorktreeClaim, withClaimAttempt } from './claim-worktree.ts';

@@ -1,9 +1,9 @@
 /** The prompt of a repair, and how its agent answers each comment. Pure. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { asBlock, splitBlocks } from '#base/values/quote.ts';
 import { asPath, counted, firstItems } from '#base/values/text.ts';
 import type { Comment, Thread } from '#integrations/forge.ts';
+import { asBlock, splitBlocks } from '#prompts/blocks.ts';
 import { nameOf } from './status.ts';
 
 export interface Repair {

@@ -1,7 +1,7 @@
 /** Passes the specification of a run to a swarm that may have members of an earlier release. */
 import { MAX_LINE_CHARS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
-import { asBlock } from '#base/values/quote.ts';
 import { SPECIFICATION_LEVEL, withoutSpecification } from '#consensus/tasks/goal/specification.ts';
+import { asBlock } from '#prompts/blocks.ts';
 import type { Swarm } from '#swarm/port.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { settledLevel } from '../record/unattended-keys.ts';

@@ -1,7 +1,6 @@
 /** The task with which an agent reconciles the result of a run with new commits on its target. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { asBlock } from '#base/values/quote.ts';
 import { asPath, firstItems } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
@@ -9,6 +8,7 @@ import { latestCheck } from '#consensus/tasks/goal/round.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import { asBlock } from '#prompts/blocks.ts';
 import type { Mismatch } from '#views/landing-outcome.ts';
 import { lockFilesLast } from '#work/worktree/conflicts/lock-tools.ts';
 import { mergedSpecs, type RunStore } from '../read/run-store.ts';

@@ -3,9 +3,9 @@
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { asBlock } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
+import { asBlock } from '#prompts/blocks.ts';
 import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from '#work/attempt/goal/planner-answer.ts';
 import type { GoalSummary } from './goal-plan.ts';
 import type { PlannedTask } from './planned-task.ts';

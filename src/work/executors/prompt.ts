@@ -4,9 +4,9 @@ import { ifMissing, orElse } from '#base/errors/errors.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { asBlock, asBlocks, BLOCK_NOTICE, splitBlocks, withEscapes } from '#base/values/quote.ts';
 import { asData, asPath, withoutMiddle } from '#base/values/text.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
+import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from '#prompts/blocks.ts';
 import { sandboxRules } from '../sandbox/policy.ts';
 import { hasShell } from './permissions/denials.ts';
 import type { Execution } from './port.ts';
@@ -176,11 +176,6 @@ function taskText({ prompt = '', taskId, title }: Execution, { isProgram }: Read
   const named = title === prompt || title === taskId ? undefined : { title };
   if (isProgram || asData(prompt) === `"${prompt}"`) return `task: ${asData({ ...named, prompt })}`;
   return `task:${named ? ` ${asData(named)}` : ''}\n${asBlocks('task', prompt)}`;
-}
-
-/** A goal as one line of JSON. For a model, one that would need escapes there is a block instead. */
-export function goalText(label: string, goal: string, { isProgram }: Pick<Reader, 'isProgram'> = {}): string {
-  return isProgram || asData(goal) === `"${goal}"` ? `${label}: ${asData(goal)}` : asBlocks(label, goal);
 }
 
 /** The plan around the task and the style of commits, each as a labelled line after the notices that explain them. */

@@ -3,6 +3,7 @@
 import { stepReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import { MAX_FEEDBACK_CHARS, outputTail } from '#prompts/blocks.ts';
 import { verifyHeading } from '#views/check-output.ts';
 import { runVerify } from '../checks/verify.ts';
 import type { TurnOptions } from '../checks/verify-seat.ts';
@@ -12,7 +13,7 @@ import { hasDirectory } from '../worktree/files/directory.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { requireSpace } from '../worktree/steps/outages.ts';
 import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktree/steps/step.ts';
-import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from './output.ts';
+import { firstLine } from './output.ts';
 import type { CheckOutcome, CheckPhase, WaitListener } from './port.ts';
 
 export interface CheckOptions extends TurnOptions, Pick<Step, 'confinement' | 'inputs' | 'isFresh' | 'timeline'> {

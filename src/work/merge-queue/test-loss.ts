@@ -6,10 +6,10 @@ import { clip, listText } from '#base/values/text.ts';
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
+import { MAX_FEEDBACK_CHARS } from '#prompts/blocks.ts';
 import { countsText } from '#views/evidence-text.ts';
 import { asGoPackages, failingTests, pair, shapeOf, titleOf } from '../checks/test-names.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
-import { MAX_FEEDBACK_CHARS } from './output.ts';
 import type { VerifyRun } from './port.ts';
 
 /** What must pass on top of a parent. */

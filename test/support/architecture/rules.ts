@@ -16,7 +16,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['consensus/storage', 'consensus/transport', 'consensus/tasks'],
   ['consensus/node'],
   ['consensus/etcd'],
-  ['views'],
+  ['prompts', 'views'],
   ['definitions/agents', 'definitions/hooks'],
   ['definitions/task-file'],
   ['work/git', 'work/sandbox'],
@@ -137,6 +137,7 @@ const PURE_FOLDERS = [
   'base/protocol',
   'consensus/raft',
   'consensus/tasks',
+  'prompts',
   'work/attempt/machine',
   'runs/host/machine',
 ];

@@ -3,9 +3,9 @@
 import { invariant } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { withEscapes } from '#base/values/quote.ts';
 import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
 import { withMarkers } from '#definitions/agents/report-requests.ts';
+import { withEscapes } from '#prompts/blocks.ts';
 import { commitOf } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import { watchClaim } from '../../worktree/shared-state/guard.ts';

@@ -10,6 +10,7 @@ import { clip, listText } from '#base/values/text.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { EarlierTests } from '#consensus/tasks/task/evidence.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import { outputTail } from '#prompts/blocks.ts';
 import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import {
   commitTree,
@@ -28,7 +29,6 @@ import {
 import { failingAssertions } from '../../checks/failure-signature.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
-import { outputTail } from '../../merge-queue/output.ts';
 import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';
 import { countDeclaredTests } from '../../merge-queue/suite-files.ts';
 import { makeClean } from '../../worktree/open/clean-checkout.ts';

@@ -3,14 +3,13 @@
 import { heldBackReason } from '#base/errors/reasons.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { machineName } from '#base/shell/machine-name.ts';
-import { asBlock } from '#base/values/quote.ts';
 import { clip, firstItems } from '#base/values/text.ts';
 import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
 import { REPORT } from '#definitions/agents/report-requests.ts';
+import { asBlock, MAX_FEEDBACK_CHARS } from '#prompts/blocks.ts';
 import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';
-import { MAX_FEEDBACK_CHARS } from '../../merge-queue/output.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 

@@ -2,9 +2,9 @@
 
 import { ifBadInput } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { asBlock } from '#base/values/quote.ts';
 import { clip } from '#base/values/text.ts';
 import { REPORT } from '#definitions/agents/report-requests.ts';
+import { asBlock } from '#prompts/blocks.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { commitOf, gitIn } from '../../git/place.ts';
 import { beginAgain, type Conflict, openConflicts } from '../../worktree/commit/catch-up.ts';

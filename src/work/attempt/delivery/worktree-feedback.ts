@@ -1,11 +1,11 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { asBlock, withEscapes } from '#base/values/quote.ts';
 import { asData, listText } from '#base/values/text.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import { REPORT } from '#definitions/agents/report-requests.ts';
-import { firstLine, outputTail } from '../../merge-queue/output.ts';
+import { asBlock, outputTail, quotedPath, withEscapes } from '#prompts/blocks.ts';
+import { firstLine } from '../../merge-queue/output.ts';
 import type { Conflict } from '../../worktree/commit/catch-up.ts';
-import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';
+import { HOW_TO_KEEP } from '../../worktree/conflicts/conflict-text.ts';
 import { lockFilesLast } from '../../worktree/conflicts/lock-tools.ts';
 import type { RetryVerdict } from '../policy.ts';
 

@@ -1,7 +1,6 @@
 /** What the planner of a running run is asked, and how its answer is read. */
 
 import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '#base/limits/tasks.ts';
-import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asPath, oneLine, shortened } from '#base/values/text.ts';
 import { isObject } from '#consensus/tasks/commands/shape.ts';
 import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
@@ -18,6 +17,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { withAcceptance } from '#definitions/task-file/read-task.ts';
+import { asBlock, BLOCK_NOTICE } from '#prompts/blocks.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
 import { objectSchema } from '../../executors/results/agent-result.ts';

@@ -1,5 +1,5 @@
 /** The part of a round's work that one tester does, and what it is told about the other testers. */
-import { asBlock } from '#base/values/quote.ts';
+
 import { asData } from '#base/values/text.ts';
 import { ownerOf, recipientsOf, shareOf } from '#consensus/tasks/goal/areas.ts';
 import { type Concern, concernsOfRun } from '#consensus/tasks/goal/concerns.ts';
@@ -7,6 +7,7 @@ import type { Criterion, GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
 import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { asBlock } from '#prompts/blocks.ts';
 import type { RoleSetting } from './port.ts';
 
 export interface TesterShare {

@@ -1,7 +1,6 @@
 /** What the tester is told, and when its `met` counts. */
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
-import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import type { Concern } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
@@ -10,6 +9,7 @@ import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { messagesTo, resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
+import { asBlock, BLOCK_NOTICE } from '#prompts/blocks.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
 import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';

@@ -1,12 +1,12 @@
 /** The parts of a goal that no criterion covers and no task has built: what a tester is told, and how they are recorded. */
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
-import { asBlock } from '#base/values/quote.ts';
 import { keptItems, oneLine, shortened } from '#base/values/text.ts';
 import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
 import { unbuiltId } from '#consensus/tasks/goal/verdict.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { asBlock } from '#prompts/blocks.ts';
 
 /** The longest list of dropped tasks in the tester's message: about 8,000 tokens. */
 const MAX_DROPPED_CHARS = 32 * 1024;

@@ -1,7 +1,6 @@
 /** What the reviewer is told, and what the task's agent and the user are told about its verdict. */
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
-import { asBlock, asBlocks, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
@@ -10,8 +9,9 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { asBlock, asBlocks, BLOCK_NOTICE, goalText } from '#prompts/blocks.ts';
 import { verdictHeading } from '#views/check-output.ts';
-import { ASSUMPTIONS_NOTICE, baseMessageLines, goalText } from '../../executors/prompt.ts';
+import { ASSUMPTIONS_NOTICE, baseMessageLines } from '../../executors/prompt.ts';
 import type { DiffExcerpt } from '../../worktree/diff/review-diff.ts';
 import type { ReviewOrder } from './port.ts';
 import { COMMENTS_NOTICE } from './user-comments.ts';

@@ -1,8 +1,8 @@
 /** The messages and answers of users, as the agents read them that judge or repair the work of others. */
 
-import { asBlock } from '#base/values/quote.ts';
 import { asData } from '#base/values/text.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
+import { asBlock } from '#prompts/blocks.ts';
 
 /** The longest list of the comments on a whole run, in UTF-16 code units: about 8,000 tokens. */
 const MAX_COMMENTS_CHARS = 32 * 1024;

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { present } from '#base/values/present.ts';
-import { asBlock } from '#base/values/quote.ts';
 import { asData, withoutMiddle } from '#base/values/text.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
@@ -13,6 +12,7 @@ import {
 } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
 import { REPORT } from '#definitions/agents/report-requests.ts';
+import { asBlock } from '#prompts/blocks.ts';
 import { afterSpending, inNewConversation } from '../../executors/calls/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { FAILED, mayHelp } from '../../executors/results/failures.ts';

@@ -3,7 +3,6 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
-import { withEscapes } from '#base/values/quote.ts';
 import { asData, shortened } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskRole } from '#consensus/tasks/goal/goal.ts';
@@ -12,6 +11,7 @@ import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { isUndelivered } from '#consensus/tasks/task/note.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { withEscapes } from '#prompts/blocks.ts';
 import { findNamedAgents, searchFor } from '../../executors/agent-files/named-agents.ts';
 import { withHistoryListener } from '../../executors/history.ts';
 import type { Checkpoint, Execution, Executor, SavedTurn } from '../../executors/port.ts';

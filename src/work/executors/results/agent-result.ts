@@ -16,7 +16,7 @@ import {
   unclosedStop,
 } from '#definitions/agents/final-message.ts';
 import { LongMessage } from '#definitions/agents/long-message.ts';
-import { quotedPath } from '../../worktree/conflicts/conflict-text.ts';
+import { quotedPath } from '#prompts/blocks.ts';
 import type { Execution, ExecutionResult, JsonSchema } from '../port.ts';
 import { type Earlier, hasJsonObject } from './earlier-messages.ts';
 

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { rm, writeFile } from '#base/shell/files.ts';
 import { isGitRefusal } from '#base/shell/git-errors.ts';
 import { asData } from '#base/values/text.ts';
+import { quotedPath } from '#prompts/blocks.ts';
 import { commitOf, gitAt, gitIn, isAncestor } from '../../git/place.ts';
 import { commitSettings } from '../../git/signing.ts';
 import { emptyTree, readRawDiff, unmergedPaths } from '../../git/versions.ts';
@@ -16,7 +17,6 @@ import {
   recordUnmerged,
   writeConflicts,
 } from '../conflicts/conflict-record.ts';
-import { quotedPath } from '../conflicts/conflict-text.ts';
 import { mergeEncryptedFiles } from '../conflicts/filtered-conflicts.ts';
 import { deferLockConflicts } from '../conflicts/lock-files.ts';
 import { checkResolutions, unresolved } from '../conflicts/resolution.ts';

@@ -1,7 +1,7 @@
 /** Describes conflicts to an agent. */
 
-import { asData, asPath } from '#base/values/text.ts';
 import { REPORT } from '#definitions/agents/report-requests.ts';
+import { quotedPath } from '#prompts/blocks.ts';
 import { GITLINK, isFile, modeOf, objectOf, SYMLINK, type Version } from '../../git/versions.ts';
 import type { ConflictEntry, StoredConflict } from './conflict-record.ts';
 
@@ -11,11 +11,6 @@ export const HOW_TO_KEEP = [
   '- theirs drops our side of the conflict.',
   '- current accepts what is in the worktree.',
 ].join('\n');
-
-/** A path as it is written in messages and `KEEP` lines: as a JSON string if it would be ambiguous otherwise. */
-export function quotedPath(path: string): string {
-  return /^[\s`*@]|[\s`*]$/.test(path) ? asData(path) : asPath(path);
-}
 
 /** What conflicts, what git left in the worktree, and how to get each version. Without the conflict's own path. */
 export function describeConflict(conflict: StoredConflict): string {

@@ -6,6 +6,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
 import { absolutePath, failureOf, type ProgramResult } from '#base/shell/program.ts';
 import type { Millis } from '#base/values/ids.ts';
+import { quotedPath } from '#prompts/blocks.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { readBlob } from '../../git/versions.ts';
 import { runIn, withWritable } from '../isolation/confinement.ts';
@@ -13,7 +14,6 @@ import { readStored, writeStored } from '../record/record.ts';
 import { diagnoseInstall } from '../steps/outages.ts';
 import type { Step } from '../steps/step.ts';
 import { taskEnvironment } from '../steps/task-environment.ts';
-import { quotedPath } from './conflict-text.ts';
 import { isLockFile, type LockTool, type LockVersions, lockToolOf, lostUpgrades } from './lock-tools.ts';
 
 export { isLockFile };

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { rm, writeFile } from '#base/shell/files.ts';
+import { quotedPath } from '#prompts/blocks.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import {
   GITLINK,
@@ -26,7 +27,7 @@ import {
   type StoredConflict,
   writeConflicts,
 } from './conflict-record.ts';
-import { describeConflict, HOW_TO_KEEP, quotedPath } from './conflict-text.ts';
+import { describeConflict, HOW_TO_KEEP } from './conflict-text.ts';
 
 export interface OpenConflict {
   readonly conflict: StoredConflict;

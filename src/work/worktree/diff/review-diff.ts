@@ -4,7 +4,7 @@ import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
-import { withEscapes } from '#base/values/quote.ts';
+import { withEscapes } from '#prompts/blocks.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import { isLockFile } from '../conflicts/lock-tools.ts';
 import { DiffParts } from './diff-parts.ts';

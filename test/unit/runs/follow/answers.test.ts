@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
-import { splitBlocks } from '#base/values/quote.ts';
+import { splitBlocks } from '#prompts/blocks.ts';
 import { outcomeOf, type RepairResult } from '#runs/follow/outcome.ts';
 import { answersIn, MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt } from '#runs/follow/prompt.ts';
 import { comment } from '../../../support/forge/readings.ts';

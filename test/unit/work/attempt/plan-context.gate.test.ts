@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { asBlock } from '#base/values/quote.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { asBlock } from '#prompts/blocks.ts';
 import { resumePrompt, taskPrompt } from '#work/executors/prompt.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';

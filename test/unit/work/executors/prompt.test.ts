@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { asBlock } from '#base/values/quote.ts';
+import { asBlock } from '#prompts/blocks.ts';
 import { promptOf, promptWithRules, readerOf } from '#work/executors/agent-cli/prompt.ts';
 import { systemPrompt } from '#work/executors/prompt.ts';
 import { answerSchemaOf } from '#work/executors/results/agent-result.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { asBlock, asBlocks, splitBlocks, withEscapes } from '#base/values/quote.ts';
 import { asData } from '#base/values/text.ts';
+import { asBlock, asBlocks, splitBlocks, withEscapes } from '#prompts/blocks.ts';
 
 const bodyOf = (block: string): string => block.split('\n').slice(1, -1).join('\n');
 
