@@ -44,10 +44,10 @@ export function likelyUse({ extra: { executor }, name }: AgentDefinition): Agent
   return { executor: isOwn ? executor : 'claude-code', role, hasWorktree: true };
 }
 
-/** The keys that apply in the likely use of the file, but not with the clients of other vendors. */
+/** The keys that apply in the likely use of the file, but not with the other built-in executors. */
 export function keysOfClaudeCode(agent: AgentDefinition): readonly string[] {
   const use = likelyUse(agent);
-  const elsewhere = fatesOf(agent, { ...use, executor: 'codex' });
+  const elsewhere = fatesOf(agent, { ...use, executor: 'claude' });
   return [...fatesOf(agent, use)].flatMap(([key, { kind }]) =>
     kind === 'applied' && elsewhere.get(key)?.kind === 'unavailable' ? key : [],
   );

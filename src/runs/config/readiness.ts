@@ -10,6 +10,7 @@ import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { type Checkup, checkRuntime, examine, type Runtime } from '#swarm/health/doctor.ts';
 import { type Finding, note, wrong } from '#swarm/health/doctor-instance.ts';
 import { withoutSecret } from '#views/secrets.ts';
+import { clientNamed } from '#work/clients/catalog.ts';
 import { loginAdvice } from '#work/executors/agent-cli/login-status.ts';
 import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
 import { checkWorktrees } from '#work/worktree/checkout/check.ts';
@@ -125,8 +126,7 @@ async function checkClient({ environment, findings, uses }: Inspection, keys: Pr
   uses.client = `${executor} (${keys.executor === undefined ? detected.reason : PROJECT_FILE_NAME})`;
   await checkExecutor(await createExecutor(executor), environment);
   const advice = await loginAdvice(executor, environment);
-  // Codex may be configured for a provider that needs no login.
-  const finding = executor === 'codex' ? note : wrong;
+  const finding = clientNamed(executor)?.isLoginOptional ? note : wrong;
   if (advice !== undefined) findings.push(finding({ ...topic, what: `${executor} is not logged in`, advice }));
 }
 

@@ -7,12 +7,13 @@ import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { findAnswer } from '#work/attempt/goal/planner-answer.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
+import { userSetupOf } from '#work/executors/registry.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
 import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
 import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import { trialTaskFile } from '../config/trial-task.ts';
-import { checkLocalSettings, removeClientFiles } from '../planning/client-files.ts';
+import { removeClientFiles } from '../planning/client-files.ts';
 import { chooseClient, choosePlanner, PLANNER_TIMEOUT_MS } from '../planning/draft.ts';
 import type { GoalRequest } from '../planning/goal-plan.ts';
 import { TEXT_FORMAT } from '../planning/messages.ts';
@@ -100,8 +101,8 @@ export async function proposeChecks(
   const confinement = await plannerConfinement(trialTaskFile(projectKeys), { ...options, ...agent });
   return withPlanningCheckout({ ...options, commit: base }, async (checkout) => {
     const cwd = checkout.path;
-    if (planner === 'claude-code') await checkLocalSettings(checkout, cwd);
-    if (planner !== 'claude') await removeClientFiles(checkout, cwd);
+    await (await userSetupOf(planner))?.checkForPlanner(checkout, cwd);
+    await removeClientFiles(planner, checkout, cwd);
     const message = [
       `Propose the commands "setup" and "verify" for the repository in ${asPath(cwd)}. They will check every change of a coding agent on the user's machine (${process.platform}). Use no absolute paths: this checkout will be gone.`,
       `known: ${asData(choices)}`,

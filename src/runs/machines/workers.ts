@@ -4,6 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, workerExecutors } from '#swarm/hosting/bootstrap.ts';
+import { clientNamed } from '#work/clients/catalog.ts';
 import { loginAdvice } from '#work/executors/agent-cli/login-status.ts';
 import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
 import { detectClient } from '../config/detect/client.ts';
@@ -38,8 +39,7 @@ export async function checkClients(workers: WorkerFlags, { environment, warn }: 
     const advice = await loginAdvice(executor, environment);
     if (advice === undefined) continue;
     const problem = `${executor} is not logged in; ${advice}`;
-    // Codex may be configured for a provider that needs no login.
-    if (executor !== 'codex') throw new SwarmError('BAD_INPUT', problem);
+    if (!clientNamed(executor)?.isLoginOptional) throw new SwarmError('BAD_INPUT', problem);
     warn(problem);
   }
 }

@@ -37,7 +37,7 @@ import { lastVerifyTime } from '#work/checks/verify-time.ts';
 import { findNamedAgents, searchFor } from '#work/executors/agent-files/named-agents.ts';
 import { loadCoders } from '#work/executors/agent-files/role-trust.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
-import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
+import { checkExecutor, createExecutor, userSetupOf } from '#work/executors/registry.ts';
 import { agentNotices } from '#work/executors/trust/file-trust.ts';
 import { checkBranchName } from '#work/git/branches.ts';
 import type { Worktree } from '#work/git/place.ts';
@@ -53,7 +53,7 @@ import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
 import { areaErrors, goalSchema, readGoalAnswer } from './answer.ts';
-import { checkLocalSettings, removeClientFiles } from './client-files.ts';
+import { removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
 import { PLANNING_RULES, planningMessage, repliesMessage, TEXT_FORMAT, type UserReply } from './messages.ts';
@@ -317,7 +317,7 @@ async function consult(
   if ('errors' in settings) throw new SwarmError('BAD_INPUT', settings.errors.join('\n'));
   const { goal = '', setup, verify } = settings.defaults;
   const planner = agent.executor.name as ExecutorName;
-  if (planner === 'claude-code') await checkLocalSettings(checkout, cwd);
+  await (await userSetupOf(planner))?.checkForPlanner(checkout, cwd);
   const confinement = await plannerConfinement(settings, { ...planning, ...agent, ...checkout.place });
   const request = wholeGoal({ specification: objective.specification, text: goal }) ?? '';
   const earlierTasks = plannedTasks(start.text);
@@ -342,8 +342,8 @@ async function consult(
     directory,
     setup,
     verify,
-    // A client would load the repository's settings files, so they are removed. The built-in executor `claude` loads none.
-    removed: planner === 'claude' ? [] : await removeClientFiles(checkout, cwd),
+    // A client would load the repository's settings files, so they are removed.
+    removed: await removeClientFiles(planner, checkout, cwd),
     ...(revise && { revision: { summary: summaryOf(settings.runGoal), tasks: earlierTasks, text: revise.text } }),
   });
   const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan & { readonly warnings: readonly string[] }> => {

@@ -7,6 +7,7 @@ import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Fields } from '#definitions/task-file/fields.ts';
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
+import { descriptorOf } from '#work/clients/catalog.ts';
 import { LIMIT_KEYS, type PlannedTask } from './planned-task.ts';
 
 type LimitKey = (typeof LIMIT_KEYS)[number];
@@ -48,8 +49,7 @@ export function taskLimits({ agents, executor, settings }: LimitSources): TaskLi
     timeout: settings.map(({ timeoutMs }) => timeoutMs).find((value) => value !== undefined),
     maxTurns: turns.find((value) => value !== undefined),
   });
-  // Other executors have no default limit of turns.
-  const keys = LIMIT_KEYS.filter((key) => key === 'timeout' || executor === 'claude');
+  const keys = LIMIT_KEYS.filter((key) => key === 'timeout' || descriptorOf(executor).limitsTurns);
   return { fixed, raisable: keys.filter((key) => fixed[key] === undefined) };
 }
 

@@ -7,8 +7,7 @@ import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { isBound, type UsageLimits, usdOf } from '#consensus/tasks/task/usage.ts';
 import { type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
-import type { Executor } from '#work/executors/port.ts';
-import { createExecutor } from '#work/executors/registry.ts';
+import { descriptorOf } from '#work/clients/catalog.ts';
 import { isShared } from '../submit/sharing.ts';
 import type { PlannedRun } from './plan.ts';
 
@@ -18,21 +17,23 @@ interface BudgetedRun {
   readonly budget: Pick<RunJson['budget'], 'hard' | 'maxCostUsd' | 'maxTokens'>;
 }
 
+/** The kind of budget that the executor cannot enforce, because it does not report that usage; undefined if there is none. */
+function unenforcedKind(executor: string, isLimited: Record<'cost' | 'token', boolean>): 'cost' | 'token' | undefined {
+  const { reports } = descriptorOf(executor);
+  if (isLimited.cost && (reports === 'tokens' || reports === 'nothing')) return 'cost';
+  return isLimited.token && reports === 'nothing' ? 'token' : undefined;
+}
+
 /** One warning for each executor that does not report the usage that the budget limits. */
-export async function budgetWarnings(
-  { budget, id }: BudgetedRun,
-  names: readonly ExecutorName[],
-): Promise<readonly string[]> {
+export function budgetWarnings({ budget, id }: BudgetedRun, names: readonly ExecutorName[]): readonly string[] {
   if ((budget.maxCostUsd ?? budget.maxTokens) === null) return [];
-  const executors = await Promise.all([...new Set(names)].map(createExecutor));
-  return executors.flatMap(({ name, reports = 'cost' }) => {
+  return [...new Set(names)].flatMap((name) => {
+    const { reports } = descriptorOf(name);
     if (reports === 'unknown') {
       return `executor "${name}" keeps the budget only if its agent reports that usage, and may exceed it by a whole call; otherwise its tasks are parked after the first answer`;
     }
-    if (reports === 'cost' || (reports === 'tokens' && budget.maxCostUsd === null)) {
-      return budget.hard ? hardBudgetWarnings({ name, reports }, budget.maxCostUsd) : [];
-    }
-    const kind = budget.maxCostUsd === null ? 'token' : 'cost';
+    const kind = unenforcedKind(name, { cost: budget.maxCostUsd !== null, token: budget.maxTokens !== null });
+    if (kind === undefined) return budget.hard ? hardBudgetWarnings(name, budget.maxCostUsd) : [];
     const remedy = id === undefined ? 'remove the budget' : budgetRemedy(id);
     const instead =
       reports === 'tokens' ? 'a token budget (--budget-tokens)' : 'a task `timeout` or the claude-code executor';
@@ -65,14 +66,13 @@ export async function runBudgetWarnings(
 export async function previewBudget(run: PlannedRun, limits: UsageLimits): Promise<readonly string[]> {
   const { roster } = run.settings;
   const names = roster.nodes.map((node) => executorOf(roster, node)).filter((name) => name !== 'command');
-  const workers = await Promise.all([...new Set(names)].map(createExecutor));
   // Other machines may have other executors.
   for (const task of isShared(run.settings) ? [] : run.tasks.filter(isPrompt)) {
     const isLimited = (key: 'maxCostMicros' | 'maxTokens'): boolean => isBound(limits[key]) || isBound(task[key]);
-    const kind = isLimited('maxCostMicros') ? 'cost' : 'token';
-    const isUnable = ({ reports }: Executor) => reports === 'nothing' || (reports === 'tokens' && kind === 'cost');
-    if ((kind === 'token' && !isLimited('maxTokens')) || !workers.every(isUnable)) continue;
-    const cause = `executor "${workers[0]?.name}" ${unenforcedBudgetReason(kind)}`;
+    const limited = { cost: isLimited('maxCostMicros'), token: isLimited('maxTokens') };
+    const [kind, ...others] = names.map((name) => unenforcedKind(name, limited));
+    if (kind === undefined || others.includes(undefined)) continue;
+    const cause = `executor "${names[0]}" ${unenforcedBudgetReason(kind)}`;
     throw new SwarmError('BAD_INPUT', `task ${task.id} would be parked: ${cause}; remove it, or use another executor`);
   }
   const { hardBudget, maxCostMicros, maxTokens = null } = limits;
@@ -82,16 +82,14 @@ export async function previewBudget(run: PlannedRun, limits: UsageLimits): Promi
   });
 }
 
-function hardBudgetWarnings(
-  { name, reports }: Pick<Executor, 'name' | 'reports'>,
-  maxCostUsd: number | null,
-): readonly string[] {
+function hardBudgetWarnings(name: string, maxCostUsd: number | null): readonly string[] {
+  const { lacksPrices, reports } = descriptorOf(name);
   if (reports === 'tokens') {
     return [
       `executor "${name}" reports its tokens only at the end of a call, so each agent can exceed the hard budget by a whole call; \`maxTurns\` and \`timeout\` limit a call`,
     ];
   }
-  if (name !== 'opencode' || maxCostUsd === null) return [];
+  if (!lacksPrices || maxCostUsd === null) return [];
   return [
     `executor "${name}" reports no cost for models whose price it does not know; limit those with --budget-tokens`,
   ];

@@ -9,8 +9,6 @@ import type { AgentSearch } from '#definitions/agents/roles.ts';
 import { MAX_TOLD } from '#definitions/task-file/problems.ts';
 import { loadWorkers, type RosterWorker } from '#swarm/data-dir/node-agents.ts';
 import { loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
-import { scriptPlace } from '#work/executors/agent-cli/claude-code/checkout-scripts.ts';
-import { guardNotices } from '#work/executors/agent-cli/claude-code/guard-scripts.ts';
 import {
   findNamedAgents,
   type NamedAgents,
@@ -18,6 +16,7 @@ import {
   searchFor,
 } from '#work/executors/agent-files/named-agents.ts';
 import { confinesUnderAuto } from '#work/executors/port.ts';
+import { userSetupOf } from '#work/executors/registry.ts';
 import { agentNotices, usableAgent } from '#work/executors/trust/file-trust.ts';
 import { narrowed, withheldFrom } from '#work/executors/trust/narrowing.ts';
 import { decideUnasked, sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
@@ -96,8 +95,8 @@ async function noticesOf(file: AgentDefinition, assignment: Assignment): Promise
   const agent = usableAgent(file, use);
   const otherwise = await commandsAllowedAnyway(narrowed(own, agent, workspace), assignment);
   const withheld = use.executor === 'command' ? [] : withheldFrom(own, agent, workspace, otherwise);
-  const place = scriptPlace(searchFor(task, { ...roster, environment }).directory, environment);
-  const ofGuard = use.executor === 'claude-code' ? guardNotices(agent, place) : [];
+  const setup = await userSetupOf(use.executor);
+  const ofGuard = setup?.guardProblems(agent, searchFor(task, { ...roster, environment })) ?? [];
   return [
     ...agentNotices(file, use),
     ...ofGuard,
@@ -115,11 +114,9 @@ async function commandsAllowedAnyway(
   const mayRunAny = isConfined && decideUnasked(agent, workspace).unasked;
   if (mayRunAny && (await sandboxProblem(environment)) === undefined) return ['Bash'];
   const verify = task.worktree?.verify?.trim();
-  const rules = verify ? [`Bash(${verify} *)`] : [];
-  if (executor !== 'claude-code') return rules;
-  if (environment.RAFT_MANAGER_CLAUDE_PERMISSION_MODE === 'bypassPermissions') return ['Bash'];
-  const { readClaudeSettings } = await import('#work/executors/agent-cli/claude-code/settings.ts');
-  return [...rules, ...((await readClaudeSettings(workspace, environment).catch(ifBadInput))?.allow ?? [])];
+  const setup = await userSetupOf(executor);
+  const allowed = await setup?.allowedRules({ directory: workspace, environment }).catch(ifBadInput);
+  return [...(verify ? [`Bash(${verify} *)`] : []), ...(allowed ?? [])];
 }
 
 /** Runs `checkNamedAgents` for tasks that are added to `target`. A machine that only submits leaves the check to the workers. */

@@ -1,4 +1,4 @@
-/** Tells the user, before tasks start, what their agents do not get of the user's setup of Claude Code. */
+/** Tells the user, before tasks start, what their agents do not get of the user's setup of their client. */
 import { ifBadInput } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
@@ -6,6 +6,7 @@ import type { Environment } from '#definitions/hooks/environment.ts';
 import { loadWorkers } from '#swarm/data-dir/node-agents.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import { searchFor } from '#work/executors/agent-files/named-agents.ts';
+import { userSetupOf } from '#work/executors/registry.ts';
 import { narrowed } from '#work/executors/trust/narrowing.ts';
 import { resolveNamedAgents } from './named-agents.ts';
 
@@ -19,19 +20,17 @@ export async function setupWarnings(
   const kinds = [...new Map(tasks.filter(isPrompt).map((task) => [kindOf(task), task])).values()];
   const workers = kinds.length === 0 ? [] : await loadWorkers(roster);
   const searchOf = (task: TaskSpec) => searchFor(task, { ...roster, environment });
-  const clients = workers.filter(({ executor }) => executor === 'claude-code');
-  if (clients.length === 0) return [];
-  const { setupNotices, untrackedServerNotices } = await import(
-    '#work/executors/agent-cli/claude-code/setup-notices.ts'
-  );
+  const setups = await Promise.all(workers.map(({ executor }) => userSetupOf(executor)));
+  const distinct = [...new Set(setups)].filter((setup) => setup !== undefined);
+  if (distinct.length === 0) return [];
   const { agents } = await resolveNamedAgents(kinds, searchOf);
   const notices = kinds.flatMap((task) => {
-    const [{ directory }, named] = [searchOf(task), agents.get(task)];
+    const [where, named] = [searchOf(task), agents.get(task)];
     const workspace = task.worktree === undefined ? 'shared' : 'worktree';
-    return clients
+    return workers
       .map(({ inWorktree, own }) => (workspace === 'shared' ? own : inWorktree))
-      .map((own) => setupNotices(named ? narrowed(own, named, workspace) : own, directory, environment))
-      .concat(workspace === 'shared' ? [] : untrackedServerNotices(directory));
+      .flatMap((own, at) => setups[at]?.agentNotices(named ? narrowed(own, named, workspace) : own, where) ?? [])
+      .concat(workspace === 'shared' ? [] : distinct.map((setup) => setup.worktreeNotices(where.directory)));
   });
   const warnings = await Promise.all(notices.map((one) => one.catch(ifBadInput)));
   return [...new Set(warnings.flatMap((some) => some ?? []))];

@@ -14,6 +14,7 @@ import { placeOf } from '#swarm/data-dir/state-folder.ts';
 import { supervisorOf } from '#swarm/hosting/launch.ts';
 import type { Overview } from '#swarm/port.ts';
 import { secretWarning } from '#views/secrets.ts';
+import { CLIENTS } from '#work/clients/catalog.ts';
 import { settingsOf } from '../record/settings.ts';
 import { checkReviews } from './review-preflight.ts';
 import type { SubmitContext, SubmitTarget } from './submit-target.ts';
@@ -198,15 +199,13 @@ async function workerRemedy(
   return [`To add a worker,${listed} run: ${commandLine(context, ['agent', file, ...executor])}`];
 }
 
-const AGENT_CLIENTS = ['claude-code', 'codex', 'gemini', 'opencode', 'claude'] as const;
-
 /** The first executor for prompts that can start here. Without any, `up` says how to install this one. */
 async function installedExecutor(environment: NodeJS.ProcessEnv): Promise<string> {
   const { createExecutor } = await import('#work/executors/registry.ts');
-  for (const name of AGENT_CLIENTS) {
+  for (const name of [...CLIENTS.map((one) => one.name), 'claude' as const]) {
     if ((await (await createExecutor(name)).preflight?.(environment)) === undefined) return name;
   }
-  return AGENT_CLIENTS[0];
+  return 'claude-code';
 }
 
 /** A command that acts on the caller's project when it is pasted into the caller's shell. */

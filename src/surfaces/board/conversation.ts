@@ -6,7 +6,7 @@ import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '#ru
 import { type CheckPart, checkParts } from '#views/check-output.ts';
 import { agentAndMachine } from '#views/machines.ts';
 import { commentText } from '#work/attempt/lease/comments.ts';
-import { STRUCTURED_TOOL } from '#work/executors/agent-cli/claude-code/events.ts';
+import { CLIENTS } from '#work/clients/catalog.ts';
 import { reportText } from '#work/executors/results/agent-result.ts';
 import { callArgument } from '#work/executors/results/call-line.ts';
 import { outputLines } from './output.ts';
@@ -92,7 +92,7 @@ function contentOf(entry: Entry, by: Speaker): Content {
   switch (entry.type) {
     case 'tool-call': {
       const { id, input, name } = entry;
-      const report = name === STRUCTURED_TOOL ? reportText(input) : undefined;
+      const report = CLIENTS.some(({ resultTool }) => resultTool === name) ? reportText(input) : undefined;
       if (report !== undefined) return { kind: 'message', at, by, text: report };
       return { kind: 'call', at, by, id, name, summary: '', input: argumentsOf(input) };
     }

@@ -1,17 +1,17 @@
 /** Which files the user keeps from models. A client cannot apply its rules to a file that we attach or copy. */
 
-import { dirname, join, relative, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { WORKER_ROLES } from '#definitions/agents/roles.ts';
 import { patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { isSecretPath } from '../checks/held/user-secrets.ts';
-import { restrictionsSchema } from '../executors/agent-cli/claude-code/checkout-settings.ts';
-import { readSettingsLayers } from '../executors/agent-cli/claude-code/settings.ts';
+import { CLIENTS } from '../clients/catalog.ts';
 import { homeOf, projectDirectories, readSettingsText } from '../executors/agent-cli/settings-files.ts';
 import { findOwnAgents } from '../executors/agent-files/agent-search.ts';
 import { holderOfRole } from '../executors/agent-files/role-trust.ts';
 import { matchesDenyPattern } from '../executors/permissions/path-rules.ts';
+import { userSetupOf } from '../executors/registry.ts';
 import { credentialPaths } from '../sandbox/credentials.ts';
 import { canonical } from '../sandbox/paths.ts';
 
@@ -34,15 +34,13 @@ export async function readRestrictions(
 ): Promise<(path: string) => string | undefined> {
   const credentials = credentialPaths(environment, []).map((path) => `/${path}`);
   const sources = new Map([['the protection of credentials', credentials]]);
-  for (const { content, path } of await readSettingsLayers(cwd, environment)) {
-    const { permissions, sandbox } = restrictionsSchema.parse(content);
-    const hidden = sandbox.filesystem.denyRead.map((one) =>
-      /^[/.]/.test(one) ? `/${resolve(dirname(path), '..', one)}` : one,
-    );
-    sources.set(path, [...readPatterns([...permissions.deny, ...permissions.ask]), ...hidden]);
-  }
-  for (const path of (await projectDirectories(cwd)).map((directory) => join(directory, '.geminiignore'))) {
-    sources.set(path, (await readSettingsText(path)).match(/^[^#!\s].*/gm) ?? []);
+  const directories = await projectDirectories(cwd);
+  for (const { files, name } of CLIENTS) {
+    const settings = await (await userSetupOf(name))?.restrictions({ directory: cwd, environment });
+    for (const { hidden, path, rules } of settings ?? []) sources.set(path, [...readPatterns(rules), ...hidden]);
+    for (const path of directories.flatMap((directory) => files.ignore?.map((one) => join(directory, one)) ?? [])) {
+      sources.set(path, (await readSettingsText(path)).match(/^[^#!\s].*/gm) ?? []);
+    }
   }
   const agents =
     agentFiles.length > 0 ? agentFiles.map((path) => loadAgentFile(path)) : await roleAgents({ cwd, environment });

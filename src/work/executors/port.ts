@@ -196,7 +196,7 @@ export interface Execution extends PlanContext {
   };
   /**
    * Replaces the schema of the task result and the rules about it. Ignored by clients without structured output. For
-   * Codex, every nested object must forbid other properties, and require all of its own.
+   * some clients, every nested object must forbid other properties, and require all of its own.
    */
   readonly answerSchema?: JsonSchema;
   readonly timeoutMs: Millis;
@@ -265,9 +265,6 @@ interface Work {
   readonly sandbox?: string | undefined;
 }
 
-/** The usage that a client reports. `cost` includes tokens, and `unknown` means that only its answers show it. */
-export type UsageReport = 'cost' | 'tokens' | 'nothing' | 'unknown';
-
 /** Runs tasks. */
 export interface Executor {
   readonly name: string;
@@ -277,8 +274,6 @@ export interface Executor {
   readonly steering?: true;
   /** Set if the executor reports all progress on a prompt to `Execution.onActivity`. */
   readonly streams?: true;
-  /** The kind of usage that the executor's client reports. Absent if the executor uses no client. */
-  readonly reports?: UsageReport;
   /** Checks `environment` before anything starts. Returns an error message if it lacks a requirement. */
   preflight?(environment: Readonly<Record<string, string | undefined>>): Promise<string | undefined>;
   /** Returns an error message if this executor cannot run the task. Called before the task is queued. */

@@ -6,6 +6,7 @@ import {
   isPlainProgram,
 } from '#definitions/agents/executor-name.ts';
 import type { AgentClient } from './agent-cli/client.ts';
+import type { UserSetup } from './agent-cli/user-setup.ts';
 import { commandExecutor } from './command.ts';
 import type { Executor } from './port.ts';
 
@@ -21,6 +22,12 @@ const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<
   gemini: async () => clientExecutor((await import('./agent-cli/gemini/client.ts')).gemini),
   opencode: async () => clientExecutor((await import('./agent-cli/opencode/client.ts')).openCode),
 };
+
+/** The reader of the user's setup for the client of `executor`; undefined if only its calls read that. */
+export async function userSetupOf(executor: string): Promise<UserSetup | undefined> {
+  if (executor !== 'claude-code') return undefined;
+  return (await import('./agent-cli/claude-code/user-setup.ts')).claudeCodeSetup;
+}
 
 async function customAgent(name: ExecutorName): Promise<AgentClient> {
   if (isPlainProgram(name)) return (await import('./agent-cli/custom/client.ts')).customClient(name);
@@ -84,7 +91,6 @@ function withShell(model: Executor): Executor {
   return {
     name: model.name,
     ...(model.account === undefined ? {} : { account: model.account }),
-    ...(model.reports && { reports: model.reports }),
     ...(model.streams && { streams: true }),
     ...(model.steering && { steering: true }),
     ...(model.preflight === undefined ? {} : { preflight: model.preflight.bind(model) }),

@@ -1,4 +1,5 @@
 import type { Environment } from '#definitions/hooks/environment.ts';
+import { CLIENTS } from '../clients/catalog.ts';
 import { readSettings, UserDirectories } from './paths.ts';
 
 const IN_HOME = [
@@ -6,7 +7,7 @@ const IN_HOME = [
   ...['.aws', '.azure', '.kube', '.docker', '.oci', '.boto', '.s3cfg', '.vault-token', '.terraformrc'],
   ...['.terraform.d/credentials.tfrc.json', '.pulumi/credentials.json', '.fly/config.yml', '.cache/huggingface/token'],
   ...['.bash_history', '.zsh_history', '.mozilla', 'Library/Keychains', 'Library/Cookies'],
-  ...['.claude.json', '.anthropic', 'Library/Safari', 'Library/Containers/com.apple.Safari'],
+  ...['.anthropic', 'Library/Safari', 'Library/Containers/com.apple.Safari'],
 ];
 
 const IN_CONFIG = [
@@ -19,18 +20,6 @@ const BROWSERS = {
   linux: ['google-chrome', 'chromium', 'microsoft-edge', 'BraveSoftware', 'mozilla'],
   darwin: ['Google/Chrome', 'Chromium', 'Microsoft Edge', 'BraveSoftware', 'Firefox', 'Arc'],
 };
-
-/** The logins in the directory of Codex besides `auth.json`: those to MCP servers, and the encrypted ones. */
-export const CODEX_LOGINS: readonly string[] = ['.credentials.json', 'secrets'];
-
-/** The files in the directory of Gemini CLI that hold its logins to models, MCP servers and remote agents. */
-export const GEMINI_LOGINS: readonly string[] = [
-  'oauth_creds.json',
-  '.env',
-  'gemini-credentials.json',
-  'mcp-oauth-tokens.json',
-  'a2a-oauth-tokens.json',
-];
 
 /** Variables that name a file or directory with credentials. */
 const VARIABLES = [
@@ -55,11 +44,9 @@ export function credentialPaths(
   return [
     ...user.inHome(...IN_HOME),
     ...user.config(...IN_CONFIG, ...(platform === 'darwin' ? BROWSERS.darwin : BROWSERS.linux)),
-    ...user.data('keyrings', 'opencode/auth.json', 'opencode/mcp-auth.json'),
+    ...user.data('keyrings'),
     ...user.named(...VARIABLES).flatMap((list) => list.split(':').filter((path) => path.startsWith('/'))),
-    ...user.under('CLAUDE_CONFIG_DIR', '.claude', '.credentials.json'),
-    ...user.under('CODEX_HOME', '.codex', 'auth.json', ...CODEX_LOGINS),
-    ...user.under('GEMINI_CLI_HOME', '', ...GEMINI_LOGINS.map((name) => `.gemini/${name}`)),
+    ...CLIENTS.flatMap((client) => client.credentials(user)),
     ...[...user.named('NETRC'), ...user.inHome('.netrc')].filter((file) => !hasRegistryLogin(file)),
     // The token of crates.io is needed only to publish.
     ...user

@@ -5,6 +5,7 @@ import { isWithin } from '#base/shell/files.ts';
 import { gitFolderOf, sharedFolder } from '#base/shell/git.ts';
 import { stateAround, trustFolder } from '#base/state/user-folder.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import { clientFiles } from '../clients/catalog.ts';
 import { packageCaches } from './caches.ts';
 import { credentialPaths } from './credentials.ts';
 import { canonical, entriesIn, pathEntries, unique } from './paths.ts';
@@ -53,7 +54,7 @@ export interface PolicyRequest {
  * agents, or programs run them unasked.
  */
 const CHECKOUT_SETTINGS = [
-  ...['.claude', '.codex', '.gemini', '.opencode', '.mcp.json', '.vscode', '.idea', '.husky'],
+  ...[...clientFiles('directory'), '.mcp.json', '.vscode', '.idea', '.husky'],
   ...['.envrc', '.gitconfig', '.profile', '.bashrc', '.bash_profile', '.zshrc', '.zprofile'],
 ];
 

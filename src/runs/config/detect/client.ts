@@ -1,14 +1,8 @@
 /** Chooses the executor for a user who has named none. No client is started, so its login is not checked. */
+
+import { CLIENTS } from '#work/clients/catalog.ts';
 import { createExecutor } from '#work/executors/registry.ts';
 import type { DetectedSetting } from './choice.ts';
-
-/** The supported clients, in order of preference. */
-const CLIENTS = [
-  { executor: 'claude-code', program: 'claude', variable: 'RAFT_MANAGER_CLAUDE' },
-  { executor: 'codex', program: 'codex', variable: 'RAFT_MANAGER_CODEX' },
-  { executor: 'gemini', program: 'gemini', variable: 'RAFT_MANAGER_GEMINI' },
-  { executor: 'opencode', program: 'opencode', variable: 'RAFT_MANAGER_OPENCODE' },
-] as const;
 
 /**
  * The first client whose override variable is set, else the first in `PATH`, else the API executor if it has credentials.
@@ -19,14 +13,14 @@ export async function detectClient(environment: NodeJS.ProcessEnv): Promise<Dete
     (await createExecutor(name)).preflight?.(environment);
   const named = CLIENTS.find(({ variable }) => (environment[variable] ?? '') !== '');
   if (named !== undefined) {
-    const problem = await problemOf(named.executor);
-    return problem === undefined ? choice(named.executor, `${named.variable} is set`) : choice(null, problem);
+    const problem = await problemOf(named.name);
+    return problem === undefined ? choice(named.name, `${named.variable} is set`) : choice(null, problem);
   }
-  const problems = await Promise.all(CLIENTS.map(({ executor }) => problemOf(executor)));
+  const problems = await Promise.all(CLIENTS.map(({ name }) => problemOf(name)));
   const [first, ...others] = CLIENTS.filter((_client, at) => problems[at] === undefined);
   if (first !== undefined) {
-    const also = others.length === 0 ? '' : `; also installed: ${others.map(({ executor }) => executor).join(', ')}`;
-    return choice(first.executor, `${first.program} is in PATH${also}`);
+    const also = others.length === 0 ? '' : `; also installed: ${others.map(({ name }) => name).join(', ')}`;
+    return choice(first.name, `${first.program} is in PATH${also}`);
   }
   if ((await problemOf('claude')) === undefined) return choice('claude', 'credentials for the Anthropic API are set');
   const programs = CLIENTS.map(({ program }) => program).join(', ');

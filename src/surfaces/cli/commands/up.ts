@@ -56,7 +56,7 @@ that change its workers restart it; running tasks then return to the queue.`,
 }
 
 /**
- * A coding agent such as Codex may run commands in a sandbox without network access and with its own process namespace.
+ * A coding agent may run commands in a sandbox without network access and with its own process namespace.
  * From there the swarm that assigned the task appears dead, and would be started a second time on the same data.
  */
 function checkNotInsideTask({ dir }: Pick<UpOptions, 'dir'>): void {

@@ -5,7 +5,8 @@ import { present } from '#base/values/present.ts';
 import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
+import { descriptorOf } from '../../clients/catalog.ts';
 import { loadCoders } from '../../executors/agent-files/role-trust.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import { grantsOf, unsupportedRuleError } from '../../executors/permissions/grants.ts';
@@ -39,13 +40,12 @@ export async function whyTesterCannotExecute(choice: AgentChoice, setting: Teste
   const agent = await loadRoleAgent({ ...choice, name: 'tester', executor }, { ...setting, coders });
   const files = `${agent.source.path} or the workers' agent file`;
   if (!hasShell({ agent })) return `${files} gives it no shell`;
-  const appliesAnyRule = executor.startsWith('claude') || isCustomExecutor(executor);
-  if (!appliesAnyRule && unsupportedRuleError({ agent }, executor) !== undefined)
+  const { confinesCommands, hasCoarseRules } = descriptorOf(executor);
+  if (hasCoarseRules && unsupportedRuleError({ agent }, executor) !== undefined)
     return `${files} has a rule that ${executor} cannot enforce`;
   const { commands } = grantsOf({ agent });
   const hasOwnCommands = commands === 'all' || (commands !== 'settings' && commands.some((one) => !/^git /.test(one)));
-  // Codex runs any command in a sandbox of its own.
-  if (hasOwnCommands || executor === 'codex') return undefined;
+  if (hasOwnCommands || confinesCommands) return undefined;
   return whyNoSandbox(agent, setting);
 }
 

@@ -6,8 +6,8 @@ import { mkdir, writeFile } from '#base/shell/files.ts';
 import { readBlobHeads } from '../../git/blobs.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import type { Git } from '../../git/temporary-index.ts';
+import { CLIENT_FILES } from '../../worktree/checkout/instruction-files.ts';
 import type { Range } from '../../worktree/diff/review-diff.ts';
-import { CLIENT_FILES } from '../../worktree/open/review-checkout.ts';
 import { type ReadRuleSources, readRestrictions } from '../read-restrictions.ts';
 
 const MAX_FILES = 1_000;

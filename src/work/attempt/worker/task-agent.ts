@@ -3,7 +3,7 @@
  * edit or a withdrawn trust applies at once.
  */
 
-import { messageOf } from '#base/errors/errors.ts';
+import { messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { clip } from '#base/values/text.ts';
@@ -11,11 +11,11 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { AGENT_UNAVAILABLE } from '#consensus/tasks/task/named-agent.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
+import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { withMethod } from '#definitions/agents/roles.ts';
-import { scriptPlace } from '../../executors/agent-cli/claude-code/checkout-scripts.ts';
-import { requireGuardScripts } from '../../executors/agent-cli/claude-code/guard-scripts.ts';
 import { findNamedAgents, ownModelOf, searchFor } from '../../executors/agent-files/named-agents.ts';
+import { userSetupOf } from '../../executors/registry.ts';
 import { requireGuard, requireTrustedText, trustIn, usableAgent } from '../../executors/trust/file-trust.ts';
 import { decideHooks } from '../../executors/trust/hook-policy.ts';
 import { narrowed } from '../../executors/trust/narrowing.ts';
@@ -49,17 +49,17 @@ async function chooseAgent(spec: TaskSpec, worker: AttemptOptions): Promise<Task
       ? await decideHooks(worker.definition, worker.hooks.required, [executor])
       : worker.hooks;
   if (hooks.kind === 'denied' && isPrompt(spec)) await requireTrustedText(worker.definition);
-  const requireScripts = (guarded: AgentDefinition): void => {
-    if (executor !== 'claude-code') return;
-    const { directory, environment } = searchFor(spec, worker);
-    requireGuardScripts(guarded, scriptPlace(directory, environment));
+  const requireScripts = async (guarded: AgentDefinition): Promise<void> => {
+    if (!clientHooks(guarded).has('PreToolUse')) return;
+    const [problem] = (await userSetupOf(executor))?.guardProblems(guarded, searchFor(spec, worker)) ?? [];
+    if (problem !== undefined) throw new SwarmError('BAD_INPUT', problem);
   };
-  requireScripts(own);
+  await requireScripts(own);
   if (spec.agentName === undefined) return { definition: own, hooks };
   const file = await (await findNamedAgents(searchFor(spec, worker))).get(spec.agentName, spec);
   requireGuard(file, { ...use, role: 'named' });
   const agent = usableAgent(file, { ...use, role: 'named' });
-  requireScripts(agent);
+  await requireScripts(agent);
   const definition = use.hasWorktree
     ? narrowed(own, await withMethod(agent, 'coder'), 'worktree')
     : narrowed(own, agent, 'shared');

@@ -5,10 +5,10 @@ import { basename, dirname, join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
+import { clientFiles } from '../../clients/catalog.ts';
 import { Pauses } from '../../git/changes.ts';
 import { withoutNul } from '../../git/objects.ts';
 import { gitFolder } from '../../git/place.ts';
-import { LOCAL_INSTRUCTIONS } from '../../worktree/checkout/local-instructions.ts';
 import { isDependencyPath } from '../../worktree/files/dependency-folders.ts';
 import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
 import type { Match } from './tokens.ts';
@@ -93,7 +93,7 @@ async function secretPaths(checkout: string, signal: AbortSignal | undefined): P
     existsSync(join(gitFolder(checkout), 'git-crypt')) ? list('--', ':(attr:filter=git-crypt)') : [],
   ]);
   const secret = new Set([...[...(await expand(checkout, untracked)), ...included].filter(isSecretPath), ...encrypted]);
-  const instructions = untracked.filter((path) => basename(path) === LOCAL_INSTRUCTIONS);
+  const instructions = untracked.filter((path) => clientFiles('localInstructions').includes(basename(path)));
   return [...new Set([...secret, ...instructions, ...included])]
     .slice(0, MAX_FILES)
     .map((path) => [path, secret.has(path)]);

@@ -1,36 +1,28 @@
 import type { Writable } from 'node:stream';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
-import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import type { ProgramDescriptor } from '../../clients/descriptor.ts';
+import { ANTHROPIC_MODELS } from '../anthropic-api/descriptor.ts';
 import type { WorkEntry } from '../history.ts';
 import type { Denials } from '../permissions/denials.ts';
-import type { Execution, JsonSchema, UsageReport, Wait } from '../port.ts';
+import type { Execution, JsonSchema, Wait } from '../port.ts';
 import type { Failure } from '../results/failures.ts';
+import type { AccessRequest, ClientAccess } from './confinement/access.ts';
 
 /** Environment variables of this process or of a client. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A coding agent that runs as a program and reports in lines on its standard output. */
-export interface AgentClient {
-  /** The value of `--executor`. Also identifies the account for usage limits. */
-  readonly name: ExecutorName;
-  /** Display name, such as `Codex`. */
-  readonly title: string;
-  /** Executable name, looked up in `PATH`. */
-  readonly program: string;
-  /** Environment variable that overrides the executable's name or path. */
-  readonly variable?: string;
-  /** Variables of this process that the client needs for its account, its settings and its connection. */
-  readonly variables: RegExp;
-  /** Environment variable that sets the directory of its settings and sessions. */
-  readonly configDirVariable?: string;
-  /** Login instructions for the user. Absent if they are unknown: a rejected login then pauses no account. */
-  readonly login?: string;
+export interface AgentClient extends ProgramDescriptor {
   /** What to try if the client fails before its first turn under `sandbox: strict`, for an unknown reason. */
   readonly strictRemedy?: string;
-  /** The kind of usage that the client reports, which determines the budgets that can be enforced. */
-  readonly reports: UsageReport;
-  /** Where the client can continue a copy of a session. If absent, it can only resume the session itself, in its directory. */
-  readonly forks?: 'anywhere' | 'in-same-directory';
+  /**
+   * Returns what the client needs under `sandbox: strict`, and creates the directories for its sessions.
+   *
+   * @throws SwarmError BAD_INPUT when its settings cannot be read.
+   */
+  access?(request: AccessRequest): Promise<ClientAccess>;
+  /** Adapts the client's own sandbox, if it has one, to run inside ours under `sandbox: strict`. */
+  nest?(request: NestingRequest): Promise<Nesting>;
   /** Whether the client receives the messages of users during a turn. If the method is absent, it never does. */
   isSteerable?(processEnv: Environment): boolean;
   /** Whether the client can return structured output for this execution. If the method is absent, it never can. */
@@ -51,6 +43,20 @@ export interface AgentClient {
    * line that mentions a retry.
    */
   retryNoticeIn?(stderr: string): string | undefined;
+}
+
+/** A call of a client with a sandbox of its own. `unasked` is that of our sandbox's policy. */
+export interface NestingRequest extends Pick<ClientCommand, 'args'>, Pick<ClientCall, 'tempDir'> {
+  readonly unasked: boolean | undefined;
+  readonly user: Environment;
+}
+
+/** How a client starts inside our sandbox. */
+export interface Nesting extends Pick<ClientCommand, 'args'> {
+  /** Whether our sandbox must forbid edits. */
+  readonly isReadOnly: boolean;
+  /** Lines of POSIX shell that run in our sandbox before the client. */
+  readonly prelude: string;
 }
 
 /** One invocation of a client. */
@@ -239,11 +245,8 @@ export interface ClientFailure extends Partial<Failure> {
   readonly resetsAt?: number;
 }
 
-/** Matches the model names that only Claude Code and the Messages API know, or that leave the choice to the client. */
-export const CLAUDE_MODEL_NAMES = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(\[1m\])?|claude-.*)$/i;
-
 /** The task's model, otherwise the instance's, otherwise the first in the agent file that is not specific to Claude. */
 export function modelOf({ agent, model }: Pick<Execution, 'agent' | 'model'>): string | undefined {
-  const chosen = model ?? agent.model.find((name) => !CLAUDE_MODEL_NAMES.test(name));
+  const chosen = model ?? agent.model.find((name) => !ANTHROPIC_MODELS.test(name));
   return chosen === 'inherit' || chosen === 'default' || chosen === '' ? undefined : chosen;
 }

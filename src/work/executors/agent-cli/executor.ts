@@ -36,12 +36,11 @@ const LINGER_MS = 10_000;
 
 /** Runs tasks with a coding agent's CLI: one invocation per attempt, in a separate process group. */
 export function createClientExecutor(client: AgentClient, options: ClientOptions): Executor {
-  const { name, login, reports } = client;
+  const { name, login } = client;
   const pauses = new AccountPauses({ login });
   const budgets = new BudgetSupport(client);
   return {
     name,
-    reports,
     ...(!isPlainProgram(name) && { streams: true }),
     account: name,
     ...(client.isSteerable?.(options.environment) && { steering: true }),
@@ -217,7 +216,7 @@ class Attempt {
   }
 
   /**
-   * Implements `ClientCall.query`. The output goes to a file, because OpenCode exits without flushing a pipe. The file
+   * Implements `ClientCall.query`. The output goes to a file, because a client may exit without flushing a pipe. The file
    * may contain secrets, so it is removed.
    */
   async #query(

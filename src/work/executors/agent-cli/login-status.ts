@@ -4,28 +4,17 @@ import { withoutWorkerSteps } from '#base/errors/reasons.ts';
 import { runProgram } from '#base/shell/program.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { claudeCode } from './claude-code/client.ts';
+import { clientNamed } from '../../clients/catalog.ts';
 import type { Environment } from './client.ts';
-import { codex } from './codex/client.ts';
 import { findClient } from './find-client.ts';
 
 const TIMEOUT_MS: Millis = 15_000;
 
-const PROBES = [
-  // A version without this command rejects `--json`, instead of taking the words for a prompt.
-  {
-    client: claudeCode,
-    args: ['auth', 'status', '--json'],
-    loggedOut: /"loggedIn":\s*false/,
-    key: 'ANTHROPIC_API_KEY',
-  },
-  { client: codex, args: ['login', 'status'], loggedOut: /^Not logged in/m, key: 'CODEX_API_KEY' },
-] as const;
-
 /** How to log in, if the client of `executor` says that it is logged out. Credentials are not validated. */
 export async function loginAdvice(executor: string, environment: Environment): Promise<string | undefined> {
-  const probe = PROBES.find(({ client }) => client.name === executor);
-  const program = probe && findClient(probe.client, environment);
+  const client = clientNamed(executor);
+  const probe = client?.loginProbe;
+  const program = client && findClient(client, environment);
   if (probe === undefined || program === undefined || environment[probe.key]) return undefined;
   const { output } = await runProgram({
     program,
@@ -36,5 +25,5 @@ export async function loginAdvice(executor: string, environment: Environment): P
     signal: new AbortController().signal,
     timeoutMs: TIMEOUT_MS,
   });
-  return probe.loggedOut.test(output) ? probe.client.login && withoutWorkerSteps(probe.client.login) : undefined;
+  return probe.loggedOut.test(output) ? client?.login && withoutWorkerSteps(client.login) : undefined;
 }

@@ -5,6 +5,7 @@ import { present } from '#base/values/present.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentSession, SavedState } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { clientNamed } from '../../clients/catalog.ts';
 
 /** Matches the id of a session that is passed on a command line. It cannot be parsed as an option. */
 const ARGUMENT_ID = /^[A-Za-z0-9][A-Za-z0-9_-]{0,127}$/;
@@ -69,25 +70,12 @@ export function sessionIn(saved: SavedState | undefined): AgentSession | null {
   return { client, id, folder, configFolder };
 }
 
-/**
- * For each client, the command that resumes a session in a terminal, and the variable that sets its settings directory.
- *
- * Sources: https://developers.openai.com/codex/cli/features, https://geminicli.com/docs/cli/session-management,
- * https://opencode.ai/docs/cli; Claude Code as in its executor.
- */
-const RESUME_COMMANDS: Readonly<Record<string, { readonly command: string; readonly configDirVariable: string }>> = {
-  'claude-code': { command: 'claude --resume', configDirVariable: 'CLAUDE_CONFIG_DIR' },
-  codex: { command: 'codex resume', configDirVariable: 'CODEX_HOME' },
-  gemini: { command: 'gemini --resume', configDirVariable: 'GEMINI_CLI_HOME' },
-  opencode: { command: 'opencode --session', configDirVariable: 'XDG_DATA_HOME' },
-};
-
 /** A shell command that resumes the session; undefined if the client has none. */
 export function terminalCommand({ client, configFolder, folder, id }: AgentSession): string | undefined {
-  const known = Object.hasOwn(RESUME_COMMANDS, client) ? RESUME_COMMANDS[client] : undefined;
+  const known = clientNamed(client);
   if (known === undefined) return undefined;
   const settings = configFolder === '' ? '' : `${known.configDirVariable}=${shellWord(configFolder)} `;
-  return `cd ${shellWord(folder)} && ${settings}${known.command} ${id}`;
+  return `cd ${shellWord(folder)} && ${settings}${known.resumeCommand} ${id}`;
 }
 
 /** The session that an earlier process saved, if it can be continued here. A scope without `cwd` accepts any. */

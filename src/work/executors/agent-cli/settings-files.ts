@@ -7,7 +7,7 @@ import { parse as parseToml } from 'smol-toml';
 import * as z from 'zod';
 import { ifMissing, isCode, messageOf, orElse, SwarmError } from '#base/errors/errors.ts';
 import { AND_RETRY } from '#base/errors/reasons.ts';
-import type { Environment } from './client.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 
 /** A list in a settings file; empty when it is missing. */
 export const strings = z

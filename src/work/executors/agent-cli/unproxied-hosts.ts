@@ -1,4 +1,4 @@
-/** The addresses for which commands bypass the proxy in the sandboxes of Claude Code and Codex. */
+/** The addresses for which commands bypass the proxy in the clients' own sandboxes. */
 import { isInSubnet } from '#base/shell/proxy.ts';
 
 export const LOOPBACK: readonly string[] = ['localhost', '127.0.0.1', '::1'];

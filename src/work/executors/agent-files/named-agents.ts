@@ -8,6 +8,7 @@ import { loadAgentFile } from '#definitions/agents/load.ts';
 import { scanAgents } from '#definitions/agents/registry.ts';
 import type { AgentSearch } from '#definitions/agents/roles.ts';
 import { quoted, suggestion } from '#definitions/task-file/problems.ts';
+import { descriptorOf } from '../../clients/catalog.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { modelOf } from '../agent-cli/client.ts';
 import { invalidModeError } from '../permissions/restrictions.ts';
@@ -80,6 +81,6 @@ function whyUnusable(agent: AgentDefinition, { sandbox, worktree }: Placement): 
 
 /** The first model in the agent's file that `executor` can use. Undefined if that leaves the choice to the worker. */
 export function ownModelOf(agent: AgentDefinition, executor: string): string | undefined {
-  const isClaude = executor === 'claude' || executor === 'claude-code';
-  return modelOf({ agent, model: isClaude ? agent.model[0] : undefined });
+  const [first = ''] = agent.model;
+  return modelOf({ agent, model: descriptorOf(executor).models?.test(first) ? first : undefined });
 }

@@ -1,25 +1,48 @@
 /** The files of a checkout from which the clients of agents read instructions. All paths are relative to its top. */
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
+import { escapeRegExp } from '#base/values/text.ts';
+import { CLIENTS, clientEntries, clientFiles } from '../../clients/catalog.ts';
 import { canonical, readSettings } from '../../sandbox/paths.ts';
 
+/** A group of a regular expression that matches any of these literal texts. */
+const oneOf = (...texts: readonly string[]): string => `(?:${texts.map(escapeRegExp).join('|')})`;
+
+/** Matches the paths in which one of these regular expressions matches from the start of a segment. */
+const atAnyDepth = (...patterns: readonly string[]): RegExp => new RegExp(`(?:^|/)(?:${patterns.join('|')})`);
+
+const DIRECTORY = oneOf('.agents', ...clientFiles('directory'));
+const DOCUMENTS = ['AGENTS.md', ...clientFiles('instructions')];
+
 /** Matches the files whose text a client loads, together with the files that they import. */
-const LOADED = /(?:^|\/)(?:(?:AGENTS(?:\.override)?|CLAUDE(?:\.local)?|GEMINI)\.md|\.claude\/rules\/.*\.md)$/;
+const LOADED = atAnyDepth(
+  `${oneOf(...DOCUMENTS, 'AGENTS.override.md', ...clientFiles('localInstructions'))}$`,
+  `${oneOf(...clientEntries('rules'))}/.*\\.md$`,
+);
 
 /** Matches the directory of a client. It may also have state, such as logins and other worktrees. */
-export const CLIENT_DIRECTORY = /(?:^|\/)\.(?:agents|claude|codex|gemini|opencode)$/;
+export const CLIENT_DIRECTORY: RegExp = atAnyDepth(`${DIRECTORY}$`);
 
-/** Matches the skills of all clients, and the rest of a setup of Claude Code. */
-const SETUP =
-  /(?:^|\/)\.(?:(?:agents|claude|codex|gemini|opencode)\/skills?|claude\/(?:commands|hooks|output-styles|rules|scripts|settings\.json))(?:\/|$)/;
+/** Matches the clients' skills, commands and hooks. */
+const SETUP = atAnyDepth(`(?:${DIRECTORY}/skills?|${oneOf(...clientEntries('setup'))})(?:/|$)`);
+
+/** Matches the directories and files from which clients read settings and instructions, in any letter case. */
+export const CLIENT_FILES: RegExp = new RegExp(
+  atAnyDepth(
+    `(?:${DIRECTORY}|\\.env)(?:/|$)`,
+    `${oneOf('CONTEXT', ...DOCUMENTS.map((name) => basename(name, '.md')))}(?:\\.[^/]+)?\\.md$`,
+    `${oneOf('.mcp.json', '.ignore', '.rgignore', ...clientFiles('settings'), ...clientFiles('ignore'))}$`,
+  ),
+  'i',
+);
 
 /** Matches an import, as in `@notes/style.md`, and captures its path. A space in it has a backslash. */
 export const IMPORT = /(?<![\w`])@((?:\\ |[^\s`#*])*[\p{L}\p{N}])/gu;
 
-const SETTINGS_FILES = ['.codex/config.toml', '.gemini/settings.json', 'opencode.json', 'opencode.jsonc'];
+const SETTINGS_FILES = CLIENTS.flatMap(({ files }) => files.instructionSettings?.paths ?? []);
+const SETTINGS_KEYS = CLIENTS.flatMap(({ files }) => files.instructionSettings?.keys ?? []);
 
 /** Matches a key in `SETTINGS_FILES` that names further files with instructions, and captures its value. */
-const FILE_SETTING =
-  /(?:"instructions"|"fileName"|project_doc_fallback_filenames|model_instructions_file)\s*[:=]\s*(\[[^\]]*\]|"[^"]*")/g;
+const FILE_SETTING = new RegExp(String.raw`${oneOf(...SETTINGS_KEYS)}\s*[:=]\s*(\[[^\]]*\]|"[^"]*")`, 'g');
 
 export interface InstructionNames {
   /** Whether a client loads the text of the file. */

@@ -4,13 +4,11 @@ import { dirname, join, relative } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { mkdir, writeFile } from '#base/shell/files.ts';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
+import { clientFiles } from '../../clients/catalog.ts';
 import type { Worktree } from '../../git/place.ts';
 import { canonical, entriesIn, pathsBelow, readSettings } from '../../sandbox/paths.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';
 import { CLIENT_DIRECTORY, instructionNames, isAtOrBelow, withImports } from './instruction-files.ts';
-
-/** The user's private instructions for Claude Code, which count as ignored. */
-export const LOCAL_INSTRUCTIONS = 'CLAUDE.local.md';
 
 /** Matches the imports that are copied. Any other ignored file may hold secrets. */
 const DOCUMENT = /\.(?:md[cx]?|markdown|rst|txt)$/i;
@@ -23,7 +21,7 @@ export async function findLocalInstructions(
   if (gitFolderOf(checkout) === undefined) return [];
   const list = async (...options: readonly string[]): Promise<readonly string[]> =>
     (await runGit(['ls-files', '-z', ...options], { cwd: checkout, signal })).stdout.split(/\/?\0/).slice(0, -1);
-  const excludes = ['--exclude-standard', `--exclude=${LOCAL_INSTRUCTIONS}`];
+  const excludes = ['--exclude-standard', ...clientFiles('localInstructions').map((name) => `--exclude=${name}`)];
   const ignored = await list('--others', '--ignored', '--directory', ...excludes);
   if (ignored.length === 0) return [];
   const { isLoaded, isSetup } = instructionNames(checkout);

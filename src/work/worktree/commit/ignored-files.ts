@@ -2,6 +2,7 @@ import type { Stats } from 'node:fs';
 import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
+import { clientEntries } from '../../clients/catalog.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';
 import { scanFiles } from '../files/path-scan.ts';
@@ -13,8 +14,8 @@ type Folder = Pick<Worktree, 'path' | 'record'>;
 const MAX_FILES_OF_FOLDER = 10;
 /** The largest file whose content is compared. Larger files are compared by size only. */
 const MAX_COMPARED_BYTES = 1024 * 1024;
-/** The scratch directory that Claude Code's sandbox leaves in the directory where it has worked. */
-const CLIENT_SCRATCH = /(^|\/)\.claude\/\.cc-writes$/;
+/** Whether `path` is a scratch directory that a client's sandbox leaves where it has worked. */
+const isScratch = (path: string): boolean => clientEntries('scratch').some((one) => `/${path}`.endsWith(`/${one}`));
 
 /** Paths that git does not track, which after a commit are the ignored ones. A folder is one entry, and ends with `/`. */
 async function untrackedIn(worktree: Folder): Promise<readonly string[]> {
@@ -47,7 +48,7 @@ interface Compared extends Record<'own' | 'clean', string> {
 async function differences(path: string, folders: Compared): Promise<readonly string[]> {
   const [here, there] = [join(folders.own, path), join(folders.clean, path)];
   const [own, other] = await Promise.all([statOf(here), statOf(there)]);
-  if (own === undefined || folders.isOfUser(path) || CLIENT_SCRATCH.test(path)) return [];
+  if (own === undefined || folders.isOfUser(path) || isScratch(path)) return [];
   if (!own.isDirectory()) {
     // Tools rewrite their caches, so only a missing file counts there.
     const isCompared = own.isFile() && other?.isFile() === true && !isDependencyPath(path);

@@ -8,6 +8,7 @@ import type { Worktree } from '../../git/place.ts';
 import { readSettings } from '../../sandbox/paths.ts';
 import {
   CLIENT_DIRECTORY,
+  CLIENT_FILES,
   instructionNames,
   isAtOrBelow,
   realPathIn,
@@ -17,7 +18,6 @@ import { grantWorktreeAccess } from '../files/access.ts';
 import { parentsOf } from '../files/dependency-folders.ts';
 import { FileState, scanFiles } from '../files/path-scan.ts';
 import { redirectImports } from './base-instructions.ts';
-import { CLIENT_FILES } from './review-checkout.ts';
 
 type Undo = () => Promise<void>;
 

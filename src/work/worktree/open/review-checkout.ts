@@ -4,16 +4,12 @@ import { rm } from '#base/shell/files.ts';
 import { isBeyondLink } from '../../git/linked-paths.ts';
 import { gitAt, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { pathsBelow } from '../../sandbox/paths.ts';
-import { CLIENT_DIRECTORY, instructionNames, isAtOrBelow } from '../checkout/instruction-files.ts';
+import { CLIENT_DIRECTORY, CLIENT_FILES, instructionNames, isAtOrBelow } from '../checkout/instruction-files.ts';
 import { copyLocalInstructions, findLocalInstructions } from '../checkout/local-instructions.ts';
 import { recordMiseTrust } from '../checkout/mise-trust.ts';
 import { changesAt, redirectImports } from './base-instructions.ts';
 import { makeClean } from './clean-checkout.ts';
 import { openCheckout } from './merge-checkout.ts';
-
-/** Matches the directories and files from which agents' clients read settings and instructions, at any depth. */
-export const CLIENT_FILES: RegExp =
-  /(?:^|\/)(?:\.(?:agents|claude|codex|gemini|opencode|env)(?:\/|$)|(?:(?:AGENTS|CLAUDE|CONTEXT|GEMINI)(?:\.[^/]+)?\.md|\.mcp\.json|opencode\.jsonc?|\.(?:gemini|rg)?ignore)$)/i;
 
 export interface ReviewCheckout {
   readonly checkout: Worktree;

@@ -6,6 +6,7 @@ import { ifMissing, SwarmError } from '#base/errors/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '#base/shell/files.ts';
 import { gitFolderOf, gitPathSetting } from '#base/shell/git.ts';
 import type { BareId } from '#base/values/ids.ts';
+import { clientFiles } from '../../clients/catalog.ts';
 import { listCheckouts } from '../../git/checkouts.ts';
 import { linkFilterKeys } from '../../git/filter-keys.ts';
 import { copyHooks } from '../../git/git-hooks.ts';
@@ -27,7 +28,7 @@ import {
 import { checkOutHead } from '../checkout/checkout-files.ts';
 import { directoryName } from '../checkout/directory-names.ts';
 import { copyIncluded } from '../checkout/include.ts';
-import { copyLocalInstructions, findLocalInstructions, LOCAL_INSTRUCTIONS } from '../checkout/local-instructions.ts';
+import { copyLocalInstructions, findLocalInstructions } from '../checkout/local-instructions.ts';
 import { recordMiseTrust } from '../checkout/mise-trust.ts';
 import { type CurrentRecord, forgetLostWorktree, lockSlots, readCurrentRecord } from '../checkout/moved.ts';
 import { recoverSubmodules } from '../checkout/moved-submodules.ts';
@@ -358,16 +359,19 @@ async function finishMove(path: string): Promise<void> {
   await rename(aside, path);
 }
 
-/** Writes `excludeFile`: the user's global ignore patterns, which it replaces, `LOCAL_INSTRUCTIONS` and `DEPENDENCY_PATTERNS`. */
+/** Writes `excludeFile`: the user's global ignore patterns, which it replaces, private instructions and `DEPENDENCY_PATTERNS`. */
 export async function writeExcludes(place: RunPlace, record: string): Promise<void> {
   const { XDG_CONFIG_HOME: configuration = join(homedir(), '.config') } = process.env;
   const file = (await gitPathSetting(place.repository, 'core.excludesfile')) ?? join(configuration, 'git', 'ignore');
   const own = await readFile(file, 'utf8').catch(ifMissing);
   await writeFile(
     excludeFile(record),
-    [own ?? '', LOCAL_INSTRUCTIONS, ...DEPENDENCY_PATTERNS.filter((pattern) => !pattern.startsWith('!')), ''].join(
-      '\n',
-    ),
+    [
+      own ?? '',
+      ...clientFiles('localInstructions'),
+      ...DEPENDENCY_PATTERNS.filter((pattern) => !pattern.startsWith('!')),
+      '',
+    ].join('\n'),
     { mode: 0o600 },
   );
 }

@@ -13,7 +13,7 @@ test.each([
   { executor: 'opencode', limit: { maxCostUsd: 5, hard: true }, warns: /price it does not know/ },
   { executor: 'claude-code', limit: { maxCostUsd: 5 }, warns: undefined },
   { executor: 'command', limit: { maxCostUsd: 5 }, warns: undefined },
-] as const)('$executor with the budget $limit warns: $warns', async ({ executor, limit, warns }) => {
-  const warnings = await budgetWarnings({ id: 'plan-1', budget: { ...NONE, ...limit } }, [executor, executor]);
+] as const)('$executor with the budget $limit warns: $warns', ({ executor, limit, warns }) => {
+  const warnings = budgetWarnings({ id: 'plan-1', budget: { ...NONE, ...limit } }, [executor, executor]);
   expect(warnings).toEqual(warns === undefined ? [] : [expect.stringMatching(warns)]);
 });

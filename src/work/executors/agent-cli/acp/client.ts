@@ -2,15 +2,16 @@ import { OR_IN_TASK_FILE } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { CUSTOM_VARIABLES } from '../../../clients/variables.ts';
 import { unsupportedRestrictionError } from '../../permissions/grants.ts';
 import { Permissions, rulesFor } from '../../permissions/path-rules.ts';
 import { shellGrant, shellNote } from '../../permissions/shell-grant.ts';
 import type { Execution } from '../../port.ts';
 import { type AgentClient, type ClientCall, modelOf } from '../client.ts';
-import { CUSTOM_VARIABLES } from '../client-variables.ts';
 import { unaskedShell } from '../confinement/unasked.ts';
 import { CommandLine } from '../custom/command-line.ts';
 import { promptWithRules, readerOf } from '../prompt.ts';
+import { ACP_AGENT } from './descriptor.ts';
 import { AcpDialogue } from './dialogue.ts';
 
 /** How long an agent may take to answer `initialize` by default. `npx` may have to download it first. */
@@ -37,13 +38,13 @@ export function acpClient(name: ExecutorName, { lateMs = LATE_MS, startMs = STAR
   const line = new CommandLine(name, { placeholders: ['folder', 'model'], example: 'acp: my-agent --acp' });
   const { program } = line;
   return {
+    ...ACP_AGENT,
     name,
     title: program,
     program,
     variables: CUSTOM_VARIABLES,
     login: `log in, or export a key and list it under envFrom in raft-manager.yaml ${OR_IN_TASK_FILE}`,
     strictRemedy: STRICT_REMEDY,
-    reports: 'unknown',
     validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(ownRules(execution), program),
     command: async (call) => ({
       ...(await unaskedShell(call, { shell: 'bash' }, async (script) => ({ [SHELL_VARIABLE]: script }))),

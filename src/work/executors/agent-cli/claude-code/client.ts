@@ -1,4 +1,3 @@
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { usdOf } from '#consensus/tasks/task/usage.ts';
 import { Denials, hasShell } from '../../permissions/denials.ts';
 import { covers } from '../../permissions/restrictions.ts';
@@ -13,12 +12,13 @@ import {
   type ParsedLine,
   type Transcript as Report,
 } from '../client.ts';
-import { CLAUDE_CODE_VARIABLES } from '../client-variables.ts';
 import { promptOf, readerOf } from '../prompt.ts';
 import { agentKeys, rejectedKeys } from './agent-keys.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
+import { claudeCodeAccess } from './confinement.ts';
 import { addDenials, SandboxDenials, STILL_DENIED } from './denials.ts';
-import { entriesOf, type ResultEvent, readEvent, STRUCTURED_TOOL, Transcript } from './events.ts';
+import { CLAUDE_CODE, STRUCTURED_TOOL } from './descriptor.ts';
+import { entriesOf, type ResultEvent, readEvent, Transcript } from './events.ts';
 import { FOREGROUND_RULE, inForeground } from './foreground.ts';
 import { reportActivity, watchHooks } from './hook-activity.ts';
 import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf, Rejections } from './outcome.ts';
@@ -37,15 +37,8 @@ const WITHOUT_ADVICE = { CLAUDE_CODE_DISABLE_AUTO_MEMORY: '1', CLAUDE_CODE_DISAB
 
 /** Anthropic's Claude Code, run as `claude -p`. */
 export const claudeCode: AgentClient = {
-  name: 'claude-code',
-  title: 'Claude Code',
-  program: 'claude',
-  variable: 'RAFT_MANAGER_CLAUDE',
-  variables: CLAUDE_CODE_VARIABLES,
-  configDirVariable: 'CLAUDE_CONFIG_DIR',
-  login: `run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN ${AND_RESTART}`,
-  reports: 'cost',
-  forks: 'anywhere',
+  ...CLAUDE_CODE,
+  access: claudeCodeAccess,
   takesSchema: async (call) =>
     !covers(call.execution.agent.tools.denied, STRUCTURED_TOOL) &&
     call.execution.isUnstructured !== true &&

@@ -2,8 +2,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Environment } from '../client.ts';
 import {
+  type AccessRequest,
   bedrockHosts,
-  type ClientHome,
+  type ClientAccess,
   entriesExcept,
   googleKeyFile,
   hostsOf,
@@ -11,6 +12,7 @@ import {
   vertexHosts,
 } from '../confinement/access.ts';
 import { filesIn, homeOf, readSettingsFile, table } from '../settings-files.ts';
+import { directoryOf } from './descriptor.ts';
 import { readSettingsLayers } from './settings.ts';
 
 const LOGIN = '.credentials.json';
@@ -25,46 +27,41 @@ const STATE =
 /** Maximum length of the name of a session directory. A longer name is truncated, and gets a hash. */
 const MAX_NAME_CHARS = 200;
 
-const directoryOf = (user: Environment): string => user.CLAUDE_CONFIG_DIR || join(homeOf(user), '.claude');
-
 /**
  * The files and hosts that Claude Code needs when it is confined.
  *
  * Source: https://code.claude.com/docs/en/claude-directory, https://code.claude.com/docs/en/network-config
  */
-export const claudeCodeHome: ClientHome = {
-  paths: (user) => [directoryOf(user), join(homeOf(user), '.claude.json')],
-  async access({ cwd, session, user }) {
-    const directory = directoryOf(user);
-    const projects = join(directory, 'projects');
-    const own = await privateDirectory(join(projects, sessionDirectoryName(cwd)));
-    const forked = session.parent === undefined ? [] : await filesIn(projects);
-    const { env } = await readSettingsFile(join(directory, 'settings.json'));
-    const configured = Object.entries(table.parse(env)).map(([name, value]) => [name, String(value)]);
-    const settings: Environment = { ...user, ...Object.fromEntries(configured) };
-    // With managed rules only, the client would ignore our rules that keep its tools from the copy of the login.
-    const hasManagedRulesOnly = (await readSettingsLayers(cwd, user)).some(
-      ({ content, source }) => source === 'managed' && content.allowManagedPermissionRulesOnly,
-    );
-    const shared = { variable: 'CLAUDE_SECURESTORAGE_CONFIG_DIR', readOnly: ['plugins'] };
-    return {
-      readable: [
-        ...(await entriesExcept(directory, STATE)),
-        ...forked.filter((one) => one !== own && existsSync(join(one, `${session.parent}.jsonl`))),
-      ],
-      login: [
-        join(directory, LOGIN),
-        join(user.CLAUDE_CONFIG_DIR || homeOf(user), '.claude.json'),
-        ...(settings.CLAUDE_CODE_USE_VERTEX ? googleKeyFile(user) : []),
-      ],
-      ...(!hasManagedRulesOnly && { copied: { path: join(directory, LOGIN), shared } }),
-      // Versions without `CLAUDE_SECURESTORAGE_CONFIG_DIR` write to the original login.
-      writable: [own, join(directory, LOGIN)],
-      hosts: apiHosts(settings),
-      environment: { DISABLE_AUTOUPDATER: '1' },
-    };
-  },
-};
+export async function claudeCodeAccess({ cwd, session, user }: AccessRequest): Promise<ClientAccess> {
+  const directory = directoryOf(user, homeOf(user));
+  const projects = join(directory, 'projects');
+  const own = await privateDirectory(join(projects, sessionDirectoryName(cwd)));
+  const forked = session.parent === undefined ? [] : await filesIn(projects);
+  const { env } = await readSettingsFile(join(directory, 'settings.json'));
+  const configured = Object.entries(table.parse(env)).map(([name, value]) => [name, String(value)]);
+  const settings: Environment = { ...user, ...Object.fromEntries(configured) };
+  // With managed rules only, the client would ignore our rules that keep its tools from the copy of the login.
+  const hasManagedRulesOnly = (await readSettingsLayers(cwd, user)).some(
+    ({ content, source }) => source === 'managed' && content.allowManagedPermissionRulesOnly,
+  );
+  const shared = { variable: 'CLAUDE_SECURESTORAGE_CONFIG_DIR', readOnly: ['plugins'] };
+  return {
+    readable: [
+      ...(await entriesExcept(directory, STATE)),
+      ...forked.filter((one) => one !== own && existsSync(join(one, `${session.parent}.jsonl`))),
+    ],
+    login: [
+      join(directory, LOGIN),
+      join(user.CLAUDE_CONFIG_DIR || homeOf(user), '.claude.json'),
+      ...(settings.CLAUDE_CODE_USE_VERTEX ? googleKeyFile(user) : []),
+    ],
+    ...(!hasManagedRulesOnly && { copied: { path: join(directory, LOGIN), shared } }),
+    // Versions without `CLAUDE_SECURESTORAGE_CONFIG_DIR` write to the original login.
+    writable: [own, join(directory, LOGIN)],
+    hosts: apiHosts(settings),
+    environment: { DISABLE_AUTOUPDATER: '1' },
+  };
+}
 
 function sessionDirectoryName(cwd: string): string {
   const name = cwd.replaceAll(/[^a-zA-Z0-9]/g, '-');

@@ -5,6 +5,7 @@ import { costOf, type TurnUsage } from '../../calls/anthropic-models.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import { reportText } from '../../results/agent-result.ts';
 import { callLine } from '../../results/call-line.ts';
+import { STRUCTURED_TOOL } from './descriptor.ts';
 import { readStopFeedback, type StopFeedback } from './stop-hooks.ts';
 
 /** The events of the client's stream that this executor uses. */
@@ -31,9 +32,6 @@ export type ClaudeEvent =
 
 /** Usage of one request to the model. */
 export type TokenCount = Omit<Usage, 'turns' | 'costMicros' | 'unpricedTokens'>;
-
-/** The tool with which the model returns structured output. */
-export const STRUCTURED_TOOL = 'StructuredOutput';
 
 /** Starts the message with which the client asks, once, for structured output after an answer in prose. */
 const REMINDER = '[structured-output-enforce]';

@@ -3,7 +3,8 @@ import type { HookWatch, WritingCall } from '../../../worktree/commit/hook-files
 import type { ClientCall } from '../client.ts';
 import { table } from '../settings-files.ts';
 import { scriptPlace } from './checkout-scripts.ts';
-import { type AssistantEvent, type ClaudeEvent, STRUCTURED_TOOL } from './events.ts';
+import { STRUCTURED_TOOL } from './descriptor.ts';
+import type { AssistantEvent, ClaudeEvent } from './events.ts';
 import { outputsOf } from './hook-outputs.ts';
 import { pluginHooks } from './plugins.ts';
 import { readSettingsLayers } from './settings.ts';

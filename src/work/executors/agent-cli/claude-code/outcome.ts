@@ -9,7 +9,8 @@ import { classify, classifyFinish, type FailureReport } from '../../results/fail
 import { FAILED } from '../../results/failures.ts';
 import type { ClientEnd } from '../client.ts';
 import { clientFailure, stoppedByHook } from '../outcome.ts';
-import { type ClaudeEvent, type ResultEvent, STRUCTURED_TOOL, type Transcript } from './events.ts';
+import { STRUCTURED_TOOL } from './descriptor.ts';
+import type { ClaudeEvent, ResultEvent, Transcript } from './events.ts';
 
 type Prose = Partial<Pick<Transcript, 'closingText' | 'remindedText'>>;
 

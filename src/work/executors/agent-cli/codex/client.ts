@@ -1,5 +1,4 @@
 import * as z from 'zod';
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { NO_USAGE, type Usage, usageSince, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
@@ -21,10 +20,11 @@ import {
   PROGRESS_LINE,
   type Transcript,
 } from '../client.ts';
-import { CODEX_VARIABLES } from '../client-variables.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules, readerOf } from '../prompt.ts';
 import { isSandboxFailure, STRICT_CAUSE } from '../sandbox-failure.ts';
+import { codexAccess, nestCodex } from './confinement.ts';
+import { CODEX } from './descriptor.ts';
 import { omittedCommands } from './omitted-commands.ts';
 import { codexPermissions, WORKSPACE_WRITE } from './permissions.ts';
 import { readCodexSettings } from './settings.ts';
@@ -41,15 +41,9 @@ const CONFINED_CAUSE =
  * Source: https://developers.openai.com/codex/noninteractive, codex-rs/exec/src/exec_events.rs; tried with 0.177.3.
  */
 export const codex: AgentClient = {
-  name: 'codex',
-  title: 'Codex',
-  program: 'codex',
-  variable: 'RAFT_MANAGER_CODEX',
-  variables: CODEX_VARIABLES,
-  configDirVariable: 'CODEX_HOME',
-  login: `run "codex login", or set CODEX_API_KEY ${AND_RESTART}`,
-  reports: 'tokens',
-  forks: 'anywhere',
+  ...CODEX,
+  access: codexAccess,
+  nest: nestCodex,
   takesSchema: async () => true,
   validate: (execution) => unsupportedRuleError(execution, 'Codex'),
   command: async ({ environment, execution, schema, session, tempDir }) => {

@@ -1,9 +1,15 @@
 import { join } from 'node:path';
-import { CODEX_LOGINS } from '../../../sandbox/credentials.ts';
-import type { SandboxPolicy } from '../../../sandbox/policy.ts';
-import type { Environment } from '../client.ts';
-import { type ClientHome, entriesExcept, hostsOf, privateDirectory } from '../confinement/access.ts';
+import type { Nesting, NestingRequest } from '../client.ts';
+import {
+  type AccessRequest,
+  type ClientAccess,
+  entriesExcept,
+  hostsOf,
+  privateDirectory,
+} from '../confinement/access.ts';
+import { wrapBubblewrap } from '../confinement/nested-bubblewrap.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
+import { CODEX_LOGINS, directoryOf } from './descriptor.ts';
 
 /**
  * Matches the entries with the state of other sessions, which stay hidden. Those sessions execute some of it, such as
@@ -12,34 +18,27 @@ import { homeOf, readSettingsFile, table } from '../settings-files.ts';
 const STATE =
   /^(auth\.json|.*\.sqlite(-\w+)?|.*\.jsonl|.*locks?|\.?tmp|archived_sessions|cache|installation_id|log|models_cache\.json|sessions|shell_snapshots)$/;
 
-const directoryOf = (user: Environment): string => user.CODEX_HOME || join(homeOf(user), '.codex');
-
 /**
  * The files and hosts that Codex needs when it is confined.
  *
  * Source: https://developers.openai.com/codex/config-advanced
  */
-export const codexHome: ClientHome = {
-  paths: (user) => [directoryOf(user)],
-  async access({ user }) {
-    const directory = directoryOf(user);
-    const layers = await Promise.all(
-      [directory, '/etc/codex'].map((one) => readSettingsFile(join(one, 'config.toml'))),
-    );
-    const urls = layers.flatMap((layer) => [
-      layer.openai_base_url,
-      layer.chatgpt_base_url,
-      ...Object.values(table.parse(layer.model_providers)).map((provider) => table.parse(provider).base_url),
-    ]);
-    return {
-      login: CODEX_LOGINS.map((name) => join(directory, name)),
-      copied: { path: join(directory, 'auth.json') },
-      writable: [await privateDirectory(join(directory, 'sessions'))],
-      readable: await entriesExcept(directory, STATE),
-      hosts: ['api.openai.com', 'auth.openai.com', 'chatgpt.com', ...hostsOf([user.OPENAI_BASE_URL, ...urls])],
-    };
-  },
-};
+export async function codexAccess({ user }: AccessRequest): Promise<ClientAccess> {
+  const directory = directoryOf(user, homeOf(user));
+  const layers = await Promise.all([directory, '/etc/codex'].map((one) => readSettingsFile(join(one, 'config.toml'))));
+  const urls = layers.flatMap((layer) => [
+    layer.openai_base_url,
+    layer.chatgpt_base_url,
+    ...Object.values(table.parse(layer.model_providers)).map((provider) => table.parse(provider).base_url),
+  ]);
+  return {
+    login: CODEX_LOGINS.map((name) => join(directory, name)),
+    copied: { path: join(directory, 'auth.json') },
+    writable: [await privateDirectory(join(directory, 'sessions'))],
+    readable: await entriesExcept(directory, STATE),
+    hosts: ['api.openai.com', 'auth.openai.com', 'chatgpt.com', ...hostsOf([user.OPENAI_BASE_URL, ...urls])],
+  };
+}
 
 const SANDBOX_FLAG = /^--sandbox=(read-only|workspace-write)$/;
 const NO_SANDBOX_FLAG = '--sandbox=danger-full-access';
@@ -55,17 +54,13 @@ const NESTING_FLAGS = ['exclude_slash_tmp=true', 'writable_roots=[]'].map(
 /**
  * Turns off the client's sandbox inside ours. On Linux, where sandboxes can be nested, it stays for an agent without
  * `unasked`, because it stands in for the agent's allow-list.
- *
- * @returns also `isReadOnly`: ours must forbid edits.
  */
-export function withoutCodexSandbox(
-  args: readonly string[],
-  { unasked }: SandboxPolicy,
-): {
-  readonly args: readonly string[];
-  readonly isReadOnly: boolean;
-} {
+export async function nestCodex({ args, tempDir, unasked, user }: NestingRequest): Promise<Nesting> {
   const isNested = !unasked && process.platform === 'linux';
   const [subcommand = '', ...rest] = isNested ? args : args.map((arg) => arg.replace(SANDBOX_FLAG, NO_SANDBOX_FLAG));
-  return { args: [subcommand, ...NESTING_FLAGS, ...rest], isReadOnly: args.includes('--sandbox=read-only') };
+  return {
+    args: [subcommand, ...NESTING_FLAGS, ...rest],
+    isReadOnly: args.includes('--sandbox=read-only'),
+    prelude: await wrapBubblewrap(tempDir, user),
+  };
 }

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { basename, isAbsolute, join } from 'node:path';
 import { mkdir } from '#base/shell/files.ts';
 import { trustFolder } from '#base/state/user-folder.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { canonical } from '../../../sandbox/paths.ts';
-import type { ClientCall, ClientSession, Environment } from '../client.ts';
 import { filesIn } from '../settings-files.ts';
 
 export interface ClientAccess {
@@ -38,24 +38,14 @@ export interface CopiedLogin {
   accepts?(before: Accounts, after: Accounts): boolean;
 }
 
-interface AccessRequest {
+/** The call for which a client lists what it needs in the sandbox. */
+export interface AccessRequest {
   /** The user's variables. Those of a task come from a repository, so they must not open a directory or a host. */
   readonly user: Environment;
   /** The real path of the task's directory. */
   readonly cwd: string;
-  readonly session: ClientSession;
-}
-
-/** Where a client keeps its files, and which of them it needs. */
-export interface ClientHome {
-  /** The files and directories with its login, sessions and settings. They are hidden from other clients. */
-  paths(user: Environment): readonly string[];
-  /**
-   * Returns what the confined client needs, and creates the directories for its sessions.
-   *
-   * @throws SwarmError BAD_INPUT when its settings cannot be read.
-   */
-  access(request: AccessRequest): Promise<ClientAccess>;
+  /** The session of the call. `parent` is the id of the session that it forks, if any. */
+  readonly session: { readonly id: string; readonly parent?: string };
 }
 
 /** The entries of `directory` whose names do not match. Unknown ones stay readable, because they may be restrictions. */
@@ -64,7 +54,10 @@ export async function entriesExcept(directory: string, hidden: RegExp): Promise<
 }
 
 /** The directory with the copies of logins. It need not exist. */
-export function loginsDirectory({ environment, processEnv }: Pick<ClientCall, 'environment' | 'processEnv'>): string {
+export function loginsDirectory({
+  environment,
+  processEnv,
+}: Record<'environment' | 'processEnv', Environment>): string {
   return canonical(join(trustFolder({ HOME: environment.HOME, ...processEnv }), 'logins'));
 }
 

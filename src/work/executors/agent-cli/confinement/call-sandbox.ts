@@ -7,13 +7,11 @@ import { type Confined, confine } from '../../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { covers, deniedRulesOf, editsOf } from '../../permissions/restrictions.ts';
 import type { AgentClient, ClientCall, ClientCommand, Launch, ShellRules } from '../client.ts';
-import { withoutCodexSandbox } from '../codex/confinement.ts';
 import { isExecutable } from '../find-client.ts';
 import { realPathOf } from '../settings-files.ts';
 import { loginsDirectory } from './access.ts';
-import { clientPolicy, HOMES, strictClientProblem, withoutWorktree } from './client-policy.ts';
+import { clientPolicy, strictClientProblem, withoutWorktree } from './client-policy.ts';
 import { LoginCopy } from './login-copy.ts';
-import { wrapBubblewrap } from './nested-bubblewrap.ts';
 import { receiverOf, SANDBOX_VARIABLES, shellScript } from './shell-script.ts';
 
 const MAX_HOSTS_CHARS = 300;
@@ -43,16 +41,14 @@ export class CallSandbox {
     if (execution.sandbox?.mode !== 'strict') return { program, args: command.args, environment };
     const problem = strictClientProblem(this.#client.name, process.platform);
     if (problem !== undefined) throw new SwarmError('SANDBOX_UNAVAILABLE', problem);
-    const { args, isReadOnly } =
-      this.#client.name === 'codex'
-        ? withoutCodexSandbox(command.args, execution.sandbox)
-        : { args: command.args, isReadOnly: this.#editsNothing() };
     const user = { HOME: environment.HOME, ...processEnv };
-    const access = await HOMES[this.#client.name]?.access({ user, session, cwd: realPathOf(execution.cwd) });
+    const access = await this.#client.access?.({ user, session, cwd: realPathOf(execution.cwd) });
     const original = access?.copied;
     if (original !== undefined && existsSync(original.path)) {
       this.#login ??= await LoginCopy.open(original, loginsDirectory(this.#call));
     }
+    const nested = await this.#client.nest?.({ args: command.args, unasked: execution.sandbox.unasked, tempDir, user });
+    const { args = command.args, isReadOnly = this.#editsNothing(), prelude: nesting = '' } = nested ?? {};
     const base = isReadOnly ? withoutWorktree(execution.sandbox) : execution.sandbox;
     const { policy, prelude } = clientPolicy(base, {
       access,
@@ -61,7 +57,6 @@ export class CallSandbox {
       copy: this.#login?.access,
       client: this.#client.name,
     });
-    const nesting = this.#client.name === 'codex' ? await wrapBubblewrap(tempDir, user) : '';
     return this.#confine(policy, {
       program: '/bin/sh',
       args: ['-c', `${prelude}\n${nesting}\nexec "$@"`, 'sh', program, ...args],

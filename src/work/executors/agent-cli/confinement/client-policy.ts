@@ -3,28 +3,17 @@ import { existsSync, lstatSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isWithin } from '#base/shell/files.ts';
 import { shellWord } from '#base/values/shell-word.ts';
+import { CLIENTS, clientNamed } from '../../../clients/catalog.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
-import { claudeCodeHome } from '../claude-code/confinement.ts';
 import type { Environment } from '../client.ts';
-import { codexHome } from '../codex/confinement.ts';
-import { geminiHome } from '../gemini/confinement.ts';
-import { openCodeHome } from '../opencode/confinement.ts';
 import { homeOf, realPathOf } from '../settings-files.ts';
-import type { ClientAccess, ClientHome } from './access.ts';
+import type { ClientAccess } from './access.ts';
 import type { CopyAccess } from './login-copy.ts';
-
-/** The `ClientHome` of each client, by executor name. Custom agents have none. */
-export const HOMES: Readonly<Record<string, ClientHome | undefined>> = {
-  'claude-code': claudeCodeHome,
-  codex: codexHome,
-  gemini: geminiHome,
-  opencode: openCodeHome,
-};
 
 /** Why the executor `client` cannot run under `strict`; undefined if it can. */
 export function strictClientProblem(client: string, platform: NodeJS.Platform): string | undefined {
   // On macOS the client's directory would have to be writable, and the user's own sessions execute what is in it.
-  if (platform !== 'darwin' || HOMES[client] === undefined) return undefined;
+  if (platform !== 'darwin' || clientNamed(client) === undefined) return undefined;
   return `cannot use "sandbox: strict" with ${client} on macOS, where the sandbox cannot give a client a private directory for its login and state; use "sandbox: auto", --executor claude, or Linux`;
 }
 
@@ -48,10 +37,10 @@ export function clientPolicy(
   { access, client, copy, tempDir, user }: ClientNeeds,
 ): { readonly policy: SandboxPolicy; readonly prelude: string } {
   const real = (paths: readonly string[] = []): readonly string[] => paths.filter(existsSync).map(realPathOf);
-  const own = real(HOMES[client]?.paths(user));
+  const own = real(clientNamed(client)?.statePaths(user, homeOf(user)));
   const login = real(access?.login);
   const others = real(
-    Object.values(HOMES).flatMap((home) => [user, { HOME: user.HOME }].flatMap((one) => home?.paths(one) ?? [])),
+    CLIENTS.flatMap((other) => [user, { HOME: user.HOME }].flatMap((one) => other.statePaths(one, homeOf(one)))),
   ).filter((path) => ![realPathOf(homeOf(user)), ...own].some((needed) => isWithin(path, needed)));
   // A file that is hidden by itself could not be replaced by the link to its copy.
   const copied = real(access?.copied && [access.copied.path]).filter((path) => own.some((one) => isWithin(one, path)));

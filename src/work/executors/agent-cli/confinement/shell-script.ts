@@ -1,4 +1,4 @@
-/** The script that Gemini CLI and OpenCode start in place of their shell under `sandbox: auto`. */
+/** The script that a client without a usable sandbox starts in place of its shell under `sandbox: auto`. */
 import { shellWord } from '#base/values/shell-word.ts';
 import { WORK_VARIABLE } from '../../port.ts';
 import type { Launch, ShellRules } from '../client.ts';

@@ -1,6 +1,7 @@
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { isStop, readFinalMessage } from '#definitions/agents/final-message.ts';
 import { packagedName } from '#definitions/agents/places.ts';
+import { CUSTOM_VARIABLES } from '../../../clients/variables.ts';
 import { unsupportedRestrictionError } from '../../permissions/grants.ts';
 import { answerCollector } from '../../results/agent-result.ts';
 import {
@@ -11,9 +12,9 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { CUSTOM_VARIABLES } from '../client-variables.ts';
 import { promptWithRules } from '../prompt.ts';
 import { CommandLine } from './command-line.ts';
+import { PLAIN_PROGRAM } from './descriptor.ts';
 
 const PROMPT_FILE = 'prompt.txt';
 
@@ -33,11 +34,11 @@ export function customClient(name: ExecutorName): AgentClient {
   /** The agent files whose `tools` were reported as not enforced. Once is enough, and every call would repeat it. */
   const reported = new Set<string>();
   return {
+    ...PLAIN_PROGRAM,
     name,
     title: program,
     program,
     variables: CUSTOM_VARIABLES,
-    reports: 'nothing',
     validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(execution, program),
     command: async ({ execution, tempDir, session }) => {
       const prompt = promptWithRules(execution, session, { reservations: 'cli', isProgram: true });

@@ -1,13 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
 import { NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
-import { commandIn, whyNotInGemini } from '../../permissions/exact-command.ts';
+import { commandIn } from '../../permissions/exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../../permissions/grants.ts';
 import type { Wait } from '../../port.ts';
 import { callLine } from '../../results/call-line.ts';
@@ -22,12 +21,13 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { GEMINI_VARIABLES } from '../client-variables.ts';
 import { clientFailure, stoppedByHook } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { projectDirectories } from '../settings-files.ts';
+import { geminiAccess } from './confinement.ts';
+import { GEMINI } from './descriptor.ts';
 import { takeFinishReason, telemetryFileOf, telemetryVariables } from './finish-reason.ts';
-import { geminiPermissions } from './permissions.ts';
+import { geminiPermissions, whyNotInGemini } from './permissions.ts';
 import { readGeminiSettings } from './settings.ts';
 import { geminiShell } from './shell.ts';
 
@@ -37,14 +37,8 @@ import { geminiShell } from './shell.ts';
  * Source: https://geminicli.com/docs/cli/headless, https://geminicli.com/docs/core/policy-engine; tried with 0.72.0.
  */
 export const gemini: AgentClient = {
-  name: 'gemini',
-  title: 'Gemini CLI',
-  program: 'gemini',
-  variable: 'RAFT_MANAGER_GEMINI',
-  variables: GEMINI_VARIABLES,
-  configDirVariable: 'GEMINI_CLI_HOME',
-  login: `run "gemini" and log in with a Code Assist Standard or Enterprise account, or set GEMINI_API_KEY ${AND_RESTART}`,
-  reports: 'tokens',
+  ...GEMINI,
+  access: geminiAccess,
   validate: (execution) => unsupportedRuleError(execution, 'Gemini CLI'),
   command: async (call) => {
     const { environment, execution, tempDir, processEnv, session } = call;

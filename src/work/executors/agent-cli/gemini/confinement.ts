@@ -1,10 +1,9 @@
 import { join } from 'node:path';
 import { sha256Of } from '#base/shell/digest.ts';
 import { writeFile } from '#base/shell/files.ts';
-import { GEMINI_LOGINS } from '../../../sandbox/credentials.ts';
-import type { Environment } from '../client.ts';
 import {
-  type ClientHome,
+  type AccessRequest,
+  type ClientAccess,
   entriesExcept,
   googleKeyFile,
   hostsOf,
@@ -12,6 +11,7 @@ import {
   vertexHosts,
 } from '../confinement/access.ts';
 import { filesIn, homeOf, readSettingsText } from '../settings-files.ts';
+import { directoryOf, GEMINI_LOGINS } from './descriptor.ts';
 
 /** The state of other sessions, and the index of their directories, which the client rebuilds. */
 const STATE = /^(oauth_creds\.json|history|projects\.json.*|state\.json|tmp)$/;
@@ -19,34 +19,29 @@ const STATE = /^(oauth_creds\.json|history|projects\.json.*|state\.json|tmp)$/;
 /** The file that names the project to which a directory of sessions belongs. */
 const MARKER = '.project_root';
 
-const directoryOf = (user: Environment): string => join(user.GEMINI_CLI_HOME || homeOf(user), '.gemini');
-
 /**
  * The files and hosts that Gemini CLI needs when it is confined.
  *
  * Source: https://geminicli.com/docs/cli/session-management, https://geminicli.com/docs/get-started/authentication
  */
-export const geminiHome: ClientHome = {
-  paths: (user) => [directoryOf(user)],
-  async access({ cwd, user }) {
-    const directory = directoryOf(user);
-    const sessions = await sessionDirectory(join(directory, 'tmp'), cwd);
-    const usesVertex = user.GOOGLE_GENAI_USE_VERTEXAI || user.GOOGLE_CLOUD_LOCATION;
-    return {
-      readable: [...(await entriesExcept(directory, STATE)), join(directory, 'tmp/bin')],
-      login: [...GEMINI_LOGINS.map((name) => join(directory, name)), ...googleKeyFile(user)],
-      writable: [sessions, join(directory, 'oauth_creds.json')],
-      readOnly: [join(sessions, MARKER)],
-      hosts: [
-        'generativelanguage.googleapis.com',
-        'cloudcode-pa.googleapis.com',
-        'oauth2.googleapis.com',
-        ...(usesVertex ? vertexHosts(user.GOOGLE_CLOUD_LOCATION) : []),
-        ...hostsOf([user.GOOGLE_GEMINI_BASE_URL, user.GOOGLE_VERTEX_BASE_URL, user.CODE_ASSIST_ENDPOINT]),
-      ],
-    };
-  },
-};
+export async function geminiAccess({ cwd, user }: AccessRequest): Promise<ClientAccess> {
+  const directory = directoryOf(user, homeOf(user));
+  const sessions = await sessionDirectory(join(directory, 'tmp'), cwd);
+  const usesVertex = user.GOOGLE_GENAI_USE_VERTEXAI || user.GOOGLE_CLOUD_LOCATION;
+  return {
+    readable: [...(await entriesExcept(directory, STATE)), join(directory, 'tmp/bin')],
+    login: [...GEMINI_LOGINS.map((name) => join(directory, name)), ...googleKeyFile(user)],
+    writable: [sessions, join(directory, 'oauth_creds.json')],
+    readOnly: [join(sessions, MARKER)],
+    hosts: [
+      'generativelanguage.googleapis.com',
+      'cloudcode-pa.googleapis.com',
+      'oauth2.googleapis.com',
+      ...(usesVertex ? vertexHosts(user.GOOGLE_CLOUD_LOCATION) : []),
+      ...hostsOf([user.GOOGLE_GEMINI_BASE_URL, user.GOOGLE_VERTEX_BASE_URL, user.CODE_ASSIST_ENDPOINT]),
+    ],
+  };
+}
 
 /** The directory in `parent` that the client uses for the sessions of `cwd`. It is created if there is none. */
 async function sessionDirectory(parent: string, cwd: string): Promise<string> {

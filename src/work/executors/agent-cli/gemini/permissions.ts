@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { stringify } from 'smol-toml';
 import { SwarmError } from '#base/errors/errors.ts';
 import { escapeRegExp } from '#base/values/text.ts';
-import { geminiRegexOf, whyNotInGemini } from '../../permissions/exact-command.ts';
+import { compoundCause, QUOTED } from '../../permissions/exact-command.ts';
 import type { Grants, OfferedTool } from '../../permissions/grants.ts';
 import { allowsServer, serverOf } from '../../permissions/restrictions.ts';
 import type { ClientCommand } from '../client.ts';
@@ -131,4 +131,26 @@ function commandRules(commands: readonly string[]): readonly PolicyRule[] {
         ? { toolName: SHELL, commandPrefix: command.slice(0, -' *'.length) }
         : { toolName: SHELL, commandRegex: escapeRegExp(JSON.stringify(command).slice(1)) },
     );
+}
+
+/** Maximum length of the regular expression for a command. Gemini CLI does not accept much longer ones. */
+const MAX_GEMINI_REGEX_CHARS = 1_900;
+
+/** The `commandRegex` that matches only `command`. It is applied to JSON text, so the closing quote marks the end. */
+function geminiRegexOf(command: string): string {
+  // The client rejects an expression in which a quantifier seems to follow a group, even if both are escaped.
+  return JSON.stringify(command)
+    .slice(1)
+    .replaceAll(/[.*+?^${}()|[\]\\]/g, (character) => `\\x${character.charCodeAt(0).toString(16)}`);
+}
+
+/** Why no policy rule of Gemini CLI allows exactly `command`; undefined if one does. */
+export function whyNotInGemini(command: string): string | undefined {
+  const compound = compoundCause(command, 'Gemini CLI');
+  if (compound !== undefined) return compound;
+  if (/[<>]/.test(command.replaceAll(QUOTED, 'q')) || /^\s*(?:\S*\/)?(?:(?:ba|z|da)?sh\s+-\w*c|eval)\s/.test(command)) {
+    return 'Gemini CLI allows a redirection or a nested shell only together with the command inside it; ask the agent to run that command by itself';
+  }
+  if (geminiRegexOf(command).length > MAX_GEMINI_REGEX_CHARS) return 'it is too long for a policy rule of Gemini CLI';
+  return undefined;
 }

@@ -1,10 +1,9 @@
 import * as z from 'zod';
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
-import { commandIn, whyNotInOpenCode } from '../../permissions/exact-command.ts';
+import { commandIn } from '../../permissions/exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../../permissions/grants.ts';
 import { callLine } from '../../results/call-line.ts';
 import { classifyFinish } from '../../results/failure-table.ts';
@@ -18,10 +17,11 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { OPENCODE_VARIABLES } from '../client-variables.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
-import { openCodePermissions } from './permissions.ts';
+import { openCodeAccess } from './confinement.ts';
+import { OPENCODE } from './descriptor.ts';
+import { openCodePermissions, whyNotInOpenCode } from './permissions.ts';
 
 /**
  * The flags that print the errors of OpenCode's log to standard error. The client retries a failed request silently,
@@ -35,15 +35,8 @@ const LOG_FLAGS = ['--print-logs', '--log-level=ERROR'];
  * Source: https://opencode.ai/docs/cli, https://opencode.ai/docs/permissions; tried with 1.19.5.
  */
 export const openCode: AgentClient = {
-  name: 'opencode',
-  title: 'OpenCode',
-  program: 'opencode',
-  variable: 'RAFT_MANAGER_OPENCODE',
-  variables: OPENCODE_VARIABLES,
-  configDirVariable: 'XDG_DATA_HOME',
-  login: `run "opencode auth login", or set the API key of your provider ${AND_RESTART}`,
-  reports: 'cost',
-  forks: 'in-same-directory',
+  ...OPENCODE,
+  access: openCodeAccess,
   validate: (execution) => unsupportedRuleError(execution, 'OpenCode'),
   command: async (call) => {
     const { execution, session } = call;

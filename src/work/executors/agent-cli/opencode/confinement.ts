@@ -4,8 +4,9 @@ import { parse as parseJsonc } from 'jsonc-parser';
 import { sha256Of } from '#base/shell/digest.ts';
 import type { Environment } from '../client.ts';
 import {
+  type AccessRequest,
   bedrockHosts,
-  type ClientHome,
+  type ClientAccess,
   type CopiedLogin,
   entriesExcept,
   googleKeyFile,
@@ -14,6 +15,7 @@ import {
   vertexHosts,
 } from '../confinement/access.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
+import { directoriesOf } from './descriptor.ts';
 
 /** Built-in providers: the id in `auth.json` and in the configuration, the variable with its key, and its hosts. */
 const PROVIDERS: readonly (readonly [id: string, key: RegExp | undefined, ...hosts: string[]])[] = [
@@ -34,44 +36,30 @@ const PROVIDERS: readonly (readonly [id: string, key: RegExp | undefined, ...hos
   ['zai', /^ZHIPU_API_KEY$/, 'api.z.ai'],
 ];
 
-function directoriesOf(user: Environment): Readonly<Record<'cache' | 'config' | 'data' | 'state', string>> {
-  const at = (variable: string, fallback: string): string =>
-    join(user[variable] || join(homeOf(user), fallback), 'opencode');
-  return {
-    cache: at('XDG_CACHE_HOME', '.cache'),
-    config: at('XDG_CONFIG_HOME', '.config'),
-    data: at('XDG_DATA_HOME', '.local/share'),
-    state: at('XDG_STATE_HOME', '.local/state'),
-  };
-}
-
 /**
  * The files and hosts that OpenCode needs when it is confined.
  *
  * Source: https://opencode.ai/docs/config, https://opencode.ai/docs/troubleshooting
  */
-export const openCodeHome: ClientHome = {
-  paths: (user) => Object.values(directoriesOf(user)),
-  async access({ cwd, user }) {
-    const { cache, config, data, state } = directoriesOf(user);
-    for (const directory of [cache, config, state]) await privateDirectory(directory);
-    // The client gets a separate database, because the user's also has the permissions and start-up commands of their
-    // projects.
-    const name = sha256Of(cwd).slice(0, 16);
-    const sessions = await privateDirectory(join(data, 'raft-manager', name));
-    const login = join(data, 'auth.json');
-    const accounts = await readSettingsFile(login);
-    const installed = await Promise.all([cache, config, state].map((one) => entriesExcept(one, /^locks$/)));
-    return {
-      readable: [...installed.flat(), join(data, 'bin')],
-      login: [join(data, 'mcp-auth.json'), ...(user.GOOGLE_CLOUD_PROJECT ? googleKeyFile(user) : [])],
-      copied: { path: login, accepts: isRefresh },
-      writable: [sessions],
-      hosts: await apiHosts(user, config, Object.keys(accounts)),
-      environment: { OPENCODE_DB: join(sessions, 'opencode.db') },
-    };
-  },
-};
+export async function openCodeAccess({ cwd, user }: AccessRequest): Promise<ClientAccess> {
+  const { cache, config, data, state } = directoriesOf(user, homeOf(user));
+  for (const directory of [cache, config, state]) await privateDirectory(directory);
+  // The client gets a separate database, because the user's also has the permissions and start-up commands of their
+  // projects.
+  const name = sha256Of(cwd).slice(0, 16);
+  const sessions = await privateDirectory(join(data, 'raft-manager', name));
+  const login = join(data, 'auth.json');
+  const accounts = await readSettingsFile(login);
+  const installed = await Promise.all([cache, config, state].map((one) => entriesExcept(one, /^locks$/)));
+  return {
+    readable: [...installed.flat(), join(data, 'bin')],
+    login: [join(data, 'mcp-auth.json'), ...(user.GOOGLE_CLOUD_PROJECT ? googleKeyFile(user) : [])],
+    copied: { path: login, accepts: isRefresh },
+    writable: [sessions],
+    hosts: await apiHosts(user, config, Object.keys(accounts)),
+    environment: { OPENCODE_DB: join(sessions, 'opencode.db') },
+  };
+}
 
 /**
  * Whether only existing OAuth accounts have changed, as in a refresh of their tokens. Other changes are not saved,

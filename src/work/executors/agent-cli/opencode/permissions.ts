@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
 import { AND_RETRY } from '#base/errors/reasons.ts';
 import { matchesWildcard } from '#base/values/wildcard.ts';
-import { whyNotInOpenCode } from '../../permissions/exact-command.ts';
+import { compoundCause } from '../../permissions/exact-command.ts';
 import type { Grants, OfferedTool } from '../../permissions/grants.ts';
 import { allowsServer, restrictsServers } from '../../permissions/restrictions.ts';
 import type { ClientCall } from '../client.ts';
@@ -199,4 +199,12 @@ function objectIn(source: string, text: string): Readonly<Record<string, unknown
     'BAD_INPUT',
     `cannot read your OpenCode permissions: ${source} is not a JSON object; fix it ${AND_RETRY}`,
   );
+}
+
+/** Why no permission rule of OpenCode allows exactly `command`; undefined if one does. */
+export function whyNotInOpenCode(command: string): string | undefined {
+  // These are wildcards, a backslash that also matches a slash, and what the client expands in its configuration.
+  const special = /[*?\\]|\{(?:env|file):|^~|^\$HOME/.exec(command)?.[0];
+  if (special === undefined) return compoundCause(command, 'OpenCode');
+  return `"${special}" has a special meaning in the rules of OpenCode and cannot be escaped, so no rule allows exactly this command`;
 }

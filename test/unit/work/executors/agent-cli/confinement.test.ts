@@ -13,10 +13,13 @@ import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { trustFolder } from '#base/state/user-folder.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
-import { clientPolicy, HOMES } from '#work/executors/agent-cli/confinement/client-policy.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { codex } from '#work/executors/agent-cli/codex/client.ts';
+import { clientPolicy } from '#work/executors/agent-cli/confinement/client-policy.ts';
 import { LoginCopy } from '#work/executors/agent-cli/confinement/login-copy.ts';
 import { receiverOf, shellScript } from '#work/executors/agent-cli/confinement/shell-script.ts';
 import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
+import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { mayRead, mayWrite, type SandboxPolicy, sandboxPolicy } from '#work/sandbox/policy.ts';
 import { writeFiles } from '../../../../support/executors/agent-cli/files.ts';
 import { agentWith } from '../../../../support/executors/execution.ts';
@@ -81,6 +84,8 @@ test('strict parks a task if Gemini CLI would start its own sandbox', async () =
 });
 
 describe('the policy of a confined client', () => {
+  const clientOf = (name: string) => [claudeCode, codex, gemini, openCode].find((one) => one.name === name);
+
   test.each([
     ['claude-code', '.claude/settings.json', { env: { ANTHROPIC_BASE_URL: 'https://models.example/v1' } }],
     ['codex', '.codex/config.toml', { model_providers: { one: { base_url: 'https://models.example/v1' } } }],
@@ -89,9 +94,9 @@ describe('the policy of a confined client', () => {
     const [home, cwd] = [ownFolder(), ownFolder()];
     writeFiles(cwd, { [name]: settings, 'opencode.json': settings });
     const request = { cwd, session, user: { HOME: home, URL: 'https://models.example' } };
-    expect((await HOMES[client]?.access(request))?.hosts).not.toContain('models.example:443');
+    expect((await clientOf(client)?.access?.(request))?.hosts).not.toContain('models.example:443');
     writeFiles(home, { [name]: settings });
-    expect((await HOMES[client]?.access(request))?.hosts).toContain('models.example:443');
+    expect((await clientOf(client)?.access?.(request))?.hosts).toContain('models.example:443');
   });
 
   test.each([
@@ -106,7 +111,7 @@ describe('the policy of a confined client', () => {
     writeFiles(home, { [name]: '{}' });
     const user = { HOME: home, GEMINI_CLI_HOME: join(home, 'moved') };
     const base = sandboxPolicy({ environment: user, mode: 'strict', root: cwd });
-    const access = await HOMES[client]?.access({ cwd, session, user });
+    const access = await clientOf(client)?.access?.({ cwd, session, user });
     const { policy } = clientPolicy(base, { access, client, user, copy: undefined, tempDir: ownFolder() });
     expect([base, policy].map((one) => mayRead(one, join(home, name)))).toEqual([false, true]);
   });
@@ -115,7 +120,7 @@ describe('the policy of a confined client', () => {
     const home = ownFolder();
     writeFiles(home, { '.ssh/id': '', '.claude/projects/one': '', 'config.toml': '' });
     const user = { HOME: home, CODEX_HOME: home };
-    const access = await HOMES.codex?.access({ cwd: home, session, user });
+    const access = await codex.access?.({ cwd: home, session, user });
     const base = { ...POLICY, writable: [home], unreadable: [join(home, '.ssh')] };
     const { policy } = clientPolicy(base, { access, user, client: 'codex', copy: undefined, tempDir: ownFolder() });
     const readable = ['.ssh/id', '.claude/projects/one', 'config.toml'].map((one) => mayRead(policy, join(home, one)));
@@ -136,7 +141,7 @@ describe('the copy of a login', () => {
     writeFiles(home, { '.local/share/opencode/auth.json': account('oauth', 'old'), other: account('oauth', 'other') });
     // Above the highest process id that Linux and macOS assign.
     mkdirSync(join(parent, '4194305-left'), { recursive: true });
-    const access = await HOMES.opencode?.access({ cwd: home, session, user: { HOME: home } });
+    const access = await openCode.access?.({ cwd: home, session, user: { HOME: home } });
     return { home, path, parent, copy: await LoginCopy.open({ ...access?.copied, path }, parent) };
   }
 
@@ -157,7 +162,7 @@ describe('the copy of a login', () => {
     const user = { HOME: home };
     const [path, parent] = [join(home, '.claude/.credentials.json'), join(trustFolder(user), 'logins')];
     writeFiles(home, { '.claude/.credentials.json': account('oauth', 'old') });
-    const access = await HOMES['claude-code']?.access({ cwd, session, user });
+    const access = await claudeCode.access?.({ cwd, session, user });
     const openCopy = () => LoginCopy.open({ ...access?.copied, path }, parent);
     const first = await openCopy();
     writeFileSync(first.path, account('oauth', 'new'));
@@ -199,7 +204,7 @@ describe('the copy of a login', () => {
       const home = ownFolder();
       const [path, parent] = [join(home, '.claude/.credentials.json'), join(home, 'copies')];
       writeFiles(home, { '.claude/.credentials.json': accounts('old', 'old'), other: accounts('other', 'other') });
-      const access = await HOMES['claude-code']?.access({ cwd: home, session, user: { HOME: home } });
+      const access = await claudeCode.access?.({ cwd: home, session, user: { HOME: home } });
       const openCopy = () => LoginCopy.open({ ...access?.copied, path }, parent);
       return { home, path, parent, openCopy, copy: await openCopy() };
     }
@@ -237,7 +242,7 @@ describe('the copy of a login', () => {
       const home = ownFolder();
       writeFiles(home, { 'managed-settings.json': { allowManagedPermissionRulesOnly: true } });
       const user = { HOME: home, CLAUDE_CODE_MANAGED_SETTINGS_PATH: home };
-      expect(await HOMES['claude-code']?.access({ cwd: home, session, user })).not.toHaveProperty('copied');
+      expect(await claudeCode.access?.({ cwd: home, session, user })).not.toHaveProperty('copied');
     });
   });
 

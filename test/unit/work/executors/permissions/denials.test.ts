@@ -1,8 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#consensus/tasks/task/denial.ts';
+import { whyNotInGemini } from '#work/executors/agent-cli/gemini/permissions.ts';
+import { whyNotInOpenCode } from '#work/executors/agent-cli/opencode/permissions.ts';
 import { Denials, grantedCommands } from '#work/executors/permissions/denials.ts';
-import { whyNotInGemini, whyNotInOpenCode } from '#work/executors/permissions/exact-command.ts';
 import { says, use, wants } from '../../../../support/anthropic-api/script.ts';
 import { agentWith } from '../../../../support/executors/execution.ts';
 import { openGarden } from '../anthropic-api/garden.ts';
