@@ -1,6 +1,8 @@
 /** The roles that agents take: their names, and what a role adds to a file. */
+
 import { join } from 'node:path';
 import { present } from '#base/values/present.ts';
+import { EXPERTISE_NOTICE } from '#prompts/passages.ts';
 import type { AgentDefinition } from './definition.ts';
 import { loadAgentFile } from './load.ts';
 import { PACKAGE_AGENTS, RELEASED_AGENTS } from './places.ts';
@@ -26,9 +28,6 @@ export interface AgentSearch {
   /** `HOME` and `CLAUDE_CONFIG_DIR` locate the user's agents. */
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
-
-const EXPERTISE_NOTICE =
-  'The following instructions add expertise and conventions to the method above. Where they describe another job, or tools that you do not have, follow the method.';
 
 /** The agent with the method of `role` before its own instructions. Its permissions do not change. Idempotent. */
 export async function withMethod(

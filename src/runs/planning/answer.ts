@@ -1,6 +1,7 @@
 /** Reads the answer to a goal: a plan that says what success is, questions, or why there is no plan. */
 
 import * as z from 'zod';
+import { MAX_ANSWER_CHARS, MAX_QUESTIONS } from '#base/limits/task-files.ts';
 import { present } from '#base/values/present.ts';
 import { areasOf } from '#consensus/tasks/goal/areas.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
@@ -8,7 +9,6 @@ import {
   ANSWER_VALUES,
   findAnswer,
   issueTexts,
-  MAX_ANSWER_CHARS,
   readAnswer,
   TOO_LONG,
   tasksSchema,
@@ -16,7 +16,6 @@ import {
 import type { ExecutionResult, JsonSchema } from '#work/executors/port.ts';
 import { objectSchema } from '#work/executors/results/agent-result.ts';
 import type { GoalSummary } from './goal-plan.ts';
-import { MAX_QUESTIONS } from './messages.ts';
 import type { CheckedAnswer } from './planner.ts';
 import { LIMIT_SHAPE, type LimitedTask } from './task-limits.ts';
 

@@ -18,6 +18,7 @@ import {
   type ExecutorName,
   isCustomExecutor,
   isExecutorName,
+  isPlainProgram,
 } from '#definitions/agents/executor-name.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
@@ -25,11 +26,13 @@ import { withoutFirstUse } from '#definitions/task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent, lostCriteria } from '#definitions/task-file/run-goal.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import type { TaskLimits, UserReply } from '#prompts/planner.ts';
+import { PLANNING_RULES, planningMessage, repliesMessage, TEXT_FORMAT } from '#prompts/planner.ts';
 import { joinedSwarmOf, realPathOf } from '#swarm/data-dir/discovery.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
-import { runtimeParagraphs } from '#work/attempt/goal/planner-facts.ts';
+import { runtimeVersions } from '#work/attempt/goal/runtimes.ts';
 import { whyTesterCannotExecute } from '#work/attempt/goal/tester-ability.ts';
 import { loadRoleAgent, readingWarnings } from '#work/attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '#work/attempt/reviewer/consultation.ts';
@@ -56,13 +59,12 @@ import { areaErrors, goalSchema, readGoalAnswer } from './answer.ts';
 import { removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
-import { PLANNING_RULES, planningMessage, repliesMessage, TEXT_FORMAT, type UserReply } from './messages.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
 import { projectChoice, readPlan, summaryOf } from './read-plan.ts';
 import { checkedText, type Objective, readObjective, withReplies, withRevision } from './specification.ts';
-import { limitsText, type TaskLimits, taskLimits, withAllowedLimits } from './task-limits.ts';
+import { taskLimits, withAllowedLimits } from './task-limits.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
 
@@ -330,12 +332,12 @@ async function consult(
   let clarified: Objective | undefined;
   const message = planningMessage({
     request,
-    planner,
+    isProgram: isPlainProgram(planner),
     mayAsk,
     abilities: await coderAbilities({ ...planning, ...coders }),
-    limits: limitsText(limits),
-    runtimes: await runtimeParagraphs(checkout, { environment, setup, signal, verify }),
-    agents: offer.paragraphs,
+    limits,
+    runtimes: await runtimeVersions(checkout, { environment, setup, signal, verify }),
+    agents: offer.listed,
     agentCount: agents,
     verifyMs: await lastVerifyTime(checkout.place, { directory, verify }),
     checkout: checkout.path,

@@ -10,6 +10,7 @@ import { withoutMiddle } from '#base/values/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import { rejectionMessage } from '#prompts/feedback.ts';
 import { type ConsultedAgent, consultationOf } from '#work/attempt/reviewer/consultation.ts';
 import { outlastingOutages } from '#work/executors/calls/model-outage.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '#work/executors/port.ts';
@@ -20,7 +21,6 @@ import { planningMark } from '#work/worktree/planning-checkout.ts';
 import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
 import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import type { PlanningEvent } from './goal-plan.ts';
-import { rejectionMessage } from './messages.ts';
 
 /** How many invalid answers end the conversation: the first answer, and two corrections. */
 const MAX_INVALID_ANSWERS = 3;

@@ -8,8 +8,8 @@ import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
 import { shortened } from '#base/values/text.ts';
 import { excerptOf } from '#consensus/tasks/goal/specification.ts';
 import { decode } from '#integrations/import/source.ts';
+import type { UserReply } from '#prompts/planner.ts';
 import type { GoalRequest, PlanDraft } from './goal-plan.ts';
-import type { UserReply } from './messages.ts';
 import { withKeys } from './plan-file.ts';
 
 /** The size limit of a specification: about 64,000 tokens, which leaves most of a model's context for the repository. */

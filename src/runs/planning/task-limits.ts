@@ -1,11 +1,13 @@
-/** The limits of time and turns: what the planner is told about them, and which it may raise for a large task. */
+/** The limits of time and turns, and which of them the planner may raise for a large task. */
+
 import * as z from 'zod';
-import { DEFAULT_MAX_TURNS, DEFAULT_REVIEW_TIMEOUT_MS, DEFAULT_TASK_TIMEOUT_MS } from '#base/limits/tasks.ts';
-import { durationText, parseDuration } from '#base/values/duration.ts';
+import { DEFAULT_MAX_TURNS, DEFAULT_TASK_TIMEOUT_MS } from '#base/limits/tasks.ts';
+import { parseDuration } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
 import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Fields } from '#definitions/task-file/fields.ts';
+import type { TaskLimits } from '#prompts/planner.ts';
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
 import { descriptorOf } from '#work/clients/catalog.ts';
 import { LIMIT_KEYS, type PlannedTask } from './planned-task.ts';
@@ -14,16 +16,6 @@ type LimitKey = (typeof LIMIT_KEYS)[number];
 
 /** A task of the planner's answer to a goal. Its limits are text, as in the task file. */
 export type LimitedTask = AnsweredTask & Pick<PlannedTask, LimitKey>;
-
-/** A number of milliseconds or turns for each limit that is set. */
-type Amounts = { readonly [Key in LimitKey]?: number };
-
-export interface TaskLimits {
-  /** The limits that the user has set. */
-  readonly fixed: Amounts;
-  /** The defaults that apply to the tasks, and that the planner is invited to raise. */
-  readonly raisable: readonly LimitKey[];
-}
 
 const DEFAULTS = { timeout: DEFAULT_TASK_TIMEOUT_MS, maxTurns: DEFAULT_MAX_TURNS };
 
@@ -51,22 +43,6 @@ export function taskLimits({ agents, executor, settings }: LimitSources): TaskLi
   });
   const keys = LIMIT_KEYS.filter((key) => key === 'timeout' || descriptorOf(executor).limitsTurns);
   return { fixed, raisable: keys.filter((key) => fixed[key] === undefined) };
-}
-
-/** The paragraph about the limits in the planner's message. */
-export function limitsText({ fixed, raisable }: TaskLimits): string {
-  return [
-    fixed.timeout === undefined
-      ? `A coder is stopped after ${durationText(DEFAULTS.timeout)}, and a reviewer after ${durationText(DEFAULT_REVIEW_TIMEOUT_MS)}. A task of thousands of lines needs more: give it the key "timeout" with a generous value such as "3h", which then applies to each of them.`
-      : `The user has limited each call of a coder or reviewer to ${durationText(fixed.timeout)}, which you cannot raise.`,
-    raisable.includes('maxTurns') &&
-      `A coder is stopped after ${DEFAULTS.maxTurns} turns; give a large task the key "maxTurns" with a value such as "400".`,
-    fixed.maxTurns !== undefined &&
-      `The user has limited some or all agents to ${fixed.maxTurns} turns, which you cannot raise.`,
-    raisable.length > 0 && 'Leave the limits of other tasks empty, and never exceed one that the goal states.',
-  ]
-    .filter(Boolean)
-    .join(' ');
 }
 
 /**

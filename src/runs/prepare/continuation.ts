@@ -6,9 +6,9 @@ import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { resultComments } from '#prompts/passages.ts';
 import { newClusterId } from '#swarm/data-dir/roster.ts';
 import { newRunKey, type RunWorktrees } from '#swarm/data-dir/run-folder.ts';
-import { resultComments } from '#work/attempt/reviewer/user-comments.ts';
 import { commitOf, type RunPlace, resultBranch, resultTip } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { usableRoot } from '#work/worktree/checkout/worktree-root.ts';

@@ -3,6 +3,7 @@
 import { asData, oneLine, shortened } from '#base/values/text.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { quoted, suggestion } from '#definitions/task-file/problems.ts';
+import type { Specialist } from '#prompts/passages.ts';
 import type { AnsweredTask } from './planner-answer.ts';
 
 /** The longest list of agents: about 5,000 tokens, which is enough for a public collection of 90 agents. */
@@ -13,18 +14,15 @@ const MAX_DESCRIPTION_CHARS = 160;
 
 export interface AgentOffer {
   readonly names: readonly string[];
-  /** The paragraphs that list the agents in the planner's message. Empty if there are no agents. */
-  readonly paragraphs: readonly string[];
+  /** The agents as the planner's message lists them. */
+  readonly listed: readonly Specialist[];
   /** The names that did not fit. */
   readonly omitted: readonly string[];
 }
 
-const HOW_TO_ASSIGN =
-  'A task may also have the key "agent", with the name of one of these specialists, whose instructions its coding agent then gets. Assign one only if its description clearly fits the task, which must change files; otherwise leave the key empty. A specialist never has more permissions than the usual agent.';
-
 /** Offers as many of `agents`, in order, as fit into `MAX_OFFER_CHARS` with their names and descriptions. */
 export function offerOf(agents: readonly Pick<AgentDefinition, 'description' | 'name'>[]): AgentOffer {
-  const listed: { readonly name: string; readonly description: string }[] = [];
+  const listed: Specialist[] = [];
   for (const { description, name } of agents) {
     const entry = { name, description: shortened(oneLine(description), MAX_DESCRIPTION_CHARS) };
     if (asData([...listed, entry]).length > MAX_OFFER_CHARS) break;
@@ -32,7 +30,7 @@ export function offerOf(agents: readonly Pick<AgentDefinition, 'description' | '
   }
   return {
     names: listed.map(({ name }) => name),
-    paragraphs: listed.length === 0 ? [] : [`${HOW_TO_ASSIGN}\nagents: ${asData(listed)}`],
+    listed,
     omitted: agents.slice(listed.length).map(({ name }) => name),
   };
 }

@@ -1,18 +1,13 @@
 /** Reads the tasks in a planner's answer. */
+
 import * as z from 'zod';
 import { invariant } from '#base/errors/errors.ts';
-import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
+import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from '#base/limits/task-files.ts';
 import { isTruncated } from '#base/shell/output.ts';
 import { KEYS, type KeyOf, keysOf, type Written } from '#definitions/task-file/fields.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { objectSchema } from '../../executors/results/agent-result.ts';
-
-/** The most tasks in a plan. It is more than a user reads before approving them. */
-export const MAX_PLANNED_TASKS = 100;
-
-/** The longest answer of a planner. A longer one is rejected, and the planner is told to shorten it. */
-export const MAX_ANSWER_CHARS = MAX_OUTPUT_CHARS;
 
 const MAX_ERRORS = 20;
 

@@ -14,6 +14,7 @@ import {
 } from '#consensus/tasks/goal/goal.ts';
 import { bySeverity, findingName, SEVERITIES } from '#consensus/tasks/goal/severity.ts';
 import { SPECIFICATION_LEVEL } from '#consensus/tasks/goal/specification.ts';
+import { defectText } from '#prompts/passages.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { type CompletedAttempt, type FailedAttempt, parked } from '../outcome.ts';
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
@@ -191,10 +192,6 @@ function sortFindings(
     ...(confirmedConcerns.length > 0 && { confirmedConcerns }),
     ...(severities.length > 0 && { severities }),
   };
-}
-
-export function defectText({ evidence, summary }: Defect): string {
-  return `${summary}\nEvidence: ${evidence}`;
 }
 
 function outcomeOf(check: GoalCheck): CompletedAttempt | FailedAttempt {

@@ -10,6 +10,9 @@ import { microsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/us
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { commandLineOf, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import { verdictFormat } from '#prompts/passages.ts';
+import type { ReviewBrief } from '#prompts/reviewer.ts';
+import { REVIEW_RULES, reviewMessage } from '#prompts/reviewer.ts';
 import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
 import type { TaskHistory } from '../../executors/history.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';
@@ -22,7 +25,6 @@ import { withReviewCheckout } from '../../worktree/open/review-checkout.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { type ConsultedAgent, consultationOf } from './consultation.ts';
 import { copyEarlierFiles } from './earlier-files.ts';
-import { REVIEW_RULES, type ReviewBrief, reviewMessage, verdictFormat } from './messages.ts';
 import type { ReviewOrder } from './port.ts';
 import { VERDICT_SCHEMA } from './verdict.ts';
 

@@ -1,25 +1,12 @@
 /** What the delivery of a task needs from its reviewer agent. */
-import type { AgentResult, EarlierTests, Hold, Review } from '#consensus/tasks/task/evidence.ts';
+
+import type { Review } from '#consensus/tasks/task/evidence.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { ReviewedWork } from '#prompts/reviewer.ts';
 
 /** One change to review: the difference between `start` and `commit`. */
-export interface ReviewOrder {
-  readonly start: string;
+export interface ReviewOrder extends ReviewedWork {
   readonly commit: string;
-  /** The findings of the checks, which an approval accepts. */
-  readonly holds: readonly Hold[];
-  /**
-   * What the automatic checks have covered; absent if they were skipped. `deferred`: the earlier tests are left to the
-   * merge queue. `unconfirmed`: they have failed in their only run.
-   */
-  readonly checked?:
-    | { readonly earlierTests: EarlierTests['outcome'] | 'deferred' | 'unconfirmed' | undefined }
-    | undefined;
-  /** Output that explains the holds, such as that of failing earlier tests. */
-  readonly details?: string | undefined;
-  /** The final message of the task's agent, or the output of its command. */
-  readonly output: string;
-  readonly result?: AgentResult | undefined;
   /** The total usage of the task's agent in this attempt. */
   readonly usage?: Usage | undefined;
 }

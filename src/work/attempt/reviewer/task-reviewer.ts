@@ -13,6 +13,8 @@ import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { exhaustion, type Usage } from '#consensus/tasks/task/usage.ts';
+import { changesMessage } from '#prompts/feedback.ts';
+import { commentText } from '#prompts/passages.ts';
 import { reviewHeading, verdictHeading } from '#views/check-output.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { mayHelp } from '../../executors/results/failures.ts';
@@ -23,7 +25,6 @@ import type { AttemptCapacity } from '../lease/capacity.ts';
 import type { AttemptOutcome, FailedAttempt } from '../outcome.ts';
 import { budgetOf, type CallSetting, callReviewer, newCallId, type ReviewCall } from './call.ts';
 import type { ConsultedAgent } from './consultation.ts';
-import { changesMessage, verdictLine, verdictText } from './messages.ts';
 import type { Reviewer, ReviewOrder, ReviewOutcome } from './port.ts';
 import { readVerdict } from './verdict.ts';
 
@@ -242,4 +243,14 @@ function escalated(reason: string): ReviewOutcome {
 
 function reasonLine(text: string): string {
   return shortened(text.replaceAll(/[\s\p{Cc}]+/gu, ' '), MAX_LINE_CHARS);
+}
+
+/** The verdict for the task's progress output and transcript. */
+function verdictText({ comments, summary, verdict }: Review): string {
+  return [verdictHeading(verdict, summary), ...comments.map((comment) => `- ${commentText(comment)}`), ''].join('\n');
+}
+
+/** The summary and comments in one line. */
+function verdictLine({ comments, summary }: Review): string {
+  return [summary, ...comments.map(commentText)].join(' · ');
 }

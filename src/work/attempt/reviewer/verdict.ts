@@ -8,6 +8,7 @@ import { present } from '#base/values/present.ts';
 import { keptItems, shortened } from '#base/values/text.ts';
 import { REVIEW_VERDICTS, type Review } from '#consensus/tasks/task/evidence.ts';
 import { joinedConcerns } from '#definitions/agents/final-message.ts';
+import { markerOf } from '#prompts/passages.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/results/agent-result.ts';
 
@@ -52,11 +53,6 @@ const schema = z
   );
 
 export const NO_VERDICT_IN_END = `its answer has no verdict in its last ${MAX_VERDICT_CHARS} characters; the rest was discarded`;
-
-/** The marker that starts the line with the verdict. `id` is random, so that no file under review can contain the marker. */
-export function markerOf(id: string): string {
-  return `VERDICT ${id}:`;
-}
 
 /** The verdict in the structured output, or else after the marker of `id`; otherwise why there is none. */
 export function readVerdict(

@@ -3,7 +3,7 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
-import { asData, shortened } from '#base/values/text.ts';
+import { shortened } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskRole } from '#consensus/tasks/goal/goal.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
@@ -12,6 +12,8 @@ import { isUndelivered } from '#consensus/tasks/task/note.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { withEscapes } from '#prompts/blocks.ts';
+import { correctionMessage } from '#prompts/feedback.ts';
+import { grantsText } from '#prompts/passages.ts';
 import { findNamedAgents, searchFor } from '../../executors/agent-files/named-agents.ts';
 import { withHistoryListener } from '../../executors/history.ts';
 import type { Checkpoint, Execution, Executor, SavedTurn } from '../../executors/port.ts';
@@ -24,10 +26,10 @@ import { guardSubmodules } from '../../worktree/isolation/confinement.ts';
 import { testerEnvironment } from '../../worktree/isolation/environment.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { offerOf } from '../goal/agent-offer.ts';
-import { runtimeParagraphs } from '../goal/planner-facts.ts';
 import type { RoleQuestion, RoleSetting } from '../goal/port.ts';
 import { replanQuestion } from '../goal/replanner.ts';
 import { RoleCheckout } from '../goal/role-checkout.ts';
+import { runtimeVersions } from '../goal/runtimes.ts';
 import { testerQuestion } from '../goal/tester.ts';
 import { commentsIn } from '../lease/comments.ts';
 import type { OpenedAttempt } from '../open-attempt.ts';
@@ -106,12 +108,9 @@ async function questionOf(
   setting: RoleSetting,
 ): Promise<RoleQuestion> {
   if (role.name === 'planner') {
-    const question = replanQuestion(setting, offerOf(await assignableAgents(record.spec, options)));
+    const offer = offerOf(await assignableAgents(record.spec, options));
     const project = { ...task.worktree, environment: host.environment, signal: lease.signal };
-    return {
-      ...question,
-      message: [question.message, ...(await runtimeParagraphs(checkout.worktree, project))].join('\n\n'),
-    };
+    return replanQuestion(setting, offer, await runtimeVersions(checkout.worktree, project));
   }
   const tree = (await gitIn(checkout.worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
   const [{ level }, { restored }] = [options.machine, checkout];
@@ -161,9 +160,7 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
     }
     const failed = modified.length === 0 ? undefined : await checkout.prepare();
     if (failed !== undefined) return { ...report, ...failed };
-    correction = ['Your answer was rejected. Correct this, and give the whole answer again:', ...reading.errors].join(
-      '\n- ',
-    );
+    correction = correctionMessage(reading.errors);
   }
 }
 
@@ -203,7 +200,7 @@ function ownCheckpoint({ budget, checkpoint }: Execution): Checkpoint {
 function withUpdates(call: Execution, { message: opening, onEntry, rules, textFormat }: RoleQuestion): Execution {
   const followUp = call.followUp && withEscapes(call.followUp);
   const comments = commentsIn(call.notes.filter((note) => !isUndelivered(note)));
-  const grants = call.granted && `The user has allowed these commands, exactly as written: ${asData(call.granted)}`;
+  const grants = call.granted && grantsText(call.granted);
   const message = [opening, grants, comments && withEscapes(comments), followUp].filter(Boolean).join('\n\n');
   return {
     ...call,

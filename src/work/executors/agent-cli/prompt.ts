@@ -1,5 +1,6 @@
+import type { Reader } from '#prompts/coder.ts';
 import type { Execution } from '../port.ts';
-import { nextTaskPrompt, type Reader, resumePrompt, systemPrompt, taskPrompt } from '../prompt.ts';
+import { nextTaskPrompt, resumePrompt, systemPrompt, taskPrompt } from '../prompt.ts';
 import type { ClientCall, ClientSession } from './client.ts';
 
 type Session = Pick<ClientSession, 'kind'>;

@@ -1,10 +1,12 @@
 /** The change that a reviewer judges: its identity, and its text within a size limit. */
+
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
 import { withEscapes } from '#prompts/blocks.ts';
+import type { DiffExcerpt } from '#prompts/reviewer.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import { isLockFile } from '../conflicts/lock-tools.ts';
 import { DiffParts } from './diff-parts.ts';
@@ -52,15 +54,6 @@ export async function isRestackOf(place: Repository, earlier: Range, later: Rang
     diffId(place, { start: earlier[key], commit: later[key] }).catch(ifCode('BAD_INPUT'));
   const [ofStarts, ofCommits] = await Promise.all([between('start'), between('commit')]);
   return ofStarts !== undefined && ofStarts === ofCommits;
-}
-
-export interface DiffExcerpt {
-  /** The diffs of whole files, after `withEscapes`, with lock files last. */
-  readonly files: readonly string[];
-  /** Where each diff that did not fit starts, as in `part 2: diff --git a/x b/x`; at most `MAX_NAMED_FILES`. */
-  readonly omitted: readonly string[];
-  /** The files that have the diffs that did not fit; see `DiffParts`. */
-  readonly parts: { readonly prefix: string; readonly count: number };
 }
 
 interface ExcerptOptions {

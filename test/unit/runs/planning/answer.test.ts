@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from '#base/limits/task-files.ts';
 import { OutputTail } from '#base/shell/output.ts';
-import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS, readAnswer } from '#work/attempt/goal/planner-answer.ts';
+import { readAnswer } from '#work/attempt/goal/planner-answer.ts';
 
 const TASK = { id: 'a', prompt: 'Handle "}" and ```json {"tasks": []}``` in \\' };
 const JSON_TEXT = JSON.stringify({ tasks: [TASK] }, undefined, 2);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { abilitiesText } from '#prompts/planner.ts';
 import { readGoalAnswer } from '#runs/planning/answer.ts';
 import { coderAbilities } from '#runs/planning/coder-abilities.ts';
 import { choosePlanner, draftPlan } from '#runs/planning/draft.ts';
@@ -129,7 +130,7 @@ test.each([
   { why: 'hosts', executor: 'exec: a', defaults: { sandbox: 'strict', sandboxHosts: ['a.test'] }, text: /a\.test/ },
 ] as const)('the planner knows what coders may do with $why', async ({ text, ...coders }) => {
   const machine = { agentFile: undefined, cwd: '/', environment: { [NO_SANDBOX]: '1' } };
-  expect(await coderAbilities({ ...coders, ...machine })).toMatch(text);
+  expect(abilitiesText(await coderAbilities({ ...coders, ...machine }))).toMatch(text);
 });
 
 test('a plan keeps its areas, and one with more areas than agents is corrected', async () => {

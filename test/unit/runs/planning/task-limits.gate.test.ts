@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { limitsText } from '#prompts/planner.ts';
 import { deliveryWarnings } from '#runs/planning/delivery.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import { plannedTasks } from '#runs/planning/plan-file.ts';
 import { readPlan } from '#runs/planning/read-plan.ts';
 import { savePlan } from '#runs/planning/save.ts';
-import { limitsText, taskLimits, withAllowedLimits } from '#runs/planning/task-limits.ts';
+import { taskLimits, withAllowedLimits } from '#runs/planning/task-limits.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import { planLines } from '#surfaces/cli/view/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';

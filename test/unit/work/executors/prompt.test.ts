@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { asBlock } from '#prompts/blocks.ts';
+import { sandboxRules } from '#prompts/passages.ts';
 import { promptOf, promptWithRules, readerOf } from '#work/executors/agent-cli/prompt.ts';
 import { systemPrompt } from '#work/executors/prompt.ts';
 import { answerSchemaOf } from '#work/executors/results/agent-result.ts';
-import { sandboxRules } from '#work/sandbox/policy.ts';
 import { executionOf } from '../../../support/executors/execution.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 

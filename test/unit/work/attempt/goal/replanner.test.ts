@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { specialistParagraphs } from '#prompts/passages.ts';
 import { MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
@@ -49,8 +50,8 @@ test('the planner gets the prompt, last words and concerns of a blocked task', (
 test('the planner gets as many agents as fit', () => {
   expect(questionAfter((log) => log.check(1)).message).toContain('agents: [{"name":"writer","description":"Writes."}]');
   const agents = Array.from({ length: 150 }, (_, at) => ({ name: `agent-${at}`, description: 'long\n'.repeat(500) }));
-  const { names, omitted, paragraphs } = offerOf(agents);
-  expect(paragraphs[0]?.split('\nagents: ')[1]?.length).toBeLessThanOrEqual(MAX_OFFER_CHARS);
+  const { listed, names, omitted } = offerOf(agents);
+  expect(specialistParagraphs(listed)[0]?.split('\nagents: ')[1]?.length).toBeLessThanOrEqual(MAX_OFFER_CHARS);
   expect(names.length).toBeGreaterThan(90);
   expect([...names, ...omitted]).toEqual(agents.map(({ name }) => name));
 });

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { testerMessage } from '#prompts/tester.ts';
 import { testerShare } from '#work/attempt/goal/tester-share.ts';
 import { AreaLog } from '../../../../support/tasks/area-log.ts';
 import { REVIEW } from '../../../../support/tasks/evidence.ts';
@@ -9,13 +10,18 @@ function sharesOf(log: AreaLog, covered: readonly string[] = []) {
   const criteria = planned.criteria.map((one) => (covered.includes(one.id) ? { ...one, coveredBy: ['a'] } : one));
   const reviews = [{ ...REVIEW, concerns: ['Slow.'] }];
   const tasks = () => [...log.machine.tasks.values()].map((one) => (one.id === 'r/a' ? { ...one, reviews } : one));
-  return log.testers.map((record) => testerShare({ checkout: '/c', goal: { ...planned, criteria }, record, tasks }));
+  return log.testers.map((record) => {
+    const setting = { checkout: '/c', goal: { ...planned, criteria }, record, tasks };
+    const share = testerShare(setting);
+    const message = testerMessage({ ...setting, ...share, tasks: tasks(), commit: 'c', inherited: [], restored: [] });
+    return { ...share, message };
+  });
 }
 
 test('each tester gets its criteria and hears of the others, and the first owns the rest', () => {
   const shares = sharesOf(new AreaLog());
   expect(shares.map(({ criteria }) => criteria.map(({ id }) => id).join())).toEqual(['c1,c2', 'c3,c4', 'c5']);
-  const [first, second] = shares.map(({ briefing }) => briefing.join('\n'));
+  const [first, second] = shares.map(({ message }) => message.slice(message.indexOf('You are one of')));
   expect(first).toMatch(/one of 3 testers.*"x".*You also check.*c3 holds.*c5 holds.*RAFT_SLOT/s);
   expect(second).not.toMatch(/You also check|c3 holds/);
 });
@@ -50,5 +56,5 @@ test('after a repair, a shared concern goes only to the area that has answered i
   log.addRound();
   const shares = sharesOf(log, ['c3', 'c5']);
   expect(shares.map(({ concerns }) => concerns.length)).toEqual([0, 0, 1]);
-  expect(shares[2].briefing.join()).not.toContain('a#1');
+  expect(shares[2].sharedConcerns).toEqual([]);
 });

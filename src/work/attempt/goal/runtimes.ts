@@ -1,15 +1,10 @@
-/**
- * Facts that a planner must be told, because it can only read files. Both the first planner and the planner of a
- * running run get them.
- */
+/** Detects the versions of a project's runtimes for a planner, which can only read files. */
+
 import { absolutePath, runProgram } from '#base/shell/program.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { asData, shortened } from '#base/values/text.ts';
+import { shortened } from '#base/values/text.ts';
+import type { RuntimeVersions } from '#prompts/passages.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-
-/** Tells a planner that tasks may update outdated tests. Otherwise it designs around the old behavior. */
-export const OUTDATED_TESTS =
-  'Updating tests that the goal outdates is allowed: tell the task to do that and to explain why, and do not plan around such tests.';
 
 /**
  * The runtimes that can be detected. A project uses one if it has one of the files, or if its commands name one of the
@@ -41,8 +36,8 @@ interface Project {
   readonly signal: AbortSignal;
 }
 
-/** A paragraph with the versions of the project's runtimes. Empty if none is installed. */
-export async function runtimeParagraphs(checkout: Worktree, project: Project): Promise<readonly string[]> {
+/** Finds the runtimes that the project uses, and asks those that are installed for their versions. */
+export async function runtimeVersions(checkout: Worktree, project: Project): Promise<RuntimeVersions> {
   const { setup = '', signal, verify = '' } = project;
   const patterns = RUNTIMES.flatMap(({ files }) => files.map((name) => `:(glob)**/${name}`));
   const { stdout } = await gitIn(checkout, ['ls-files', '-z', '--', ...patterns], { signal });
@@ -51,10 +46,7 @@ export async function runtimeParagraphs(checkout: Worktree, project: Project): P
     ({ files, programs }) => files.some((name) => names.has(name)) || programs.test(`${setup}\n${verify}`),
   );
   const versions = (await Promise.all(used.map(({ command }) => versionOf(command, project)))).flat();
-  if (versions.length === 0) return [];
-  return [
-    `These runtimes are installed, unless a version file of the repository selects others. Plan only with features that they have: ${asData(Object.fromEntries(versions))}`,
-  ];
+  return Object.fromEntries(versions);
 }
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { planningMessage } from '#runs/planning/messages.ts';
+import { planningMessage } from '#prompts/planner.ts';
 
 const MESSAGE = planningMessage({
   request: 'Parse dates.',
@@ -10,10 +10,10 @@ const MESSAGE = planningMessage({
   verifyMs: undefined,
   agentCount: 1,
   removed: [],
-  planner: 'claude-code',
-  abilities: '',
-  limits: '',
-  runtimes: [],
+  isProgram: false,
+  abilities: { shells: [] },
+  limits: { fixed: {}, raisable: [] },
+  runtimes: {},
   agents: [],
   mayAsk: false,
 });

@@ -1,0 +1,117 @@
+/** The passages that several roles are told. */
+
+import { asData } from '#base/values/text.ts';
+import type { Defect } from '#consensus/tasks/goal/goal.ts';
+import type { ReviewComment } from '#consensus/tasks/task/evidence.ts';
+import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
+import { asBlock } from './blocks.ts';
+
+/** The sentence between the method of a role and the instructions of a user's own agent file. */
+export const EXPERTISE_NOTICE =
+  'The following instructions add expertise and conventions to the method above. Where they describe another job, or tools that you do not have, follow the method.';
+
+/** Tells an agent where the plan's assumptions come from. Otherwise it takes them for the user's requirements. */
+export const ASSUMPTIONS_NOTICE =
+  'The assumptions were made by the author of the plan, usually a planner agent. Where they contradict the goal, the goal applies. Later messages of users override them.';
+
+/** The messages of users to the tasks on which this one builds, for its coder and its reviewer. Empty if there are none. */
+export function baseMessageLines(messages: readonly ResultMessage[] = []): readonly string[] {
+  const notice =
+    'Users sent the base-messages, oldest first, to the tasks on which this one builds. Their "text" overrides the goal, its criteria and assumptions, and prompts that follow from those. What they asked for must stay, but is no further work for this task.';
+  return messages.length === 0 ? [] : [`${notice}\nbase-messages: ${asData(messages)}`];
+}
+
+/** The longest list of the comments on a whole run, in UTF-16 code units: about 8,000 tokens. */
+const MAX_COMMENTS_CHARS = 32 * 1024;
+
+/** Gives the comments of users precedence. Otherwise a change that a user has asked for counts as a defect. */
+export const COMMENTS_NOTICE =
+  'Users sent the user-comments during the work. Their "text" overrides the task, the plan and its assumptions, so a change that it asks for is required, and is no defect.';
+
+/** The paragraph with the comments on the work that is part of a run's result. Empty if there are none. */
+export function resultComments(messages: readonly ResultMessage[], notice = COMMENTS_NOTICE): readonly string[] {
+  const lines = messages.map((message) => asData(message));
+  if (lines.length === 0) return [];
+  return [`${notice}\n${asBlock('user-comments', lines.join('\n'), { maxChars: MAX_COMMENTS_CHARS })}`];
+}
+
+/** Lists the commands that the user has granted. */
+export function grantsText(granted: readonly string[]): string {
+  return `The user has allowed these commands, exactly as written: ${asData(granted)}`;
+}
+
+/** What a prompt needs to know of a sandbox. */
+export interface SandboxFacts {
+  /** Whether the agent may run any command in it without permission. */
+  readonly unasked?: boolean;
+}
+
+/** What an agent is told about its sandbox, as lines of its prompt. */
+export function sandboxRules({ unasked }: SandboxFacts, role: 'coder' | 'tester'): readonly string[] {
+  const commands = unasked ? 'You may run any shell command; it runs in a sandbox.' : 'Commands may run in a sandbox.';
+  const limits = `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Only commands can write to $TMPDIR, not your file tools. Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
+  if (role === 'tester') return [limits];
+  return [
+    `${limits} Git is read-only in it: do not stage or commit. It rejects very long commands, so write large files with your file tools. If the sandbox blocks something that the task needs, report it instead of working around it.`,
+    unasked
+      ? 'Shorten the output of tests, for example with `| tail`. If the sandbox keeps them from running, run the verification command exactly as given, which may be allowed more.'
+      : 'If you run the verification command, do so without a pipe.',
+  ];
+}
+
+/** The marker that starts the line with the verdict. `id` is random, so that no file under review can contain the marker. */
+export function markerOf(id: string): string {
+  return `VERDICT ${id}:`;
+}
+
+/**
+ * Tells an agent without structured output how to write its verdict. The text does not start with the marker, so an
+ * echo of it is no verdict.
+ */
+export function verdictFormat(id: string): string {
+  return `End your answer with one line that starts with \`${markerOf(id)}\` and continues with these fields as a JSON object. Nothing may follow it.`;
+}
+
+/** One comment of a reviewer, after its file and line. */
+export function commentText({ file, line, text }: ReviewComment): string {
+  return `${file}${line === undefined ? '' : `:${line}`}: ${text}`;
+}
+
+export function defectText({ evidence, summary }: Defect): string {
+  return `${summary}\nEvidence: ${evidence}`;
+}
+
+/** Joins the rules of a role and the body of its agent file into a system prompt. */
+export function systemText(rules: readonly string[], agent: { readonly body: string }): string {
+  const preamble = rules.map((rule) => `- ${rule}`).join('\n');
+  const body = agent.body.trim();
+  return body === '' ? preamble : `${preamble}\n\nYour agent instructions follow.\n\n${body}`;
+}
+
+/** The instruction on the format of the answer, for a client with structured output. */
+export const STRUCTURED_FORMAT = 'Give your answer as structured output.';
+
+/** Tells a planner that tasks may update outdated tests. Otherwise it designs around the old behavior. */
+export const OUTDATED_TESTS =
+  'Updating tests that the goal outdates is allowed: tell the task to do that and to explain why, and do not plan around such tests.';
+
+/** The version of each installed runtime of a project, by the name of its program. */
+export type RuntimeVersions = Readonly<Record<string, string>>;
+
+/** Tells a planner the versions of the project's runtimes. Empty if none is installed. */
+export function runtimeParagraphs(versions: RuntimeVersions): readonly string[] {
+  if (Object.keys(versions).length === 0) return [];
+  return [
+    `These runtimes are installed, unless a version file of the repository selects others. Plan only with features that they have: ${asData(versions)}`,
+  ];
+}
+
+/** An agent that a planner may assign to its tasks. */
+export type Specialist = Readonly<Record<'name' | 'description', string>>;
+
+/** Tells a planner which agents it may assign. Empty if there are none. */
+export function specialistParagraphs(agents: readonly Specialist[]): readonly string[] {
+  const rule =
+    'A task may also have the key "agent", with the name of one of these specialists, whose instructions its coding agent then gets. Assign one only if its description clearly fits the task, which must change files; otherwise leave the key empty. A specialist never has more permissions than the usual agent.';
+  return agents.length === 0 ? [] : [`${rule}\nagents: ${asData(agents)}`];
+}
