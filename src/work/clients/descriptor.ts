@@ -23,6 +23,16 @@ export interface ExecutorDescriptor {
   readonly confinesCommands?: true;
   /** Set if the executor loads no settings files from a repository. */
   readonly ignoresSettings?: true;
+  /** The executor's rules for reading paths that `readRestrictions` does not evaluate. `unknown` if they cannot be found. */
+  readonly pathRules?: PathRules | 'unknown';
+}
+
+/** The settings in which a client may have rules for reading paths. */
+interface PathRules {
+  /** Matches the text of a file or variable that has such a rule, or names a further file with rules. */
+  readonly pattern: RegExp;
+  /** The settings files. A relative path is in the project, and a name may start with `*`. */
+  files(user: Environment, home: string): readonly string[];
 }
 
 /** A coding agent that runs as a program: how to find and start it. */

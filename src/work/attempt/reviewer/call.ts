@@ -103,8 +103,9 @@ async function writeMaterial(
   const excerpt = { maxChars: MAX_REVISION_CHARS, prefix: `${name}-revision` };
   const revision = earlier && (await readRevision(place, { earlier, later: order, ...excerpt }));
   const rules = { agentFiles: [agent.definition.source.path], cwd: join(place.repository, spec.directory ?? '') };
+  const reader = { ...rules, environment, executor: agent.executor.name };
   // A program can run git, and one that searches the checkout would take the copies for the task's work.
-  const hasCopies = !isProgram && (await copyEarlierFiles(place, order, { ...rules, environment, folder })) > 0;
+  const hasCopies = !isProgram && (await copyEarlierFiles(place, order, { ...reader, folder })) > 0;
   return { copies: hasCopies ? folder : undefined, diff, isProgram, revision };
 }
 

@@ -3,6 +3,7 @@
 import { dirname, join } from 'node:path';
 import { ifBadInput } from '#base/errors/errors.ts';
 import { mkdir, writeFile } from '#base/shell/files.ts';
+import { mayHavePathRules } from '../../executors/agent-cli/path-rules.ts';
 import { readBlobHeads } from '../../git/blobs.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import type { Git } from '../../git/temporary-index.ts';
@@ -16,16 +17,17 @@ const MAX_FILE_BYTES = 1024 * 1024;
 /**
  * Copies the text files that a change modifies, moves or deletes to `folder`, as they were before, and returns their
  * number. It leaves out files that configure a client, and those that the user keeps from models, because a rule for a
- * path would not cover its copy.
+ * path would not cover its copy. It copies nothing if the reviewer's `executor` may have further such rules.
  */
 export async function copyEarlierFiles(
   place: RunPlace,
   { commit, start }: Range,
-  { folder, ...rules }: ReadRuleSources & { readonly folder: string },
+  { executor, folder, ...rules }: ReadRuleSources & Readonly<Record<'executor' | 'folder', string>>,
 ): Promise<number> {
   const whyDenied = await readRestrictions(place.repository, rules).catch(ifBadInput);
+  const hasOtherRules = await mayHavePathRules(executor, rules).catch(ifBadInput);
   // Rules that cannot be read might deny any file.
-  if (whyDenied === undefined) return 0;
+  if (whyDenied === undefined || hasOtherRules !== false) return 0;
   const git: Git = (args, run) => gitAt(place, args, run);
   const { stdout } = await git(['diff-tree', '-r', '-z', '--no-renames', start, commit, '--']);
   const files = [...stdout.matchAll(/:(\d+) \d+ (\w+) \w+ \w\0([^\0]+)\0/g)]
@@ -42,5 +44,7 @@ export async function copyEarlierFiles(
     await writeFile(join(folder, path), text);
     count += 1;
   }
+  // Clients search with ripgrep, which would list the earlier code beside the new.
+  if (count > 0) await writeFile(join(folder, '.rgignore'), '*\n');
   return count;
 }

@@ -37,6 +37,10 @@ export const CODEX: ClientDescriptor = {
       keys: ['project_doc_fallback_filenames', 'model_instructions_file'],
     },
   },
+  pathRules: {
+    pattern: /\bpermissions\b/,
+    files: (user, home) => ['.codex', directoryOf(user, home), '/etc/codex'].map((one) => join(one, '*.toml')),
+  },
   statePaths: (user, home) => [directoryOf(user, home)],
   credentials: (user) => user.under('CODEX_HOME', '.codex', 'auth.json', ...CODEX_LOGINS),
   namespace: /^(CODEX|OPENAI)_/,

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { AND_RESTART } from '#base/errors/reasons.ts';
 import { anyOf } from '#base/shell/tool-variables.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
@@ -19,6 +19,15 @@ export function directoryOf(user: Environment, home: string): string {
   return join(user.GEMINI_CLI_HOME || home, '.gemini');
 }
 
+const SYSTEM = process.platform === 'darwin' ? '/Library/Application Support/GeminiCli' : '/etc/gemini-cli';
+
+/** The administrator's settings files of Gemini CLI. */
+export function systemFilesOf(user: Environment): Readonly<Record<'defaultsPath' | 'systemPath', string>> {
+  const systemPath = user.GEMINI_CLI_SYSTEM_SETTINGS_PATH || join(SYSTEM, 'settings.json');
+  const defaultsPath = user.GEMINI_CLI_SYSTEM_DEFAULTS_PATH || join(dirname(systemPath), 'system-defaults.json');
+  return { defaultsPath, systemPath };
+}
+
 /** Google's Gemini CLI. Source: https://geminicli.com/docs/cli/session-management */
 export const GEMINI: ClientDescriptor = {
   name: 'gemini',
@@ -37,6 +46,13 @@ export const GEMINI: ClientDescriptor = {
     instructions: ['GEMINI.md'],
     instructionSettings: { paths: ['.gemini/settings.json'], keys: ['"fileName"'] },
     ignore: ['.geminiignore'],
+  },
+  pathRules: {
+    pattern: /argsPattern|policyPaths|customIgnoreFilePaths/i,
+    files: (user, home) =>
+      ['.gemini', directoryOf(user, home), join(directoryOf(user, home), 'extensions/*'), SYSTEM]
+        .flatMap((one) => [join(one, 'settings.json'), join(one, 'policies/*.toml')])
+        .concat(Object.values(systemFilesOf(user))),
   },
   statePaths: (user, home) => [directoryOf(user, home)],
   credentials: (user) => user.under('GEMINI_CLI_HOME', '', ...GEMINI_LOGINS.map((name) => `.gemini/${name}`)),

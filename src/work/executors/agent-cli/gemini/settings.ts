@@ -15,6 +15,7 @@ import {
   strings,
   table,
 } from '../settings-files.ts';
+import { systemFilesOf } from './descriptor.ts';
 
 /** A `[[rule]]` of a policy file. */
 export type PolicyRule = Readonly<Record<string, unknown>>;
@@ -67,8 +68,6 @@ const readLayer = async (path: string): Promise<Layer> => settingsSchema.parse(a
 /** A line of an ignore file that is neither a comment nor an exception. */
 const IGNORE_PATTERN = /^[ \t]*[^\s#!].*/gm;
 
-const SYSTEM = process.platform === 'darwin' ? '/Library/Application Support/GeminiCli' : '/etc/gemini-cli';
-
 /**
  * Reads the settings of the system, the user, the project and the extensions. `environment` is the client's,
  * `processEnv` that of this process. Source: https://geminicli.com/docs/reference/configuration
@@ -81,8 +80,7 @@ export async function readGeminiSettings(
   { environment, processEnv }: { readonly environment: Environment; readonly processEnv: Environment },
 ): Promise<GeminiSettings> {
   const home = environment.GEMINI_CLI_HOME || homeOf(environment);
-  const systemPath = environment.GEMINI_CLI_SYSTEM_SETTINGS_PATH || join(SYSTEM, 'settings.json');
-  const defaultsPath = environment.GEMINI_CLI_SYSTEM_DEFAULTS_PATH || join(dirname(systemPath), 'system-defaults.json');
+  const { defaultsPath, systemPath } = systemFilesOf(environment);
   // The layers are ordered with the highest precedence first.
   const own = await Promise.all([systemPath, join(home, '.gemini/settings.json'), defaultsPath].map(readLayer));
   const directories = await projectDirectories(cwd);

@@ -6,6 +6,7 @@ import type { ClientDescriptor } from '../../../clients/descriptor.ts';
 import { allExcept, COMMON, SECRET } from '../../../clients/variables.ts';
 
 const SETTINGS = ['opencode.json', 'opencode.jsonc'];
+const SYSTEM = process.platform === 'darwin' ? '/Library/Application Support/opencode' : '/etc/opencode';
 
 /** The user's directories of OpenCode. */
 export function directoriesOf(
@@ -42,6 +43,15 @@ export const OPENCODE: ClientDescriptor = {
     restrictingKeys: ['agent', 'default_agent', 'model', 'permission', 'tools'],
     passive: ['agent', 'agents'],
     instructionSettings: { paths: SETTINGS, keys: ['"instructions"'] },
+  },
+  pathRules: {
+    // The permission `read`, or a wildcard, has a table of paths as its value, in JSON or YAML.
+    pattern: /(?:\bread|[*?])["']?\s*:\s*(?:[{/#]|$)/m,
+    files: (user, home) =>
+      ['.opencode', join(home, '.opencode'), directoriesOf(user, home).config, SYSTEM]
+        .concat(user.OPENCODE_CONFIG_DIR || [])
+        .flatMap((one) => [...SETTINGS, 'config.json', 'agent/*.md', 'agents/*.md'].map((name) => join(one, name)))
+        .concat(SETTINGS, user.OPENCODE_CONFIG || []),
   },
   statePaths: (user, home) => Object.values(directoriesOf(user, home)),
   credentials: (user) => user.data('opencode/auth.json', 'opencode/mcp-auth.json'),

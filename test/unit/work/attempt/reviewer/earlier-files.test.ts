@@ -22,7 +22,11 @@ test('copies changed, moved and deleted text files, and no link, binary, client 
   });
   const folder = join(home, 'before');
   const rules = { agentFiles: [join(top, 'agent.md')], cwd: top, environment: { HOME: home } };
-  expect(await copyEarlierFiles(place, { start, commit }, { ...rules, folder })).toBe(4);
-  expect(readdirSync(folder, { recursive: true }).toSorted()).toEqual(['src', ...Object.keys(texts)].toSorted());
+  const copyFor = (executor: string) => copyEarlierFiles(place, { start, commit }, { ...rules, executor, folder });
+  write(home, { '.codex/config.toml/unreadable': '' });
+  expect([await copyFor('acp: agent'), await copyFor('codex'), await copyFor('claude-code')]).toEqual([0, 0, 4]);
+  expect(readdirSync(folder, { recursive: true }).toSorted()).toEqual(
+    ['.rgignore', 'src', ...Object.keys(texts)].toSorted(),
+  );
   for (const [path, text] of Object.entries(texts)) expect(read(join(folder, path))).toBe(text);
 });
