@@ -39,7 +39,7 @@ import { chooseAgent } from '../reviewer/choice.ts';
 import { type ConsultedAgent, consultationOf } from '../reviewer/consultation.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptOptions } from './attempt-options.ts';
-import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
+import { type AttemptSandbox, hasOwnLoopback, openSandbox } from './attempt-sandbox.ts';
 import type { LocalLease } from './local-lease.ts';
 import { whyNotConfined } from './strict-attempt.ts';
 import { prepareInTurn } from './tester-turns.ts';
@@ -89,7 +89,8 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
   let sandbox: AttemptSandbox | undefined;
   try {
     const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
-    const failed = await prepareInTurn(checkout, { ...attempt, tasks });
+    const isIsolated = await hasOwnLoopback({ ...options, ...agent }, record.spec);
+    const failed = await prepareInTurn(checkout, { ...attempt, commit, isIsolated, tasks });
     if (failed !== undefined) return failed;
     sandbox = await openSandbox({ ...options, ...agent }, record.spec, path);
     const conversation = { ...attempt, agent, checkout, commit, sandbox: sandbox?.policy };
