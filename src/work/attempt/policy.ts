@@ -3,6 +3,7 @@
 import type { Millis } from '#base/values/ids.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import { UNCHECKED_WORK } from '#prompts/feedback.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
 import { type CheckFailure, type CompletedAttempt, type FailedAttempt, parked } from './outcome.ts';
 
@@ -56,14 +57,12 @@ export function isConclusive({ code, rejection }: RetryVerdict, head: string): b
 
 /** The verdict on work that must pass the gate again. It reaches an agent only if an attempt has ended meanwhile. */
 export function uncheckedVerdict(rejection: Rejection, work: WorktreeResult): RetryVerdict {
-  const message =
-    'The previous attempt ended before the work in this worktree was merged, and that work may be incomplete or fail tests. Finish it, including any earlier feedback, and report your result.';
   return {
     kind: 'retry',
     about: 'combination',
     code: rejection.code,
     reason: rejection.reason,
-    message,
+    message: UNCHECKED_WORK,
     rejection,
     work,
   };

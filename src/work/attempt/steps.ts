@@ -7,9 +7,9 @@ import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-c
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { AgentResult, Checks, Hold, Review } from '#consensus/tasks/task/evidence.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import type { Conflict } from '#prompts/feedback.ts';
 import type { ExecutionResult, HeldPaths } from '../executors/port.ts';
 import type { MergeVerdict } from '../merge-queue/merger.ts';
-import type { Conflict } from '../worktree/commit/catch-up.ts';
 import type { CommitOutcome } from '../worktree/commit/commit.ts';
 import type { LockFailure } from '../worktree/conflicts/lock-files.ts';
 import type { FinalVerdict, RetryVerdict, RoundVerdict } from './policy.ts';

@@ -1,13 +1,20 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { appendFileSync } from '#base/shell/files.ts';
-import { DATA_NOTICE } from '#base/values/text.ts';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { releaseLeases } from '#runs/act/leases.ts';
 import { forgetSession, listSubagents, noteSeen, readSeen, type Subagent } from '#swarm/data-dir/claude-session.ts';
 import { runFolders } from '#swarm/data-dir/discovery.ts';
 import { hasLostHost, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import { interruptionLine } from '#views/interruption.ts';
-import { changesLine, coordinatorLine, countsLine, heldLine, readyLine, reservedLine } from '../context-text.ts';
+import {
+  changesLine,
+  coordinatorLine,
+  countsLine,
+  DATA_NOTICE,
+  heldLine,
+  readyLine,
+  reservedLine,
+} from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, textOf } from '../hook-format.ts';
 import type { LinkTimeout, NodeLink } from '../node-link.ts';
 import { allNames, briefFor, ownNames, READ_TIMEOUT, type Session } from '../session.ts';

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
-import { asData, DATA_NOTICE } from '#base/values/text.ts';
+import { asData } from '#base/values/text.ts';
 import { releaseLeases } from '#runs/act/leases.ts';
 import {
   beginSubagent,
@@ -22,7 +22,7 @@ import {
 } from '#swarm/data-dir/claude-session.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { fileWithHooks } from '../agent-file.ts';
-import { coordinatorLine, heldLine, readyLine, reservedLine } from '../context-text.ts';
+import { coordinatorLine, DATA_NOTICE, heldLine, readyLine, reservedLine } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, teamOf, textOf } from '../hook-format.ts';
 import type { NodeLink } from '../node-link.ts';
 import { briefFor, namesOf, ownNames, READ_TIMEOUT, type Session } from '../session.ts';

@@ -4,13 +4,11 @@ import { invariant } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
-import { withMarkers } from '#definitions/agents/report-requests.ts';
-import { withEscapes } from '#prompts/blocks.ts';
+import { CLAIM_TEXTS, joinedMessage, withMarkers } from '#prompts/feedback.ts';
 import { commitOf } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import { watchClaim } from '../../worktree/shared-state/guard.ts';
 import { readFacts } from '../delivery/facts.ts';
-import { joinedMessage } from '../delivery/worktree-feedback.ts';
 import { setUpWorktree } from '../delivery/worktree-setup.ts';
 import { endSetupDaemons, WorktreeSteps } from '../delivery/worktree-steps.ts';
 import { isUnfinished } from '../endings/worktree-ending.ts';
@@ -58,11 +56,9 @@ async function firstFollowUp(
   return joinedMessage(
     followUpOf(task).followUp,
     feedback && withMarkers(feedback),
-    isMissing ? 'A user has approved a commit that exists only on another machine. Do the task again.' : undefined,
-    tip !== undefined && tip === task.pendingReview?.commit
-      ? 'The work in this worktree is finished and waits for its review. Complete the task without changing it.'
-      : undefined,
-    isApproved ? 'A user has approved the commit in this worktree. Complete the task without changing it.' : undefined,
+    isMissing ? CLAIM_TEXTS.approvedElsewhere : undefined,
+    tip !== undefined && tip === task.pendingReview?.commit ? CLAIM_TEXTS.inReview : undefined,
+    isApproved ? CLAIM_TEXTS.approved : undefined,
   );
 }
 
@@ -88,9 +84,9 @@ function requestOf({ cause, message = '' }: AgentStep): Pick<RetryVerdict, 'code
   invariant(cause !== undefined, 'a claimant revises its work only after a verdict');
   if (cause.kind === 'retry') return { code: cause.code, message: withMarkers(message) };
   if (cause.kind === 'failed') {
-    return { code: cause.code, message: `Complete it again later, because ${withEscapes(cause.reason)}` };
+    return { code: cause.code, message: CLAIM_TEXTS.delayed(cause.reason) };
   }
-  return { code: 'NEW_COMMENTS', message: `Address these comments, then complete it again.\n${message}` };
+  return { code: 'NEW_COMMENTS', message: CLAIM_TEXTS.commented(message) };
 }
 
 /** Stores what later processes of this claim need. */

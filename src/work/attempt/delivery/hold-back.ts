@@ -5,8 +5,7 @@ import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { clip, firstItems } from '#base/values/text.ts';
 import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
-import { REPORT } from '#definitions/agents/report-requests.ts';
-import { asBlock, MAX_FEEDBACK_CHARS } from '#prompts/blocks.ts';
+import { heldBackText } from '#prompts/feedback.ts';
 import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';
@@ -28,15 +27,6 @@ interface Screening {
 const MAX_WARNINGS = 3;
 const MAX_LISTED = { message: 40, line: 3 } as const;
 
-const REMEDIES: Readonly<Partial<Record<Finding['rule'], string>>> = {
-  secret:
-    'Delete copies of secret files. Read secrets from the environment, and use placeholders in examples and tests.',
-  size: 'Delete large files, or generate them when they are needed.',
-  link: 'Delete such links, or make them relative links to files of this repository.',
-  gitlink: 'Point a submodule to a commit that its remote has, or add the files without their repository.',
-  list: 'Undo your edits of the list. Its items are marked as done after their work has been verified.',
-};
-
 /** Decides whether `commit`, the tip of the task's branch, may be pushed and submitted. */
 export async function holdBack(attempt: ActiveAttempt, work: Record<'commit' | 'start', string>): Promise<Screening> {
   const { lease, report, signal, spec, task, worktree } = attempt;
@@ -52,7 +42,7 @@ export async function holdBack(attempt: ActiveAttempt, work: Record<'commit' | '
   const subjects = findings.map(({ path = '', rule }) => `${rule} ${path}`);
   if (task.prompt !== undefined && (await isFirstWarning(attempt, subjects))) {
     const onTold = () => recordWarning(attempt, subjects);
-    return { commit, warning: { reason, message: agentText(findings), onTold } };
+    return { commit, warning: { reason, message: heldBackText(findings, findingLines(findings)), onTold } };
   }
   const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${machineName()}.`];
   const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...findingLines(findings)];
@@ -85,18 +75,6 @@ async function isFirstWarning({ worktree }: ActiveAttempt, subjects: readonly st
 async function recordWarning({ worktree }: ActiveAttempt, subjects: readonly string[]): Promise<void> {
   const warnings = (await readRecord(worktree.record))?.warnings ?? [];
   await changeRecord(worktree.record, { warnings: [...warnings, [...new Set(subjects)]] });
-}
-
-function agentText(findings: readonly Finding[]): string {
-  const isInMessage = findings.some(({ path }) => path === undefined);
-  return [
-    'Your changes were not merged, because they contain content that must not enter the repository:',
-    asBlock('findings', findingLines(findings).join('\n'), { maxChars: MAX_FEEDBACK_CHARS }),
-    ...new Set(findings.flatMap(({ rule }) => REMEDIES[rule] ?? [])),
-    ...(isInMessage ? [`${REPORT.newMessage}.`] : []),
-    'You need not rewrite commits: what you remove is also removed from their history. Do not repeat a secret in your answer.',
-    'If the task requires this content, leave it and explain why in your result. A user then decides.',
-  ].join('\n');
 }
 
 function findingLines(findings: readonly Finding[]): readonly string[] {

@@ -3,19 +3,15 @@
 import { ifBadInput } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { REPORT } from '#definitions/agents/report-requests.ts';
-import { asBlock } from '#prompts/blocks.ts';
+import { revertConflictText } from '#prompts/feedback.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { commitOf, gitIn } from '../../git/place.ts';
-import { beginAgain, type Conflict, openConflicts } from '../../worktree/commit/catch-up.ts';
-import { HOW_TO_KEEP } from '../../worktree/conflicts/conflict-text.ts';
+import { beginAgain, openConflicts } from '../../worktree/commit/catch-up.ts';
 import { mergeEncryptedFiles } from '../../worktree/conflicts/filtered-conflicts.ts';
-import { isLockFile } from '../../worktree/conflicts/lock-tools.ts';
 import { ownStart } from '../../worktree/record/task-start.ts';
 import { previewRevert, revertCommit } from '../../worktree/result/revert.ts';
 import { followUpOf } from '../lease/comments.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
-import { conflictLines } from './worktree-feedback.ts';
 
 /** The result of the round, or what the agent must be told; undefined for its prompt alone. */
 type Round = { readonly result: ExecutionResult } | { readonly message: string | undefined };
@@ -106,17 +102,4 @@ export class RevertRounds {
     const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
     return status !== '' || (tip !== undefined && (await ownStart(worktree, tip)) !== tip);
   }
-}
-
-const LOCK_ADVICE = 'Do not edit a lock file: restore it from HEAD, and update it with its package manager.';
-
-function revertConflictText(conflicts: readonly Conflict[], message: string): string {
-  return [
-    'The revert ("theirs") is applied in this worktree, but it conflicts with later work ("ours") in the files below.',
-    "Resolve each conflict so that the reverted task's changes are gone and the later ones are kept, and remove the markers. Do not run git revert, merge, rebase or stash.",
-    ...(conflicts.some(({ file }) => isLockFile(file)) ? [LOCK_ADVICE] : []),
-    HOW_TO_KEEP,
-    `${REPORT.thisMessage}:\n${asBlock('message', message)}`,
-    ...conflictLines(conflicts),
-  ].join('\n');
 }

@@ -11,12 +11,14 @@ import { type AgentResult, APPROVED_WORK_LEVEL } from '#consensus/tasks/task/evi
 import { POST_HOOK_LEVEL } from '#consensus/tasks/task/post-hook.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import type { Conflict } from '#prompts/feedback.ts';
+import { conflictText, joinedMessage, setupText } from '#prompts/feedback.ts';
 import { verifyHeading } from '#views/check-output.ts';
 import { hidesTestOutput } from '../../checks/weakened/find.ts';
 import { gitIn, isMergedInto } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
-import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../../worktree/commit/catch-up.ts';
+import { beginAgain, catchUpWithHead, openConflicts } from '../../worktree/commit/catch-up.ts';
 import { changedPaths, commitTask } from '../../worktree/commit/commit.ts';
 import { setCheckpoint } from '../../worktree/commit/reflog.ts';
 import { type LockFailure, regenerateLockFiles } from '../../worktree/conflicts/lock-files.ts';
@@ -45,7 +47,7 @@ import { forgetLostTests, markAskedAboutLoss, recordLostTests, wasAskedAboutLoss
 import { despiteOutages } from './outages.ts';
 import { headForRevision, requestedFiles } from './overlap.ts';
 import { withArchive } from './worktree-archive.ts';
-import { conflictText, ignoredNote, joinedMessage, setupText } from './worktree-feedback.ts';
+import { ignoredNote } from './worktree-feedback.ts';
 import { setUpWorktree } from './worktree-setup.ts';
 
 /** The steps of an attempt, on a real worktree. `AttemptSteps` documents them. */

@@ -14,12 +14,11 @@ import {
   readFinalMessage,
   unclosedStop,
 } from '#definitions/agents/final-message.ts';
-import { REPORT } from '#definitions/agents/report-requests.ts';
+import { UNDECLARED_CHANGES_TEXT, unverifiedNoChangeText } from '#prompts/feedback.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
-import { outputText } from '../delivery/worktree-feedback.ts';
 import { wordsOf } from './stops.ts';
 
 type Reported = Pick<ExecutionResult, 'output' | 'result'>;
@@ -91,7 +90,7 @@ export async function recordResult(worktree: TaskWorktree, result: AgentResult |
 /** The feedback for an agent that reports "no change" and leaves changes that it never reported as done. */
 export const UNDECLARED_CHANGES: Feedback = {
   reason: 'the agent reported that no change is needed, but left changes in its worktree',
-  message: `You reported that the task requires no changes, but your worktree has changes. If they complete the task, ${REPORT.done}. If the task requires none, undo them. If you cannot complete it, ${REPORT.blocked}, and why.`,
+  message: UNDECLARED_CHANGES_TEXT,
 };
 
 /** The request that verifies a task without changes: on the head, together with the task's base if the head lacks that. */
@@ -114,10 +113,6 @@ export function needsEmptyRequest(
 export function unverifiedNoChange({ output, reason }: Rejection, result: AgentResult | undefined): Feedback {
   return {
     reason: `${shortened(wordsOf(present({ result })), MAX_WORDS_CHARS).replace(/\.$/, '')}; but ${reason}`,
-    message: [
-      'You reported that the task requires no changes, but verification failed in a clean checkout.',
-      `If this failure is part of your task, fix it, or ${REPORT.blocked}, and why. Otherwise ${REPORT.noChanges} again: the task is completed once other tasks have fixed it. Do not delete, skip or weaken tests.`,
-      outputText({ output, reason }),
-    ].join('\n'),
+    message: unverifiedNoChangeText({ output, reason }),
   };
 }

@@ -4,7 +4,7 @@ import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import type { ApprovedWork, Checks, Hold } from '#consensus/tasks/task/evidence.ts';
 import { exemptsPlainRevert, isReviewRequired } from '#consensus/tasks/task/review.ts';
-import { rejectionText } from '../delivery/worktree-feedback.ts';
+import { rejectionText } from '#prompts/feedback.ts';
 import { acceptedKinds, holdOf, holdReason, testsAllowance } from '../endings/holds.ts';
 import { parked } from '../outcome.ts';
 import type { RoundVerdict } from '../policy.ts';

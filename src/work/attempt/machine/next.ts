@@ -5,22 +5,19 @@ import { present } from '#base/values/present.ts';
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
-import { missingProgramIn } from '../../git/hook-programs.ts';
-import type { MergeVerdict } from '../../merge-queue/merger.ts';
-import { firstLine } from '../../merge-queue/output.ts';
-import type { Refusal } from '../../worktree/record/refusal.ts';
 import {
   conflictText,
   joinedMessage,
   lostTestsText,
-  missingProgramReason,
-  noChanges,
-  refusedCommit,
-  rejectionReason,
   rejectionText,
   setupText,
   unchangedText,
-} from '../delivery/worktree-feedback.ts';
+} from '#prompts/feedback.ts';
+import { missingProgramIn } from '../../git/hook-programs.ts';
+import type { MergeVerdict } from '../../merge-queue/merger.ts';
+import { firstLine } from '../../merge-queue/output.ts';
+import type { Refusal } from '../../worktree/record/refusal.ts';
+import { missingProgramReason, noChanges, refusedCommit, rejectionReason } from '../delivery/worktree-feedback.ts';
 import { stopOf } from '../endings/stops.ts';
 import {
   needsEmptyRequest,

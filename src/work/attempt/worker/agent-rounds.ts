@@ -11,19 +11,15 @@ import {
   unclosedStop,
 } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
-import { REPORT } from '#definitions/agents/report-requests.ts';
 import { asBlock } from '#prompts/blocks.ts';
+import { joinedMessage, NEW_CONVERSATION, resultRequest } from '#prompts/feedback.ts';
 import { afterSpending, inNewConversation } from '../../executors/calls/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { FAILED, mayHelp } from '../../executors/results/failures.ts';
-import { joinedMessage } from '../delivery/worktree-feedback.ts';
 import { resultIn, resultWith } from '../endings/worktree-ending.ts';
 import type { RoundReport } from '../steps.ts';
 import type { LocalLease } from './local-lease.ts';
 import { joinedSummary } from './summaries.ts';
-
-const NEW_CONVERSATION =
-  'Your earlier conversation could not be continued. The files may contain part of your work: check what is done, then continue. Avoid reading very large files or outputs. Your result must describe the whole task.';
 
 interface RoundInputs {
   readonly lease: Pick<LocalLease, 'inbox' | 'takeComments'>;
@@ -96,7 +92,7 @@ export class AgentRounds {
     // A comment may answer the question that the agent is waiting on.
     const comments = await this.#inputs.lease.takeComments();
     if (comments !== undefined) return this.#round(comments);
-    const second = await this.#callWithHooks(resultRequest(first));
+    const second = await this.#callWithHooks(resultRequest(first, lastParagraph(first.output)));
     return second.outcome === 'completed' ? combined(first, second) : second;
   }
 
@@ -184,24 +180,6 @@ export class AgentRounds {
       },
     };
   }
-}
-
-/** What an agent is told about an ending that has no last words to quote. */
-const UNCLEAR_ENDINGS: Partial<Record<NonNullable<ExecutionResult['doubt']>, string>> = {
-  silent: 'You stopped without a final message.',
-  continued: 'You continued after you had reported a result. Report the result of the whole task again.',
-};
-
-function resultRequest({ abandoned, doubt, output }: ExecutionResult): string {
-  const unreported =
-    (doubt && UNCLEAR_ENDINGS[doubt]) ??
-    `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`;
-  const killed = `These commands were still running when you ended your turn, and were killed: ${asData(abandoned ?? [])}. If one had to finish, run it again and wait for it.`;
-  return [
-    ...(doubt === undefined ? [] : [unreported]),
-    ...(abandoned === undefined ? [] : [killed]),
-    `If you need an answer from the user, report a question. If you cannot complete the task, ${REPORT.blocked}. Otherwise finish what is left, and ${REPORT.done}. Use the format that your instructions describe.`,
-  ].join('\n');
 }
 
 /** Maximum length of the feedback of hooks in a prompt. */

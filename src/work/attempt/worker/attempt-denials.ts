@@ -1,8 +1,7 @@
 import { MAX_DENIALS } from '#consensus/tasks/task/denial.ts';
+import { GRANTED_MEANWHILE } from '#prompts/feedback.ts';
 import { type DenialReport, reportOf } from '../../executors/permissions/denials.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';
-
-const GRANTED_MEANWHILE = 'The user has meanwhile allowed a command that you were denied. Continue the task.';
 
 /** Passes the user's grants to each call of an executor, and collects the commands that are denied in one attempt. */
 export class AttemptDenials {

@@ -3,6 +3,7 @@ import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/
 import { nextRetry, RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { durationText } from '#base/values/duration.ts';
 import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
+import { tooLongText } from '#prompts/feedback.ts';
 import { addTurn } from '../calls/anthropic-models.ts';
 import type { SeenFiles } from '../permissions/file-access.ts';
 import { type Execution, SUSPENDED } from '../port.ts';
@@ -34,8 +35,6 @@ const MAX_RESET_MS = 24 * 60 * 60_000;
 
 /** Maximum requests for a shorter response. Claude Code uses the same limit. */
 const MAX_LENGTH_RETRIES = 3;
-
-const TOO_LONG = `Your last response exceeded ${MAX_RESPONSE_TOKENS} tokens and was discarded. Its tool calls were not executed. Work in smaller steps, and write large files in several parts.`;
 
 const INTERRUPTED = {
   running: 'interrupted by the user; the call may have had some of its effects',
@@ -129,7 +128,7 @@ export class AgentLoop {
     const failure = this.#failureIn(message);
     if (failure?.code === 'MAX_TOKENS' && this.#lengthRetries++ < MAX_LENGTH_RETRIES) {
       this.#options.notify(`${failure.reason}; requesting a shorter one`);
-      this.#conversation = withUserText(this.#conversation, { type: 'text', text: TOO_LONG });
+      this.#conversation = withUserText(this.#conversation, { type: 'text', text: tooLongText(MAX_RESPONSE_TOKENS) });
       return undefined;
     }
     if (failure !== undefined) return { kind: 'failed', failure };

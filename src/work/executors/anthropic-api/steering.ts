@@ -1,4 +1,5 @@
-import { type Inbox, steeringPrompt, type UserMessage } from '../inbox.ts';
+import { steeringPrompt } from '#prompts/feedback.ts';
+import type { Inbox, UserMessage } from '../inbox.ts';
 import { type Conversation, withUserText } from './conversation.ts';
 
 /** Adds the messages of users to a conversation, and signals their interrupts. */

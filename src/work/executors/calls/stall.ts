@@ -5,6 +5,7 @@ import type { Clock } from '#base/time/clock.ts';
 import { every, systemClock } from '#base/time/clock.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
+import { AFTER_STALL } from '#prompts/feedback.ts';
 import { type Activity, type Execution, type ExecutionResult, type Executor, SUSPENDED } from '../port.ts';
 import { FAILED } from '../results/failures.ts';
 import { afterSpending, joinedResult } from './further-call.ts';
@@ -16,9 +17,6 @@ const MAX_STALLS = 3;
  * stop of this process counts as at most one tick.
  */
 const TICKS_PER_STALL = 20;
-
-const CONTINUE =
-  'You were interrupted because you showed no progress for a while. This is no fault in your work. Continue where you stopped.';
 
 interface StallOptions {
   /**
@@ -61,7 +59,7 @@ async function continueAfterStalls(executor: Watched, execution: Execution, watc
   const deadline = clock.now() + execution.timeoutMs;
   const stalled = `stalled: no progress for ${durationText(stallMs)}`;
   // The session may have stalled before it stored the follow-up.
-  const followUp = execution.followUp === undefined ? CONTINUE : `${execution.followUp}\n\n${CONTINUE}`;
+  const followUp = execution.followUp === undefined ? AFTER_STALL : `${execution.followUp}\n\n${AFTER_STALL}`;
   let { result, stalledAfter } = await callUntilStall(executor, execution, watch);
   for (let stalls = 1; stalledAfter !== undefined; stalls += 1) {
     const failed = { ...result, outcome: 'failed', ...FAILED.STALLED } as const;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import { gitError } from '#base/shell/git-errors.ts';
+import type { Conflict } from '#prompts/feedback.ts';
 import { type AbortOptions, gitIn, isMergedInto, resultBranch, type Worktree } from '../../git/place.ts';
 import { commitSettings, signingOption } from '../../git/signing.ts';
 import { statIn, unmergedPaths } from '../../git/versions.ts';
@@ -16,6 +17,7 @@ import {
 } from '../conflicts/conflict-record.ts';
 import { mergeEncryptedFiles } from '../conflicts/filtered-conflicts.ts';
 import { deferLockConflicts } from '../conflicts/lock-files.ts';
+import { isLockFile } from '../conflicts/lock-tools.ts';
 import { describeOpen, unresolved } from '../conflicts/resolution.ts';
 import { archiveOverwritten } from '../files/archive.ts';
 import { settleSubmodules } from '../files/nested-repositories.ts';
@@ -36,15 +38,6 @@ export interface CatchUpOptions extends AbortOptions {
   readonly environment?: Step['environment'] | undefined;
   /** The sandbox of the tools for lock files. Default: none. */
   readonly confinement?: Step['confinement'];
-}
-
-export interface Conflict {
-  readonly file: string;
-  /** The incoming commits that changed the file, one per line, latest first. */
-  readonly theirs: string;
-  /** What conflicts and how to resolve it, written for the agent. */
-  readonly description: string;
-  readonly hasMarkers: boolean;
 }
 
 /** The most commits that are named per conflict. A file that many tasks change would otherwise fill the prompt. */
@@ -258,6 +251,7 @@ export async function openConflicts(
       theirs: stdout.trim(),
       description: describeOpen({ conflict, why }),
       hasMarkers: why === 'markers' && favoured !== undefined,
+      isLockFile: isLockFile(file),
     });
   }
   return conflicts;

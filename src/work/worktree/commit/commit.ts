@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { hasCode } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { asData, withoutMiddle } from '#base/values/text.ts';
-import { REPORT } from '#definitions/agents/report-requests.ts';
+import { withoutMiddle } from '#base/values/text.ts';
+import { COMMIT_ADVICE } from '#prompts/feedback.ts';
 import { gitWithHooks, hasPreCommitHook } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
 import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.ts';
@@ -78,7 +78,6 @@ const MAX_RECENT_SUBJECT_CHARS = 100;
  * feedback that the agent receives.
  */
 const MAX_HOOK_OUTPUT_CHARS = 2000;
-const MAX_QUOTED_MESSAGE_CHARS = 500;
 
 /**
  * Commits the agent's work on the task's branch (see `reconcile`), and concludes a merge. The tip then has the task's final
@@ -161,7 +160,7 @@ async function commitStaged(
     const stored = (await readRecord(worktree.record))?.message;
     await changeRecord(worktree.record, { message: { ...stored, isRejected: isAboutMessage } });
     if (isAboutMessage) return messageRejection(rejection.output, message);
-    return { refused: rejection.output, advice: 'Git or one of its hooks rejected them. Fix the cause.' };
+    return { refused: rejection.output, advice: COMMIT_ADVICE.commit };
   }
   const replaced = isAmended ? own.at(-1) : undefined;
   const commit = await finishCommits(worktree, { known, replaced, settings, task, trailer, signal });
@@ -216,7 +215,7 @@ async function stageAll(
     (await refuseNestedWork(worktree)) ?? (await reconcile(worktree, { confinement: undefined, ...options }));
   if (refusal !== undefined) return typeof refusal === 'string' ? { refused: refusal } : refusal;
   const error = (await options.beforeStaging?.()) ?? (await stageWork(worktree, options.signal));
-  if (error !== undefined) return { refused: error, advice: 'Git could not stage them. Fix the cause.' };
+  if (error !== undefined) return { refused: error, advice: COMMIT_ADVICE.staging };
   const [other] = ['MERGE_HEAD', 'CHERRY_PICK_HEAD', 'REVERT_HEAD'].filter((name) =>
     existsSync(gitFile(worktree, name)),
   );
@@ -276,10 +275,9 @@ function chooseMessage({ earlier, own, state, task }: MessageSources): string {
 }
 
 function messageRejection(output: string, message: string): Refusal {
-  const rejected = asData(cleanMessage(message), { maxChars: MAX_QUOTED_MESSAGE_CHARS });
   return {
     refused: `A git hook rejected the commit message: ${withoutMiddle(output, MAX_HOOK_OUTPUT_CHARS)}`,
-    advice: `A git hook rejected the message ${rejected}. Your changes are intact. ${REPORT.newMessage} that the hook accepts.`,
+    advice: COMMIT_ADVICE.message(cleanMessage(message)),
   };
 }
 

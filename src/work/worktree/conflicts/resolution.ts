@@ -1,9 +1,13 @@
 /** Decides whether the recorded conflicts of a worktree are resolved, and applies `KEEP` lines. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { rm, writeFile } from '#base/shell/files.ts';
 import { quotedPath } from '#prompts/blocks.ts';
+import type { ConflictSide } from '#prompts/conflict.ts';
+import { openConflictText, REMOVE_MARKERS } from '#prompts/conflict.ts';
+import { HOW_TO_KEEP } from '#prompts/feedback.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import {
   GITLINK,
@@ -11,6 +15,7 @@ import {
   modeOf,
   objectOf,
   readRawDiff,
+  SYMLINK,
   setEntries,
   statIn,
   textInWorktree,
@@ -27,7 +32,6 @@ import {
   type StoredConflict,
   writeConflicts,
 } from './conflict-record.ts';
-import { describeConflict, HOW_TO_KEEP } from './conflict-text.ts';
 
 export interface OpenConflict {
   readonly conflict: StoredConflict;
@@ -195,17 +199,18 @@ async function put(worktree: Worktree, path: string, version: Version): Promise<
 
 const MAX_LISTED = 20;
 
-const REMOVE_MARKERS =
-  'Resolve each conflict and remove the lines that start with <<<<<<<, |||||||, ======= and >>>>>>>.';
-
 /** Tells the agent what conflicts, and what is still missing. */
 export function describeOpen({ conflict, why }: OpenConflict): string {
-  const [{ favoured, theirs }] = conflict.entries;
-  if (favoured === undefined || (why === 'markers' && conflict.kind === 'rename/rename'))
-    return describeConflict(conflict);
-  if (why === 'markers') return `${describeConflict(conflict)} ${REMOVE_MARKERS}`;
-  if (why !== 'ours') return describeConflict(conflict);
-  return `The file has only our side of each conflict, which undoes their change. Add their change, or keep ours if it is obsolete. (theirs: git show ${objectOf(theirs)?.slice(0, 12)})`;
+  const [{ aside, favoured, ours, theirs }, other] = conflict.entries;
+  const sides = { ours: sideOf(ours), theirs: sideOf(theirs), theirPath: other?.path };
+  return openConflictText({ ...conflict, ...sides, aside, why, wasMarked: favoured !== undefined });
+}
+
+function sideOf(version: Version): ConflictSide | undefined {
+  if (version === undefined) return undefined;
+  const mode = modeOf(version);
+  const type = mode === SYMLINK ? 'symbolic link' : mode === GITLINK ? 'submodule' : 'regular file';
+  return { mode, object: objectOf(version), type };
 }
 
 /** Applies the `KEEP` lines of `output`, and returns what the agent must still resolve. The first line is a summary. */

@@ -17,6 +17,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { asData, oneLine, shortened } from '#base/values/text.ts';
 import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
+import { deniedRequestsText } from '#prompts/feedback.ts';
 import type { Denials } from '../../permissions/denials.ts';
 import { editsOf } from '../../permissions/restrictions.ts';
 import type { Wait } from '../../port.ts';
@@ -236,7 +237,7 @@ export class AcpDialogue implements Transcript, Dialogue {
         // Denied tools are named after the answer, where nothing may follow a verdict.
         return execution.consultation === undefined ? { ...end, deniedTools: [...this.#deniedTools] } : end;
       }
-      prompt = `These requests were denied: ${asData(refusals)}\nContinue without them if you can, and end as your instructions describe.`;
+      prompt = deniedRequestsText(refusals);
     }
     return undefined;
   }

@@ -1,9 +1,11 @@
 /** Keeps the client's standard input open, and sends it the messages of users as `stream-json`. */
+
 import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
-import { type Inbox, steeringPrompt, type UserMessage } from '../../inbox.ts';
+import { AFTER_INTERRUPT, steeringPrompt } from '#prompts/feedback.ts';
+import type { Inbox, UserMessage } from '../../inbox.ts';
 import type { ClientCommand, Environment, OpenInput } from '../client.ts';
 import type { ClaudeEvent, ResultEvent } from './events.ts';
 
@@ -12,9 +14,6 @@ import type { ClaudeEvent, ResultEvent } from './events.ts';
  * the end would otherwise wait forever. The client itself reports within a second on an idle machine.
  */
 const SILENCE_MS = { script: 8_000, other: 60_000 } as const;
-
-/** The message that continues the work after an interrupt has aborted the turn that already had the interrupt's message. */
-const CONTINUE = 'Continue the task, following the latest message of the user.';
 
 export function isSteeringOn(processEnv: Environment): boolean {
   return processEnv.RAFT_MANAGER_STEERING !== 'off';
@@ -50,7 +49,7 @@ function userLine(uuid: string, content: string): string {
  */
 export class Steering implements OpenInput {
   readonly #inbox: Inbox;
-  /** The last log index in each line that is not echoed yet, by its UUID; undefined for `CONTINUE`. */
+  /** The last log index in each line that is not echoed yet, by its UUID; undefined for `AFTER_INTERRUPT`. */
   readonly #unechoed = new Map<string, number | undefined>();
   readonly #unsent: UserMessage[] = [];
   #input: Writable | undefined;
@@ -112,7 +111,7 @@ export class Steering implements OpenInput {
     const isAborted = subtype === 'error_during_execution' && terminalReason.startsWith('aborted');
     const isInterrupted = isAborted && this.#interrupts > 0;
     if (isInterrupted) this.#interrupts -= 1;
-    if (isInterrupted && this.#unechoed.size === 0) this.#write(CONTINUE);
+    if (isInterrupted && this.#unechoed.size === 0) this.#write(AFTER_INTERRUPT);
     this.#expectsTurn = this.#unechoed.size > 0;
     if (!this.#expectsTurn) this.close();
     return isInterrupted ? 'interrupted' : 'ended';

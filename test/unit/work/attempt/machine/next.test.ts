@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Conflict } from '#work/worktree/commit/catch-up.ts';
+import type { Conflict } from '#prompts/feedback.ts';
 import {
   CLEAN,
   COMPLETE_CLAIM,

@@ -1,16 +1,23 @@
 import { expect, test } from 'vitest';
-import { withMarkers } from '#definitions/agents/report-requests.ts';
 import {
   conflictText,
   lostTestsText,
-  noChanges,
+  noChangesText,
   rejectionText,
   setupText,
-} from '#work/attempt/delivery/worktree-feedback.ts';
-import { UNDECLARED_CHANGES } from '#work/attempt/endings/worktree-ending.ts';
+  UNDECLARED_CHANGES_TEXT,
+  withMarkers,
+} from '#prompts/feedback.ts';
+import { isLockFile } from '#work/worktree/conflicts/lock-tools.ts';
 
 const HUGE = `${'\0'.repeat(20_000)}\nforeign`;
-const conflict = (file: string, theirs = 'abc Add it') => ({ file, theirs, description: '', hasMarkers: true });
+const conflict = (file: string, theirs = 'abc Add it') => ({
+  file,
+  theirs,
+  description: '',
+  hasMarkers: true,
+  isLockFile: isLockFile(file),
+});
 
 test('foreign text stays inside blocks, and a message below 32 KiB', () => {
   const failure = { output: HUGE, reason: 'foreign' };
@@ -30,9 +37,9 @@ test('conflicts in lock files come last', () => {
 test.each([
   { marker: 'KEEP OURS:', message: conflictText([conflict('a')]) },
   { marker: 'TESTS:', message: lostTestsText({ output: '', reason: 'one is missing' }) },
-  { marker: 'NO CHANGES:', message: noChanges([]).message },
-  { marker: 'BLOCKED:', message: UNDECLARED_CHANGES.message },
-  { marker: 'DONE', message: UNDECLARED_CHANGES.message },
+  { marker: 'NO CHANGES:', message: noChangesText([]) },
+  { marker: 'BLOCKED:', message: UNDECLARED_CHANGES_TEXT },
+  { marker: 'DONE', message: UNDECLARED_CHANGES_TEXT },
 ])('only a claimant is told the marker $marker', ({ marker, message }) => {
   expect(message).not.toContain(marker);
   expect(withMarkers(message)).toContain(marker);
