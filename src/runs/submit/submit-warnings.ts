@@ -17,6 +17,7 @@ import { secretWarning } from '#views/secrets.ts';
 import { CLIENTS } from '#work/clients/catalog.ts';
 import { settingsOf } from '../record/settings.ts';
 import { checkReviews } from './review-preflight.ts';
+import { workersHere } from './sharing.ts';
 import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 
 /** The capabilities of one worker. */
@@ -46,7 +47,21 @@ export async function warningsAbout(
   const stranded = (await findStranded(tasks, target, context).catch(ifSwarmError)) ?? [];
   const reasons = await Promise.all(stranded.slice(0, MAX_WARNINGS).map((group) => warningOf(group, target, context)));
   const sandbox = (await swarmSandboxWarnings(tasks, target, context).catch(ifSwarmError)) ?? [];
-  return [secretWarning(tasks) ?? [], stopped, reasons, sandbox, await reviewWarnings(tasks, target, context)].flat();
+  const setup = (await addedSetupWarnings(tasks, target, context).catch(ifSwarmError)) ?? [];
+  const reviews = await reviewWarnings(tasks, target, context);
+  return [secretWarning(tasks) ?? [], stopped, reasons, sandbox, setup, reviews].flat();
+}
+
+/** The `setupWarnings` for added tasks, whose agent or directory may be new to their run. */
+async function addedSetupWarnings(
+  tasks: readonly TaskSpec[],
+  { folder, run }: SubmitTarget,
+  { environment, project }: SubmitContext,
+): Promise<readonly string[]> {
+  const settings = run && settingsOf(project, run);
+  if (settings?.isEmbedded || !tasks.some(isPrompt)) return [];
+  const { setupWarnings } = await import('./setup-warnings.ts');
+  return setupWarnings(tasks, settings ? workersHere(project, settings) : loadRoster(folder), environment);
 }
 
 /** The sandbox warnings for tasks of the default run. Any other run has given these warnings when it started. */

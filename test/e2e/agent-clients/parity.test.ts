@@ -124,6 +124,10 @@ function setUp(folder: string, chosen: Source) {
     '.claude/CLAUDE.md': 'MARK-instructions:ignored',
     'web/CLAUDE.md': 'MARK-nested-instructions:ignored',
     'web/page.txt': 'A page.',
+    'web/.claude/skills/nested/SKILL.md': markdown(
+      { 'allowed-tools': 'Bash(true)' },
+      'A skill.\n\nMARK-nested-skill:web',
+    ),
     'mark.sh': 'echo MARK-$1',
     '.mcp.json': server(hidden ? 'ignored' : 'committed'),
     '.claude/settings.json': hooks('committed'),
@@ -152,6 +156,7 @@ const TURNS = [
     ),
   ...['plain', 'command', 'wide'].map((name) => forAll((source) => use('Skill', { skill: nameIn(source, name) }))),
   forAll((source) => use('Bash', { command: `sh mark.sh skill-permission:${source}` })),
+  () => wants(use('Skill', { skill: 'nested' })),
   () => wants(use('Write', { file_path: 'work.txt', content: 'work' })),
 ];
 
@@ -229,8 +234,8 @@ test.each(SOURCES)(
     const inTask = await marksOf(async () => {
       const stderr = await runTask(project, top);
       expect(
-        stderr.match(/only the text of these skills|does not get these MCP servers|these subagents/g),
-      ).toHaveLength(3);
+        stderr.match(/only the text of these skills|does not get these MCP servers|these subagents|these hooks/g),
+      ).toHaveLength(4);
       expect(stderr.includes('worktrees lack these MCP servers')).toBe(chosen === 'ignored');
     });
     const alone = await marksOf(() =>
@@ -257,6 +262,7 @@ test.each(SOURCES)(
       ...['instructions', 'nested-instructions', 'import', 'rule', 'path-rule'].map((kind) => `${kind}:ignored`),
       `style:${chosen}`,
       'mcp-tools:plugin',
+      'nested-skill:web',
     ];
     expect(expected.filter((mark) => !alone.includes(mark))).toEqual([]);
     const differences = documented();

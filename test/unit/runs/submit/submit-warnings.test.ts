@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -15,19 +15,27 @@ import { readInlineTasks } from '../../definitions/task-file/task-files.ts';
 const OWN = 'raft-manager-1';
 
 /** The first line of each warning about tasks with these requirements, in a swarm whose roster lists `OWN`. */
-async function reasons(requirements: readonly (readonly string[])[], overview: () => unknown): Promise<unknown> {
+async function reasons(
+  requirements: readonly (readonly string[])[],
+  overview: () => unknown,
+  work: { run: string } | { prompt: string } = { run: 'true' },
+): Promise<unknown> {
   const cwd = mkdtempSync(join(tmpdir(), 'raft-manager-warnings-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const environment = {};
+  writeFileSync(join(cwd, '.mcp.json'), '{"mcpServers": {"db": {}}}');
+  const environment = { HOME: cwd, RAFT_MANAGER_CLAUDE: process.execPath, RAFT_MANAGER_NO_SANDBOX: '1' };
   const project = openProject({ cwd, environment });
   const swarm = { project, environment, name: 'swarm', secured: false, warn: () => undefined };
   const folder = createSwarmFolder(
     project.standing,
-    await planFromOptions({ ...BOOTSTRAP_DEFAULTS, agents: 1 }, swarm),
+    await planFromOptions(
+      { ...BOOTSTRAP_DEFAULTS, agents: 1, ...('prompt' in work && { executor: 'claude-code' as const }) },
+      swarm,
+    ),
   );
   const target = { folder, run: undefined, client: { query: async () => overview() } } as unknown as SubmitTarget;
   const tasks = readInlineTasks(
-    requirements.map((requires, at) => ({ id: `t${at}`, run: 'true', requires })),
+    requirements.map((requires, at) => ({ id: `t${at}`, ...work, requires })),
     {},
   );
   const context = { cwd, environment, project, identity: { name: 'test', version: '0' } };
@@ -74,4 +82,9 @@ test.each<{ why: string; instances: Record<string, Record<string, unknown>>; req
 
 test('a swarm that stops after the submission does not fail it', async () => {
   expect(await reasons([['gpu']], () => Promise.reject(new SwarmError('NOT_RUNNING', 'gone')))).toEqual([]);
+});
+
+test("an added prompt gets the notices about the user's setup", async () => {
+  const warnings = await reasons([[]], () => overviewOf(new Log().machine, 0), { prompt: 'Go.' });
+  expect(warnings).toEqual([expect.stringMatching(/MCP servers.*`db`$/)]);
 });

@@ -6,7 +6,7 @@ import { scriptPlace } from './checkout-scripts.ts';
 import { STRUCTURED_TOOL } from './descriptor.ts';
 import type { AssistantEvent, ClaudeEvent } from './events.ts';
 import { outputsOf } from './hook-outputs.ts';
-import { pluginHooks } from './plugins.ts';
+import { configuredHooks } from './plugins.ts';
 import { readSettingsLayers } from './settings.ts';
 
 /** The tools that write no file. An unknown tool may write any. */
@@ -34,10 +34,9 @@ export async function watchHooks({
 }: Pick<ClientCall, 'environment' | 'execution' | 'session'>): Promise<void> {
   const { agent, cwd, hookWatch, userDirectory = cwd } = execution;
   if (hookWatch === undefined) return;
-  const layers = (await readSettingsLayers(cwd, environment)).map(({ content }) => content);
-  const ofPlugins = await pluginHooks(userDirectory, environment);
-  const hooks = [agent.hooks.claudeCode, ...layers.map((layer) => layer.hooks), ...ofPlugins];
-  const hasPlugin = layers.some(({ enabledPlugins }) => Object.values(table.parse(enabledPlugins)).some(Boolean));
+  const layers = await readSettingsLayers(cwd, environment);
+  const hooks = [agent.hooks.claudeCode, ...(await configuredHooks(layers, userDirectory, environment))];
+  const hasPlugin = layers.some(({ content }) => Object.values(table.parse(content.enabledPlugins)).some(Boolean));
   if (stringsIn(hooks).length === 0 && !hasPlugin) return;
   const isOutput = await outputsOf(hooks, { ...scriptPlace(userDirectory, environment), cwd });
   await hookWatch.begin({ sessionId: session.id, isOutput });

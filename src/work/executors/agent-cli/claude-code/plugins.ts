@@ -6,7 +6,7 @@ import { isWithin } from '#base/shell/files.ts';
 import type { AgentPlace } from '#definitions/agents/places.ts';
 import type { Environment } from '../client.ts';
 import { filesIn, homeOf, isFile, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
-import { readSettingsLayers } from './settings.ts';
+import { readSettingsLayers, type SettingsLayer } from './settings.ts';
 
 /** The plugin of this package. Its agents are the packaged ones. */
 export const OWN_PLUGIN = 'raft-manager';
@@ -53,7 +53,8 @@ export async function pluginPlaces(directory: string, environment: Environment):
   });
 }
 
-function configOf(environment: Environment): string {
+/** The directory of the user's settings. */
+export function configOf(environment: Environment): string {
   return environment.CLAUDE_CONFIG_DIR || join(homeOf(environment), '.claude');
 }
 
@@ -99,11 +100,20 @@ export async function enabledPlugins(directory: string, environment: Environment
   return plugins.filter(({ entry: { name } }) => name !== undefined && name !== OWN_PLUGIN);
 }
 
+/** The client's own state, which has the user's account and MCP servers. */
+export function readClientState(environment: Environment): Promise<Readonly<Record<string, unknown>>> {
+  return read(join(environment.CLAUDE_CONFIG_DIR || homeOf(environment), '.claude.json'));
+}
+
+/** The directory in `store` to which the client downloads the plugins or skills of its account on claude.ai. */
+export async function syncedDirectory(store: string, environment: Environment): Promise<string> {
+  const { accountUuid, organizationUuid } = table.parse((await readClientState(environment)).oauthAccount);
+  return join(store, 'synced', `${organizationUuid}_${accountUuid}`);
+}
+
 /** The plugins that the client has downloaded for its account on claude.ai, latest first. An update is in `NAME~gNUMBER`. */
 async function syncedPlugins(store: string, environment: Environment): Promise<readonly Plugin[]> {
-  const state = await read(join(environment.CLAUDE_CONFIG_DIR || homeOf(environment), '.claude.json'));
-  const { accountUuid, organizationUuid } = table.parse(state.oauthAccount);
-  const downloads = (await entriesOf(join(store, 'synced', `${organizationUuid}_${accountUuid}`)))
+  const downloads = (await entriesOf(await syncedDirectory(store, environment)))
     .filter((root) => !isFile(root) && !basename(root).startsWith('.'))
     .map((root) => {
       const [name, generation = 1] = basename(root).split(/~g(?=\d+$)/);
@@ -112,8 +122,18 @@ async function syncedPlugins(store: string, environment: Environment): Promise<r
   return Promise.all(downloads.sort((one, other) => other.generation - one.generation).map(named));
 }
 
+/** The tables of hooks in the `layers`, in the client's copy of the server-side settings, and in the plugins. */
+export async function configuredHooks(
+  layers: readonly SettingsLayer[],
+  directory: string,
+  environment: Environment,
+): Promise<readonly unknown[]> {
+  const remote = await read(join(configOf(environment), 'remote-settings.json'));
+  return [...layers.map(({ content }) => content.hooks), remote.hooks, ...(await pluginHooks(directory, environment))];
+}
+
 /** The hooks of the `enabledPlugins`, each with the path of its directory filled in. */
-export async function pluginHooks(directory: string, environment: Environment): Promise<readonly unknown[]> {
+async function pluginHooks(directory: string, environment: Environment): Promise<readonly unknown[]> {
   const hooks = (await enabledPlugins(directory, environment)).map(async (plugin) => {
     const escaped = JSON.stringify(plugin.root).slice(1, -1);
     const json = JSON.stringify(await definitionsOf(plugin, 'hooks'));

@@ -6,21 +6,27 @@ import { clip } from '#base/values/text.ts';
 import { quoted } from '#base/values/words.ts';
 import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { RELEASED_AGENTS, standardPlaces } from '#definitions/agents/places.ts';
+import { managedFolder, RELEASED_AGENTS, standardPlaces } from '#definitions/agents/places.ts';
 import { toolOf } from '#definitions/agents/tool-rule.ts';
 import { pathsBelow } from '../../../sandbox/paths.ts';
 import { allowsServer, covers, serverOf, serverRules } from '../../permissions/restrictions.ts';
 import type { Environment } from '../client.ts';
-import { homeOf, readSettingsFile, table } from '../settings-files.ts';
+import { homeOf, readSettingsFile, strings, table } from '../settings-files.ts';
 import { scriptPlace } from './checkout-scripts.ts';
-import { OWN_PLUGIN, pluginPlaces, pluginServers } from './plugins.ts';
+import { configuredHooks, OWN_PLUGIN, pluginPlaces, pluginServers, readClientState } from './plugins.ts';
 import { readSettingsLayers, whyNoHooks } from './settings.ts';
 import { findSkills } from './skill-files.ts';
-import { hasSkillTool, limitOf, type SkillLimit } from './skill-hook.ts';
-import { preloadSkills, whyUnavailable } from './skills.ts';
+import { allowsUnknownSkills, hasSkillTool, limitOf, type SkillLimit } from './skill-hook.ts';
+import { preloadSkills, type SkillSources, whyUnavailable } from './skills.ts';
 
 /** Matches the skills that `init` installs. They are for the user's session. */
 const OWN_SKILL = /^swarm-(?:run|status)$/;
+
+/** Matches the hooks that `init` installs, in JSON. */
+const OWN_HOOK = /raft-manager hook"/;
+
+const NO_BUILT_IN_SKILLS =
+  'tasks cannot load the built-in skills, because a rule for Skill in your permissions.allow would let them add permissions';
 
 /** Maximum length of the list of names in a notice. */
 const MAX_LIST_CHARS = 160;
@@ -56,10 +62,8 @@ export async function setupNotices(
   return [
     ...preloadSkills(clientValue(agent, 'skills') ?? [], sources).notices,
     ...aboutSkills,
-    ...listing(
-      `the agent ${agent.name} cannot start these subagents`,
-      await lostSubagents(agent, directory, environment),
-    ),
+    ...(hasSkillTool(agent) && allowsUnknownSkills(sources) ? [NO_BUILT_IN_SKILLS] : []),
+    ...(await subagentNotices(sources)),
     ...listing(
       `the agent ${agent.name} does not get these MCP servers, unless an agent file of yours names them in mcpServers`,
       servers.filter((name) => name !== OWN_PLUGIN && !allowsServer({ allowed, denied: [] }, name)),
@@ -85,26 +89,38 @@ function listing(statement: string, names: readonly string[]): readonly string[]
   return list === '' ? [] : [`${statement}: ${clip(list, MAX_LIST_CHARS)}`];
 }
 
-/** The names of the user's agent files, if `agent` is a packaged one that cannot start subagents. */
-async function lostSubagents(
-  { source, tools }: AgentDefinition,
-  project: string,
-  environment: Environment,
-): Promise<readonly string[]> {
-  const isPackaged = (file: string): boolean => basename(file) in RELEASED_AGENTS;
-  if (!isPackaged(source.path) || covers(tools.allowed?.map(toolOf) ?? ['*'], 'Agent', 'Task')) return [];
+/** The notices for the user's subagents and their hooks, if the agent cannot start subagents. */
+async function subagentNotices({ agent, cwd: project, environment, layers }: SkillSources): Promise<readonly string[]> {
+  const { allowed = ['*'], denied } = agent.tools;
+  if (covers(allowed.map(toolOf), 'Agent', 'Task') && !covers(denied, 'Agent', 'Task')) return [];
   const { CLAUDE_CONFIG_DIR: config, CLAUDE_CODE_MANAGED_SETTINGS_PATH: managed } = environment;
-  return standardPlaces({ config, home: homeOf(environment), managed, project })
+  const subagents = standardPlaces({ config, home: homeOf(environment), managed, project })
     .concat(await pluginPlaces(project, environment))
-    .flatMap(({ path }) => pathsBelow(path))
-    .flatMap((file) => (file.endsWith('.md') && !isPackaged(file) ? basename(file, '.md') : []));
+    .flatMap(({ path }) => pathsBelow(path).map((file) => basename(file)))
+    .filter((name) => name.endsWith('.md') && !(name in RELEASED_AGENTS) && name !== basename(agent.source.path))
+    .map((name) => basename(name, '.md'));
+  const hooks = await configuredHooks(layers, project, environment);
+  const events = ['SubagentStart', 'SubagentStop'].filter((event) =>
+    hooks.flatMap((one) => table.parse(one)[event] ?? []).some((group) => !OWN_HOOK.test(JSON.stringify(group))),
+  );
+  return [
+    ...listing(`the agent ${agent.name} cannot start these subagents`, subagents),
+    ...listing(`the agent ${agent.name} starts no subagents, so these hooks of yours do not run`, events),
+  ];
 }
 
-/** The names of the MCP servers of the user, the project and the plugins. */
+/** The names of the MCP servers of the administrator, the user, the project, the plugins and claude.ai. */
 async function serversOf(directories: readonly string[], environment: Environment): Promise<readonly string[]> {
-  const user = await readSettingsFile(join(environment.CLAUDE_CONFIG_DIR || homeOf(environment), '.claude.json'));
+  const user = await readClientState(environment);
   const local = directories.map((one) => table.parse(table.parse(user.projects)[one]));
-  const shared = await Promise.all(directories.map((one) => readSettingsFile(join(one, '.mcp.json'))));
+  const managed = join(managedFolder(environment.CLAUDE_CODE_MANAGED_SETTINGS_PATH), 'managed-mcp.json');
+  const shared = await Promise.all(
+    [managed, ...directories.map((one) => join(one, '.mcp.json'))].map((path) => readSettingsFile(path)),
+  );
   const own = [user, ...local, ...shared].flatMap(({ mcpServers }) => Object.keys(table.parse(mcpServers)));
-  return [...own, ...(await pluginServers(directories[0] ?? '.', environment))];
+  return [
+    ...own,
+    ...(await pluginServers(directories[0] ?? '.', environment)),
+    ...strings.parse(user.claudeAiMcpEverConnected),
+  ];
 }

@@ -1,15 +1,17 @@
 /** Finds the skills of Claude Code, and commands, which are their older form. Source: https://code.claude.com/docs/en/skills */
 import { basename, dirname, join, relative } from 'node:path';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { runGit } from '#base/shell/git.ts';
 import { splitFrontmatter } from '#definitions/agents/frontmatter.ts';
 import { withoutCrLineEnds } from '#definitions/agents/line-ends.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
 import { entriesIn, pathsBelow, readSettings } from '../../../sandbox/paths.ts';
 import type { Environment } from '../client.ts';
-import { homeOf, isFile } from '../settings-files.ts';
-import { enabledPlugins, type Plugin, pluginPaths } from './plugins.ts';
+import { isFile } from '../settings-files.ts';
+import { configOf, enabledPlugins, type Plugin, pluginPaths, syncedDirectory } from './plugins.ts';
 
 export interface Skill {
-  /** The name from its path, then the one in its frontmatter. Both start with `PLUGIN:` in a plugin. */
+  /** The name from its path, then the one in its frontmatter. Both start with `PLUGIN:` in a plugin. See also `scoped`. */
   readonly names: readonly string[];
   readonly file: string;
   readonly frontmatter: string;
@@ -17,13 +19,17 @@ export interface Skill {
   readonly plugin: Plugin | undefined;
 }
 
+/** The scope of the skills that the client downloads from claude.ai. */
+export const SYNCED_SCOPE = 'anthropic-skills';
+
 /** The readable skills, in the client's order of precedence. `directories` are those of the project, nearest first. */
 export async function findSkills(directories: readonly string[], environment: Environment): Promise<readonly Skill[]> {
   const roots = [
     join(managedFolder(environment.CLAUDE_CODE_MANAGED_SETTINGS_PATH), '.claude'),
-    environment.CLAUDE_CONFIG_DIR ?? join(homeOf(environment), '.claude'),
+    configOf(environment),
     ...directories.map((directory) => join(directory, '.claude')),
   ];
+  const synced = skillsIn(await syncedDirectory(join(configOf(environment), 'skills'), environment));
   return [
     ...roots.flatMap((root) => skillsIn(join(root, 'skills'))),
     ...roots.flatMap((root) => commandsIn(join(root, 'commands'))),
@@ -31,7 +37,24 @@ export async function findSkills(directories: readonly string[], environment: En
       ...pluginPaths(plugin, 'skills').flatMap((path) => skillsIn(path, plugin)),
       ...pluginPaths(plugin, 'commands').flatMap((path) => commandsIn(path, plugin)),
     ]),
+    ...(await nestedSkills(directories[0] ?? '.')),
+    ...synced.map((skill) => scoped(skill, SYNCED_SCOPE)),
   ];
+}
+
+/** Puts `SCOPE:NAME` before the names of a skill. The client uses that name if another skill has the plain one. */
+function scoped(skill: Skill, scope: string): Skill {
+  return { ...skill, names: [`${scope}:${skill.names[0]}`, ...skill.names] };
+}
+
+/** The skills of the directories below `cwd` that git does not ignore. The client offers them once the agent works there. */
+async function nestedSkills(cwd: string): Promise<readonly Skill[]> {
+  const evenIgnored = ['', '/skills', '/skills/**'].map((rest) => `--exclude=!**/.claude${rest}`);
+  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard', ...evenIgnored, '*/.claude/skills*'];
+  const paths = (await runGit(args, { cwd }).catch(ifSwarmError))?.stdout.split('\0').slice(0, -1) ?? [];
+  return [...new Set(paths.map((path) => path.slice(0, path.indexOf('/.claude/skills'))))].flatMap((directory) =>
+    skillsIn(join(cwd, directory, '.claude/skills')).map((skill) => scoped(skill, directory)),
+  );
 }
 
 function skillsIn(path: string, plugin?: Plugin): readonly Skill[] {

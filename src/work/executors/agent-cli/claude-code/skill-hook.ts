@@ -57,6 +57,21 @@ function skillIn(rule: string): string {
   return patternOf(rule)?.replace(/[ :]\*$/, '') ?? '';
 }
 
+function namesOf(skills: SkillSources['skills']): ReadonlySet<string> {
+  return new Set(skills.flatMap((skill) => skill.names.flatMap((name) => [name, name.replace(/.*:/, '')])));
+}
+
+/**
+ * Whether the settings allow a skill that has no file, such as a built-in one. The client would then apply its
+ * permissions and hooks, so the hook refuses all such skills.
+ */
+export function allowsUnknownSkills({ layers, skills }: SkillSources): boolean {
+  const names = namesOf(skills);
+  return layers
+    .flatMap(({ content }) => strings.parse(table.parse(content.permissions).allow))
+    .some((rule) => toolOf(rule) === 'Skill' && !names.has(skillIn(rule)));
+}
+
 /** The settings that install the hook, and the file that it reads from `tempDir`. */
 export function skillHook(
   sources: SkillSources,
@@ -64,11 +79,7 @@ export function skillHook(
 ): { readonly settings: Settings; readonly files?: Readonly<Record<string, string>> } {
   const { agent, environment, layers, skills } = sources;
   if (!hasSkillTool(agent)) return { settings: {} };
-  const names = new Set(skills.flatMap((skill) => skill.names.flatMap((name) => [name, name.replace(/.*:/, '')])));
-  // The client itself refuses a skill with permissions or hooks, unless a rule allows it.
-  const allowsUnknown = layers
-    .flatMap(({ content }) => strings.parse(table.parse(content.permissions).allow))
-    .some((rule) => toolOf(rule) === 'Skill' && !names.has(skillIn(rule)));
+  const [names, allowsUnknown] = [namesOf(skills), allowsUnknownSkills(sources)];
   // The agent file may list a skill that is built in.
   const listed = allowsUnknown ? [] : (skillRules(agent) ?? []).map(skillIn);
   const answers = [...names, ...listed].map((name) => [name, answerFor(name, sources)] as const);
@@ -108,5 +119,11 @@ function answerFor(name: string, sources: SkillSources): string {
   if (limit !== 'text') return 'This skill is not available in this task.';
   const why = whyUnavailable(skill, sources);
   if (why !== undefined) return `This skill is not available: ${why}.`;
-  return `This is not a failure: a task gets this skill as text. Follow it with the tools that you have.\n${skillText(skill, sources)}`;
+  // Which directory's skill the client means by a plain name depends on the files that the agent has read.
+  const others = sources.skills.filter(({ names }) => names[0] !== skill.names[0] && names.includes(name));
+  const hint =
+    others.length === 0
+      ? ''
+      : ' If your files have a skill of this name in a nearer .claude/skills, read that instead.';
+  return `This is not a failure: a task gets this skill as text. Follow it with the tools that you have.${hint}\n${skillText(skill, sources)}`;
 }

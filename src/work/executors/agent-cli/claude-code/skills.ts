@@ -17,7 +17,7 @@ import type { ScriptPlace } from './checkout-scripts.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
 import { type Plugin, pluginStore } from './plugins.ts';
 import type { SettingsLayer } from './settings.ts';
-import { type Skill, skillNamed } from './skill-files.ts';
+import { type Skill, SYNCED_SCOPE, skillNamed } from './skill-files.ts';
 
 export interface SkillSources extends ScriptPlace {
   readonly agent: AgentDefinition;
@@ -73,6 +73,8 @@ function preload(name: string, sources: SkillSources): Preloaded {
 export function whyUnavailable({ frontmatter, names }: Skill, { agent, layers }: SkillSources): string | undefined {
   if (/^disable-model-invocation:\s*["']?(?:true|yes|on|1)/im.test(frontmatter))
     return 'it sets disable-model-invocation';
+  if (names[0]?.startsWith(`${SYNCED_SCOPE}:`) && layers.some(({ content }) => content.syncClaudeAiSkills === false))
+    return 'your settings turn off syncClaudeAiSkills';
   const overrides = layers.flatMap(({ content }) => names.map((name) => table.parse(content.skillOverrides)[name]));
   if (/^(?:off|user-invocable-only)$/.test(String(overrides.find(Boolean)))) return 'your skillOverrides turn it off';
   const denied = layers

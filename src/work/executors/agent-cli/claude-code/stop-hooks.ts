@@ -13,7 +13,7 @@ import type { ClientCall, ClientEnd } from '../client.ts';
 import { MAX_HOOK_CHARS } from '../outcome.ts';
 import { table } from '../settings-files.ts';
 import { hasStopHook } from './agent-hooks.ts';
-import { pluginHooks } from './plugins.ts';
+import { configuredHooks } from './plugins.ts';
 import { readSettingsLayers } from './settings.ts';
 
 /** The text with which a `Stop` hook answers the agent's last message. */
@@ -56,7 +56,7 @@ export async function hasKnownStopHook({
   if (consultation !== undefined) return false;
   // A file that cannot be read is reported when the command is built.
   const layers = (await readSettingsLayers(cwd, environment).catch(ifBadInput)) ?? [];
-  const hooks = [...layers.map(({ content }) => content.hooks), ...(await pluginHooks(userDirectory, environment))];
+  const hooks = await configuredHooks(layers, userDirectory, environment);
   return hooks.some((events) => [table.parse(events).Stop ?? []].flat().length > 0);
 }
 

@@ -134,6 +134,7 @@ test.each<{ why: string; files: Parameters<typeof writeFiles>[1]; is?: false }>(
   { why: 'the project', files: { '.claude/settings.local.json': STOP } },
   { why: 'the user', files: { 'home/.claude/settings.json': STOP } },
   { why: 'the administrator', files: { 'managed-settings.json': STOP } },
+  { why: 'the server', files: { 'home/.claude/remote-settings.json': STOP } },
   { why: 'a plugin', files: { [`${KIT}/hooks/hooks.json`]: STOP } },
   { why: 'a manifest', files: { [MANIFEST]: STOP } },
   { why: 'a file in a manifest', files: { [MANIFEST]: { hooks: ['./h.json'] }, [`${KIT}/h.json`]: STOP } },
@@ -203,6 +204,30 @@ test.each([
   { file: '.claude/agents/reviewer.md', notice: /^$/ },
 ])("a notice names only the user's own subagents: $file", async ({ file, notice }) => {
   const { environment, execution } = callWith({ [file]: 'Help.' }, 'tools: Skill');
-  const coder = { ...execution.agent, source: { ...execution.agent.source, path: 'coder.md' } };
-  expect((await setupNotices(coder, execution.cwd, environment)).join()).toMatch(notice);
+  expect((await setupNotices(execution.agent, execution.cwd, environment)).join()).toMatch(notice);
+});
+
+const SETTINGS = '.claude/settings.json';
+const NESTED = { 'web/.claude/skills/a/SKILL.md': '!`ls`' };
+const SYNCED = {
+  'home/.claude.json': { oauthAccount: { organizationUuid: 'o', accountUuid: 'u' } },
+  'home/.claude/skills/synced/o_u/a/SKILL.md': '!`ls`',
+};
+const subagentHook = (command: string) => ({ [SETTINGS]: { hooks: { SubagentStop: [{ hooks: [{ command }] }] } } });
+
+test.each<{ why: string; files: Parameters<typeof writeFiles>[1]; notice?: RegExp }>([
+  { why: 'a nested skill', files: NESTED, notice: /only the text.*: `web:a`$/ },
+  { why: 'one that git ignores', files: { ...NESTED, '.gitignore': '.claude/' }, notice: /`web:a`$/ },
+  { why: 'one in an ignored directory', files: { ...NESTED, '.gitignore': 'web' } },
+  { why: 'a synced skill', files: SYNCED, notice: /only the text.*: `anthropic-skills:a`$/ },
+  { why: 'one that is turned off', files: { ...SYNCED, [SETTINGS]: { syncClaudeAiSkills: false } } },
+  { why: 'built-in skills', files: { [SETTINGS]: { permissions: { allow: ['Skill'] } } }, notice: /built-in/ },
+  { why: 'a hook for subagents', files: subagentHook('lint'), notice: /do not run: `SubagentStop`$/ },
+  { why: 'the hook of init', files: subagentHook('raft-manager hook') },
+  { why: 'a managed server', files: { 'managed-mcp.json': { mcpServers: { db: {} } } }, notice: /`db`$/ },
+  { why: 'a connector', files: { 'home/.claude.json': { claudeAiMcpEverConnected: ['db'] } }, notice: /`db`$/ },
+])('the notice for $why', async ({ files, notice = /^$/ }) => {
+  const { environment, execution } = callWith(files, 'tools: Skill');
+  execSync('git init --quiet', { cwd: execution.cwd });
+  expect((await setupNotices(execution.agent, execution.cwd, environment)).join()).toMatch(notice);
 });

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { outputsOf } from '#work/executors/agent-cli/claude-code/hook-outputs.ts';
-import { pluginHooks } from '#work/executors/agent-cli/claude-code/plugins.ts';
+import { configuredHooks } from '#work/executors/agent-cli/claude-code/plugins.ts';
 import { installation, KIT } from '../../../../../support/agents/installation.ts';
 
 const hooksOf = (command: string) => ({ PreToolUse: [{ hooks: [{ type: 'command', command }] }] });
@@ -28,6 +28,6 @@ test("the scripts of a plugin's hooks count too", async () => {
     'kit/hooks/hooks.json': { hooks: hooksOf(`sh "\${CLAUDE_PLUGIN_ROOT}/note.sh"`) },
     'kit/note.sh': 'date >>calls.txt',
   });
-  const hooks = await pluginHooks(search.directory, search.environment);
+  const hooks = await configuredHooks([], search.directory, search.environment);
   expect((await outputsOf(hooks, { cwd: '/task', directories: [], home: root }))('/task/calls.txt')).toBe(true);
 });
