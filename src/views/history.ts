@@ -6,6 +6,7 @@ import { counted, oneLine, shortened } from '#base/values/text.ts';
 import { type OpenConcern, openConcerns } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { legacyAnswer } from '#consensus/tasks/task/legacy-text.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
@@ -28,7 +29,7 @@ export interface TaskHistoryJson extends TaskJson {
 
 export interface RunHistory {
   readonly goal: GoalJson | null;
-  /** Those that are open. */
+  /** The concerns of agents that are still open. */
   readonly concerns: readonly OpenConcern[];
   readonly run: RunJson;
   readonly tasks: readonly TaskHistoryJson[];
@@ -74,11 +75,11 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
 
 /**
  * The answer that describes a completed task. A result's summary has the answers of all rounds, oldest first, and a user's
- * message may have outdated the first. The final message then replaces it, unless the output starts with other text.
+ * message may have outdated the first. After a message, only the last answer is therefore shown.
  */
-function answerOf({ isPrompt, messages, output, result }: TaskJson): string {
-  const [opening] = output.trim().split('\n', 1);
-  const answer = (messages && opening && result?.summary.includes(opening) ? output : result?.summary) || output;
+function answerOf(task: TaskJson): string {
+  const { isPrompt, messages, output, result } = task;
+  const answer = (messages && (result?.answer ?? legacyAnswer(task))) || result?.summary || output;
   return isPrompt ? withoutMarkers(answer) : answer;
 }
 

@@ -1,19 +1,22 @@
 /** Logs and transcripts keep some facts only as text. Each reader must understand its writer, and released data. */
 
 import { expect, test } from 'vitest';
-import { asksToRemoveBudget, heldBackReason } from '#base/errors/reasons.ts';
+import { heldBackReason } from '#base/errors/reasons.ts';
 import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { baseFailureNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
-import { grantNote, isGrantNote, isStopNote } from '#consensus/tasks/task/note.ts';
+import { noteKind } from '#consensus/tasks/task/legacy-text.ts';
+import { grantNote } from '#consensus/tasks/task/note.ts';
 import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.ts';
 import { asBlock, hasBlock } from '#prompts/blocks.ts';
 import { REPORT, withMarkers } from '#prompts/feedback.ts';
+import { causeLines, failureCauseOf } from '#views/cause-text.ts';
 import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
-import { noteStop, readDenial, stopOf } from '#work/attempt/endings/stops.ts';
+import { noteStop, stopOf } from '#work/attempt/endings/stops.ts';
 import { callLine, readCallLine } from '#work/executors/results/call-line.ts';
+import { unenforcedBudget } from '#work/executors/results/causes.ts';
 import { refusedHostsNote, withSandboxCause } from '#work/sandbox/blocked.ts';
 import { TASK } from '../support/tasks/ended-task.ts';
 
@@ -52,13 +55,13 @@ test('the notices of a merge queue', () => {
 });
 
 test.each([
-  { why: 'short words are whole', summary: 'I need it', parts: { kind: 'whole' } },
+  { why: 'short words are whole', summary: 'I need it', parts: undefined },
   {
     why: 'long words are found between semicolons of their own and of the command',
     summary: 'first; then '.repeat(100),
     parts: {
-      kind: 'shortened',
-      denial: 'permission denied: a; b',
+      kind: 'denied',
+      problem: 'permission denied: a; b',
       remedy: 'to allow it, run "raft-manager task grant pack"',
     },
   },
@@ -66,18 +69,23 @@ test.each([
     why: 'a command that cannot be granted has a cause',
     summary: 'I need it',
     ungrantable: [{ command: 'a; b', cause: 'a rule denies it' }],
-    parts: { kind: 'ungrantable', cause: 'a rule denies it' },
+    parts: { kind: 'ungrantable', problem: 'a rule denies it' },
   },
 ])('the reason of a denial: $why', ({ parts, summary, ungrantable = [] }) => {
   const reported = { result: { status: 'blocked', summary }, ungrantable } as const;
-  const reason = stopOf({ ...reported, denied: ['a; b'] }, TASK.id)?.reason ?? '';
-  expect(readDenial({ ...TASK, ...reported, deniedCommands: ['a; b'], reason })).toEqual(parts);
+  const { cause, ...stop } = stopOf({ ...reported, denied: ['a; b'] }, TASK.id) ?? {};
+  const legacy = { ...TASK, ...reported, ...stop, deniedCommands: ['a; b'] };
+  expect(failureCauseOf(legacy)).toEqual(parts);
+  expect(causeLines({ ...legacy, ...(cause && { cause }), reason: 'other words' })).toEqual(causeLines(legacy));
 });
 
 test.each(['question', 'blocked'] as const)('the note of an agent with the status %s', async (status) => {
   const notes = ['a question: why?'];
-  await noteStop({ result: { status, summary: 'why?' } }, { note: async (text) => void notes.push(text) });
-  expect(notes.map(isStopNote)).toEqual([false, true]);
+  await noteStop(
+    { result: { status, summary: 'why?' } },
+    { level: async () => 9, note: async (text) => void notes.push(text) },
+  );
+  expect(notes.map((text) => noteKind({ text }))).toEqual(['remark', 'stop']);
 });
 
 test('the notice about denied tools', () => {
@@ -143,13 +151,20 @@ test('a task or a batch that waits for its turn is not shown as verifying', () =
 
 test('the message of a grant', () => {
   const stored = 'I have allowed these commands for this task. Continue the task. ["make"]';
-  expect([grantNote('task', ['make']), isGrantNote(stored), isGrantNote('Allow it.')]).toEqual([stored, true, false]);
+  expect(grantNote('task', ['make'])).toBe(stored);
+  expect([stored, 'Allow it.'].map((text) => noteKind({ text, isAnswer: true }))).toEqual(['grant', 'message']);
 });
 
 test('a reason names the kind of limit to remove, and whose it is', () => {
   const reason =
     'cannot enforce the cost budget: Codex does not report this usage; remove the budget with "raft-manager swarm budget --none --run plan-1", or use another executor';
-  expect(asksToRemoveBudget(reason, 'cost', 'plan-1')).toBe(true);
-  expect(asksToRemoveBudget(reason, 'token', 'plan-1')).toBe(false);
-  for (const other of ['plan', undefined]) expect(asksToRemoveBudget(reason, 'cost', other)).toBe(false);
+  const words = { why: 'Codex does not report this usage', advice: ', or use another executor' };
+  expect(unenforcedBudget('cost', { runId: 'plan-1' }, words)).toEqual({
+    reason,
+    cause: failureCauseOf({ ...TASK, reason }),
+  });
+  const limits = ([{}, 'task'] as const).map(
+    (owner) => failureCauseOf({ ...TASK, reason: unenforcedBudget('token', owner, words).reason })?.limit,
+  );
+  expect(limits).toEqual([{ kind: 'token' }, undefined]);
 });

@@ -100,8 +100,3 @@ export function budgetRemedy(runId: string | undefined): string {
 export function unenforcedBudgetReason(kind: 'cost' | 'token'): string {
   return `cannot enforce the ${kind} budget`;
 }
-
-/** Whether `reason` asks the user to remove this kind of limit from the budget of `runId`, or else of the swarm. */
-export function asksToRemoveBudget(reason: string, kind: 'cost' | 'token', runId: string | undefined): boolean {
-  return reason.includes(unenforcedBudgetReason(kind)) && reason.includes(budgetRemedy(runId));
-}

@@ -1,7 +1,7 @@
 /** Continues the tasks that were parked for a budget which the user has since removed. */
 import { ifCode } from '#base/errors/errors.ts';
-import { asksToRemoveBudget } from '#base/errors/reasons.ts';
 import { isBound, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { failureCauseOf } from '#views/cause-text.ts';
 import type { Run } from '../project/run.ts';
 
 /**
@@ -10,12 +10,14 @@ import type { Run } from '../project/run.ts';
  */
 export async function retryWithoutLimit(run: Run, budget: UsageLimits): Promise<readonly string[]> {
   const limits = { cost: budget.maxCostMicros, token: budget.maxTokens };
-  const removed = (['cost', 'token'] as const).filter((kind) => !isBound(limits[kind]));
   // The budget of the swarm may also limit the tasks of runs.
   const tasks = await (run.id === null ? run.log.tasks() : run.tasks());
   const ids = tasks
     .filter(({ state }) => state === 'parked')
-    .filter(({ reason }) => removed.some((kind) => asksToRemoveBudget(reason, kind, run.record?.id)))
+    .filter((task) => {
+      const limit = failureCauseOf(task)?.limit;
+      return limit !== undefined && limit.runId === run.record?.id && !isBound(limits[limit.kind]);
+    })
     .map(({ id }) => id);
   if (ids.length === 0) return ids;
   await run.connect(async (client) => {

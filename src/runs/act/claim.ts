@@ -218,7 +218,7 @@ async function fail<T extends FailedAttempt>(
 
 /** Returns `outcome` without the fields that a member of an earlier release does not know. */
 async function compatible<T extends AttemptOutcome>(swarm: ClaimSwarm, outcome: T): Promise<T> {
-  if (outcome.work === undefined && outcome.result === undefined) return outcome;
+  if (outcome.work === undefined && outcome.result === undefined && !('cause' in outcome)) return outcome;
   return resultAt((await swarm.query({ kind: 'overview' })).level, outcome);
 }
 

@@ -19,7 +19,9 @@ export interface CompletedAttempt extends Partial<AttemptResult>, Pick<CompleteC
 }
 
 /** The attempt has failed. `next` says what happens to the task, and `reason` is for the user. */
-export interface FailedAttempt extends Partial<AttemptResult>, Pick<FailCommand, 'isDeclined' | 'next' | 'reason'> {
+export interface FailedAttempt
+  extends Partial<AttemptResult>,
+    Pick<FailCommand, 'cause' | 'isDeclined' | 'next' | 'reason'> {
   readonly kind: 'failed';
   readonly code?: string;
 }
@@ -44,7 +46,7 @@ interface Lost extends Partial<AttemptResult> {
 export type AttemptOutcome = CompletedAttempt | FailedAttempt | HandedBack | Lost;
 
 /** Why work cannot be merged as it is. */
-export interface CheckFailure {
+export interface CheckFailure extends Pick<FailCommand, 'cause'> {
   readonly code: ErrorCode;
   /** The explanation for the user. */
   readonly reason: string;
@@ -52,8 +54,8 @@ export interface CheckFailure {
 }
 
 /** The outcome that leaves the decision to a user. */
-export function parked({ code, reason, work }: CheckFailure): FailedAttempt & CheckFailure {
-  return { kind: 'failed', next: 'park', code, reason, ...present({ work }) };
+export function parked({ cause, code, reason, work }: CheckFailure): FailedAttempt & CheckFailure {
+  return { kind: 'failed', next: 'park', code, reason, ...present({ cause, work }) };
 }
 
 /** What the log keeps of a round of an executor. */
@@ -69,12 +71,12 @@ export function reportOfRound({
 
 /** The outcome of an attempt that ends with this round. */
 export function outcomeOfRound(round: ExecutionResult): AttemptOutcome {
-  const { code, hold, next = 'retry', outcome, reason = outcome } = round;
+  const { cause, code, hold, next = 'retry', outcome, reason = outcome } = round;
   const report = reportOfRound(round);
   if (outcome === 'completed') return { kind: 'completed', ...report };
   if (round.isSuspended) return { kind: 'handed-back', ...report, reason };
   if (hold !== undefined) return { kind: 'handed-back', ...report, reason: hold.reason, hold };
-  return { kind: 'failed', ...report, reason, next, ...present({ code }) };
+  return { kind: 'failed', ...report, reason, next, ...present({ code, cause }) };
 }
 
 /**

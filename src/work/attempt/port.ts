@@ -32,8 +32,8 @@ export interface TaskLease {
   hasComments(): Promise<boolean>;
   /** Takes the comments that the agent has not received, as one message. The caller must deliver it. */
   takeComments(): Promise<string | undefined>;
-  /** Adds a note to the task. */
-  note(text: string): Promise<void>;
+  /** Adds a note to the task. `marks` are further fields of the command `note`. */
+  note(text: string, marks?: { readonly isStop?: true }): Promise<void>;
   /** Shows output to watchers. */
   showProgress(text: string, source?: OutputSource): void;
   /** Sends the pending output of `showProgress` without the usual delay. */

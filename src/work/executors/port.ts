@@ -1,5 +1,6 @@
 import type { BareId, Millis } from '#base/values/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { FailureCause } from '#consensus/tasks/task/cause.ts';
 import type { Ungrantable } from '#consensus/tasks/task/denial.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
@@ -214,6 +215,8 @@ export interface ExecutionResult {
   readonly exitCode: number | undefined;
   /** Error message. Undefined when the task is completed. */
   readonly reason: string | undefined;
+  /** The problem and its remedy, without the steps that `reason` adds for a task, such as a retry. */
+  readonly cause?: FailureCause;
   readonly output: string;
   readonly durationMs: Millis;
   /** Total usage of this call. */

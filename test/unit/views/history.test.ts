@@ -24,6 +24,11 @@ test.each([
     is: { summary: 'Did b.', result },
   },
   {
+    why: 'a stored answer counts, whatever the output is',
+    task: { isPrompt: true, result: { ...result, answer: 'Did b.' }, messages, output: 'loading' },
+    is: { summary: 'Did b.' },
+  },
+  {
     why: "a program's log is no answer",
     task: { isPrompt: true, result, messages, output: 'loading\nDid b.' },
     is: { summary: 'Did a. After a follow-up: Did b.' },

@@ -7,7 +7,16 @@ import type { Usage } from '../task/usage.ts';
 import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
-import { agentResult, checks, review, reviewSpec, runGoal, taskRole, testCounts } from './evidence-codec.ts';
+import {
+  agentResult,
+  checks,
+  failureCause,
+  review,
+  reviewSpec,
+  runGoal,
+  taskRole,
+  testCounts,
+} from './evidence-codec.ts';
 import { followRecord } from './follow-codec.ts';
 import {
   type BaseOutcome,
@@ -194,7 +203,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   start: [fenced],
   renew: [{ tasks: list(taskFence), reservations: list(record(reservationFence)) }],
-  note: [{ ...fenced, text }],
+  note: [{ ...fenced, text }, { isStop: isTrue }],
   'save-turn': [
     { ...fenced, turn: positive, usage },
     { state: binary, blob: record<BlobName>({ sha256: text, bytes: positive }) },
@@ -206,7 +215,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   fail: [
     { ...fenced, ...attempt, reason: text, next: oneOf('retry', 'final', 'park') },
-    { ...measured, code: text, isDeclined: isTrue },
+    { ...measured, code: text, cause: failureCause, isDeclined: isTrue },
   ],
   release: [
     { ...fenced, reason: text },

@@ -3,6 +3,7 @@ import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { FollowRecord } from '../run/follow.ts';
 import type { RunResult } from '../run/run-result.ts';
 import type { Sharing, WorkerRole } from '../run/sharing.ts';
+import type { FailureCause } from '../task/cause.ts';
 import type { GrantScope, Ungrantable } from '../task/denial.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import type { ReviewCommandFields } from '../task/review-record.ts';
@@ -183,7 +184,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly start: TaskFence<Id>;
   /** Renews all leases of one process. Stale ones are listed in the answer. */
   readonly renew: { readonly tasks: readonly TaskFence<Id>[]; readonly reservations: readonly ReservationFence[] };
-  readonly note: TaskFence<Id> & { readonly text: string };
+  /** Adds a note to the task. `isStop`, since level 10, gives it the kind `stop`. */
+  readonly note: TaskFence<Id> & { readonly text: string; readonly isStop?: true };
   /**
    * Saves the progress of an attempt, from which the next worker can continue; also renews the lease. A turn that was
    * saved before is answered without effect.
@@ -242,6 +244,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
       readonly next: 'retry' | 'final' | 'park';
       /** Machine-readable reason, such as `RATE_LIMITED`. */
       readonly code?: string;
+      /** The parts of `reason`, for the failures that `FailureCause` lists. Since level 10. */
+      readonly cause?: FailureCause;
       /** The work has not begun, so the cause may be this worker. While another can try, nothing is counted. Since level 8. */
       readonly isDeclined?: true;
     };

@@ -1,8 +1,9 @@
-/** The type checks of `codec.ts` for the types of `evidence.ts` and `goal.ts`. */
+/** The type checks of `codec.ts` for the types of `evidence.ts`, `cause.ts` and `goal.ts`. */
 
 import type * as goal from '../goal/goal.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
 import { type FindingSeverity, SEVERITIES } from '../goal/severity.ts';
+import { CAUSE_KINDS, type FailureCause, LIMIT_KINDS, type SharedLimit } from '../task/cause.ts';
 import type * as evidence from '../task/evidence.ts';
 import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
 import { list, natural, oneOf, positive, record, text, truth } from './shape.ts';
@@ -55,7 +56,12 @@ export const reviewSpec = record<evidence.ReviewSpec>({}, { ...choice, when: one
 
 export const agentResult = record<evidence.AgentResult>(
   { status: oneOf(...RESULT_STATUSES), summary: text },
-  { testChanges: text, concerns: texts, check, proposed },
+  { answer: text, testChanges: text, concerns: texts, check, proposed },
+);
+
+export const failureCause = record<FailureCause>(
+  { kind: oneOf(...CAUSE_KINDS), problem: text },
+  { remedy: text, limit: record<SharedLimit>({ kind: oneOf(...LIMIT_KINDS) }, { runId: text }) },
 );
 
 export const testCounts = record<evidence.TestCounts>(

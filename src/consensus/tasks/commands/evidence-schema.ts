@@ -2,6 +2,7 @@
  * The validation of `schema.ts` for the types of `evidence.ts` and `goal.ts`. Text and lists from agents and test runners are
  * truncated instead of rejected, because the end of an attempt must be recorded in any case.
  */
+
 import * as z from 'zod';
 import {
   MAX_CRITERIA,
@@ -21,6 +22,7 @@ import { clip } from '#base/values/text.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
 import { SEVERITIES } from '../goal/severity.ts';
 import { normalisePattern } from '../machine/glob.ts';
+import { CAUSE_KINDS, LIMIT_KINDS } from '../task/cause.ts';
 import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
 
 export const objectId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'expected a full commit id');
@@ -112,10 +114,18 @@ const proposedTask = z.strictObject({
 export const agentResult = z.strictObject({
   status: z.enum(RESULT_STATUSES),
   summary: paragraph,
+  answer: paragraph.exactOptional(),
   testChanges: paragraph.exactOptional(),
   concerns: firstOf(statement).exactOptional(),
   check: check.exactOptional(),
   proposed: z.array(proposedTask).exactOptional(),
+});
+
+export const failureCause = z.strictObject({
+  kind: z.enum(CAUSE_KINDS),
+  problem: line,
+  remedy: line.exactOptional(),
+  limit: z.strictObject({ kind: z.enum(LIMIT_KINDS), runId: name.exactOptional() }).exactOptional(),
 });
 
 export const deniedCommands = firstOf(paragraph);

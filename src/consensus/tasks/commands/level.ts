@@ -19,13 +19,14 @@ import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
 import { QUEUE_LEVEL } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
 import { SUCCESSION_LEVEL } from '../run/succession.ts';
+import { CAUSE_LEVEL } from '../task/cause.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import { RETRY_PAUSED_LEVEL } from '../task/lifecycle.ts';
 import { STEERING_LEVEL } from '../task/messages.ts';
 import { NAMED_AGENT_LEVEL } from '../task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
 import type { Usage } from '../task/usage.ts';
-import type { AttemptResult, CommandOf, Envelope, TaskCommand, TaskSpec } from './command.ts';
+import type { CommandOf, Envelope, TaskCommand, TaskSpec } from './command.ts';
 import type { TaskResult } from './result.ts';
 
 /** First level with members' ids and addresses in the log. */
@@ -128,6 +129,8 @@ export function levelOf(command: TaskCommand): number {
 
 function usesLevel10Fields(command: TaskCommand): boolean {
   if ('hostFence' in command || 'version' in command) return true;
+  if ('isStop' in command || (command.kind === 'fail' && 'cause' in command)) return true;
+  if ('result' in command && 'answer' in (command.result ?? {})) return true;
   if (namesArea(command)) return true;
   if (command.kind === 'start-run' && command.plan.goal?.specification !== undefined) return true;
   const { check }: Partial<AgentResult> =
@@ -268,11 +271,18 @@ function hasLaterFields({ continues, files, goal, sandbox, sandboxHosts, worktre
   return (continues ?? files ?? goal ?? sandbox ?? sandboxHosts) !== undefined || Object.keys(later).length > 0;
 }
 
+/** The fields of an attempt's report that depend on the level. */
+type Report = Pick<CommandOf<'fail'>, 'cause' | 'denied' | 'result' | 'ungrantable' | 'work'>;
+
+/** The report without the fields of `CAUSE_LEVEL`. */
+function withoutCause<T extends Report>({ cause: _cause, ...report }: T): T {
+  const { answer, ...result } = report.result ?? {};
+  return (answer === undefined ? report : { ...report, result }) as T;
+}
+
 /** The result as all members at `level` understand it. */
-export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'ungrantable' | 'work'>>(
-  level: number,
-  reported: T,
-): T {
+export function resultAt<T extends Report>(level: number, whole: T): T {
+  const reported = level >= CAUSE_LEVEL ? whole : withoutCause(whole);
   if (level >= UNATTENDED_LEVEL) {
     const check = reported.result?.check;
     return check === undefined

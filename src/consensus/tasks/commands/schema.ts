@@ -33,7 +33,7 @@ import { isDirectoryPath } from '../task/directory.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES } from '../task/sandbox.ts';
 import { bareId } from '../task/task-id.ts';
 import { PRIORITIES, type TaskCommand } from './command.ts';
-import { objectId as commitId, pattern, reviewSpec, runGoal, taskRole } from './evidence-schema.ts';
+import { objectId as commitId, failureCause, pattern, reviewSpec, runGoal, taskRole } from './evidence-schema.ts';
 import {
   amount,
   attemptResult,
@@ -202,7 +202,12 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     tasks: z.array(z.strictObject(fenced)).max(MAX_BATCH).default([]),
     reservations: z.array(z.strictObject(fencedReservation)).max(MAX_BATCH).default([]),
   }),
-  z.strictObject({ kind: z.literal('note'), ...fenced, text: z.string().min(1).max(MAX_NOTE_CHARS) }),
+  z.strictObject({
+    kind: z.literal('note'),
+    ...fenced,
+    text: z.string().min(1).max(MAX_NOTE_CHARS),
+    isStop: z.literal(true).exactOptional(),
+  }),
   z.strictObject({
     kind: z.literal('save-turn'),
     ...fenced,
@@ -234,6 +239,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
       .string()
       .regex(/^[A-Z][A-Z0-9_]{0,63}$/, 'expected a name such as RATE_LIMITED')
       .exactOptional(),
+    cause: failureCause.exactOptional(),
     isDeclined: z.literal(true).exactOptional(),
   }),
   z.strictObject({

@@ -2,6 +2,7 @@
  * Makes the testers of a round act as one check. A tester that ends is completed, whatever it has found. After the last
  * one, a round that has not passed parks a single task, so the planner and the user are asked once.
  */
+
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
@@ -11,6 +12,7 @@ import { isActive } from '../run/completion.ts';
 import { tasksOfRun } from '../run/run.ts';
 import { queueTask } from '../task/dependencies.ts';
 import { finishTask } from '../task/lease.ts';
+import { noteKind } from '../task/legacy-text.ts';
 import { cancel, freshBudget } from '../task/lifecycle.ts';
 import { isUndelivered } from '../task/note.ts';
 import { isSettled, type TaskRecord } from '../task/task.ts';
@@ -80,7 +82,7 @@ function resumeRound(change: Change, tester: TaskRecord, { kind }: TaskCommand):
     const granted = tester.granted && [...new Set([...(other.granted ?? []), ...tester.granted])];
     repeat(change, { ...withSettingsOf(other, tester), ...present({ granted }) }, tester.reason);
     for (const { at: _at, index: _index, ...message } of messages)
-      addNote(change, change.state.tasks.get(other.id) ?? other, message);
+      addNote(change, change.state.tasks.get(other.id) ?? other, { ...message, kind: noteKind(message) });
   }
 }
 

@@ -7,6 +7,7 @@ import type { AccountHold, TaskFence } from '../commands/command.ts';
 import type { Refusal } from '../commands/result.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunPhase, RunRecord } from '../run/run-record.ts';
+import { CAUSE_LEVEL } from '../task/cause.ts';
 import { type Note, withNote } from '../task/note.ts';
 import { type Lease, leaseOf, type TaskRecord, type TaskState, type WorkPhase, workPhaseOf } from '../task/task.ts';
 import type { RunningHash } from './hash.ts';
@@ -161,10 +162,11 @@ export function keepNetChanges(events: TaskEvent[]): void {
 export function addNote(
   change: Change,
   record: TaskRecord,
-  { agent, text: whole, ...rest }: Omit<Note, 'at' | 'index'>,
+  { agent, kind = 'remark', text: whole, ...rest }: Omit<Note, 'at' | 'index'>,
 ): void {
   const text = clip(whole, MAX_NOTE_CHARS);
-  const added = { at: change.at, index: change.index, agent, text, ...rest };
+  const typed = change.state.level >= CAUSE_LEVEL && { kind };
+  const added = { at: change.at, index: change.index, agent, text, ...rest, ...typed };
   putTask(change, { ...record, notes: withNote(record.notes, added) });
   change.events.push({ type: 'note', taskId: record.id, agent, text });
 }

@@ -326,7 +326,12 @@ function charsOf(record: TaskRecord): number {
   const reviews = record.reviews === undefined ? 0 : JSON.stringify(record.reviews).length;
   const commands = [...(record.last?.denied ?? []), ...(record.granted ?? [])].join('').length;
   const work = goal.length + prompt.length + run.length;
-  return (record.last?.output.length ?? 0) + hooks + notes + reviews + commands + work;
+  const { cause, output, result } = record.last ?? {};
+  const report = [output, result?.answer, cause?.problem, cause?.remedy].reduce(
+    (sum, text = '') => sum + text.length,
+    0,
+  );
+  return report + hooks + notes + reviews + commands + work;
 }
 
 function insert(sets: Map<string, Set<string>>, key: string, member: string): void {

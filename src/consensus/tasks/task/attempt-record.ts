@@ -1,5 +1,7 @@
 /** What the log keeps of the attempts at a task. */
+
 import type { HookRecord } from '../commands/command.ts';
+import type { FailureCause } from './cause.ts';
 import type { Ungrantable } from './denial.ts';
 import type { AgentResult } from './evidence.ts';
 import type { Usage } from './usage.ts';
@@ -19,6 +21,7 @@ export interface Attempt {
   readonly hooks: readonly HookRecord[];
   /** Machine-readable outcome. */
   readonly code?: string;
+  readonly cause?: FailureCause;
   readonly work?: WorktreeResult;
   readonly result?: AgentResult;
   /** The commands that its agent was not permitted to run. */

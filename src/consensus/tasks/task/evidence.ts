@@ -16,6 +16,8 @@ export interface AgentResult {
   readonly status: (typeof RESULT_STATUSES)[number];
   /** The agent's own account of what it did, why nothing had to change, what blocks it, or what it asks. */
   readonly summary: string;
+  /** The summary of the last round alone, if `summary` covers earlier rounds too. From log level 10. */
+  readonly answer?: string;
   /** Why it changed or removed existing tests. */
   readonly testChanges?: string;
   /** Problems that it has noticed, and that do not block its task. From log level 7, as are `check` and `proposed`. */

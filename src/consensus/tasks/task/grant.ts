@@ -8,6 +8,7 @@ import { tasksOfRun } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { isParkedFor, MAX_GRANTS, whyUngrantable } from './denial.ts';
 import { retry } from './lifecycle.ts';
+import { addMessage } from './messages.ts';
 import { grantNote } from './note.ts';
 import type { TaskRecord } from './task.ts';
 import { toJson } from './task-json.ts';
@@ -38,9 +39,11 @@ export function grant(change: Change, command: Grant): TaskResult<'grant'> {
     ...others.filter((other) => other.id !== taskId && isParkedFor(toJson(other), commands)),
   ];
   const text = grantNote(scope, commands);
-  const resumed = waiting.filter(
-    ({ id }) => retry(change, { kind: 'retry', taskId: id, answer: { by: command.by, text } }).ok,
-  );
+  const resumed = waiting.filter(({ id }) => {
+    const queued = retry(change, { kind: 'retry', taskId: id }).ok ? change.state.tasks.get(id) : undefined;
+    if (queued !== undefined) addMessage(change, queued, { by: command.by, text }, 'grant');
+    return queued !== undefined;
+  });
   return accept({ taskIds: resumed.map(({ id }) => id) });
 }
 

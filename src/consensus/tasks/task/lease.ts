@@ -11,6 +11,7 @@ import { demandOf, leavesToOthers, mayTake, withDecline, withoutDeclines } from 
 import { requestersOf } from '../queue/queue-lease.ts';
 import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
 import type { Attempt } from './attempt-record.ts';
+import type { FailureCause } from './cause.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { POST_HOOK_MISSED, postHookFate } from './post-hook.ts';
@@ -199,18 +200,14 @@ function requeue(
   return 'parked';
 }
 
-interface Failure extends Pick<CommandOf<'fail'>, 'code' | 'next' | 'reason'> {
+interface Failure extends Pick<CommandOf<'fail'>, 'cause' | 'code' | 'next' | 'reason'> {
   readonly result: AttemptResult;
 }
 
 /** Counts a failed attempt, and queues the task again after a delay or ends it. */
 export function failLease(change: Change, held: Held, failure: Failure): 'queued' | 'failed' | 'parked' {
-  const { code, result } = failure;
-  const ended = endLease(change, held, {
-    outcome: 'failed',
-    result,
-    ...(code === undefined ? {} : { code }),
-  });
+  const { cause, code, result } = failure;
+  const ended = endLease(change, held, { outcome: 'failed', result, ...present({ code, cause }) });
   if (isDecided(ended.merge) && outlivesAttempt(change, ended)) return 'queued';
   // Without a reviewer it comes from `withFinishedWork`, and this attempt has judged it.
   const isJudged = change.state.level >= HANDOVER_LEVEL && result.work && !ended.spec.worktree?.review;
@@ -218,8 +215,8 @@ export function failLease(change: Change, held: Held, failure: Failure): 'queued
   const record = { ...withoutDeclines(withoutRequest(judged)), failures: ended.failures + 1 };
   const allowed = record.spec.retries === undefined ? change.state.settings.attempts : record.spec.retries + 1;
   if (failure.next === 'park') {
-    const cause = taskExhaustion(record) === undefined ? 'asked' : 'budget';
-    return park(change, { ...record, phase: { state: 'parked', cause }, reason: failure.reason }, ended.merge);
+    const phase: TaskPhase = { state: 'parked', cause: taskExhaustion(record) === undefined ? 'asked' : 'budget' };
+    return park(change, { ...record, phase, reason: failure.reason }, ended.merge);
   }
   if (failure.next === 'retry' && record.failures < allowed) {
     const reason = `attempt ${record.failures} of ${allowed} failed: ${failure.reason}`;
@@ -287,6 +284,7 @@ export function endLease(
     readonly result?: AttemptResult;
     readonly usage?: Usage;
     readonly code?: string;
+    readonly cause?: FailureCause;
   },
 ): TaskRecord {
   const { fence } = lease;
@@ -302,7 +300,7 @@ export function endLease(
     output: clip(result?.output ?? '', MAX_OUTPUT_CHARS),
     hooks: result?.hooks ?? [],
     ...present({ code, work: result?.work, result: result?.result, denied: result?.denied }),
-    ...present({ ungrantable: result?.ungrantable, machine: lease.machine }),
+    ...present({ ungrantable: result?.ungrantable, machine: lease.machine, cause: end.cause }),
   };
   const {
     stage: _ended,

@@ -46,13 +46,13 @@ export function start(change: Change, command: CommandOf<'start'>): TaskResult<'
   return accept(fenceOf(command));
 }
 
-/** Also renews the lease. */
+/** Adds a note of the lease's holder to its task, and renews the lease. */
 export function note(change: Change, command: CommandOf<'note'>): TaskResult<'note'> {
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
   const { record, lease } = held;
   const renewedRecord = { ...record, phase: renewed(record.phase, change.index) };
-  addNote(change, renewedRecord, { agent: lease.holder, text: command.text });
+  addNote(change, renewedRecord, { agent: lease.holder, text: command.text, kind: command.isStop ? 'stop' : 'remark' });
   return accept(fenceOf(command));
 }
 

@@ -33,10 +33,11 @@ export function addMessage(
   change: Change,
   record: TaskRecord,
   { by: agent, interrupt, text }: Omit<CommandOf<'comment'>, 'kind' | 'taskId'>,
+  kind: 'message' | 'grant' = 'message',
 ): void {
   const isTracked = change.state.level >= STEERING_LEVEL && isPrompt(record.spec);
   const tracking = isTracked ? { ...present({ interrupt }), deliveredAt: null } : {};
-  addNote(change, record, { agent, text, isAnswer: true, ...tracking });
+  addNote(change, record, { agent, text, kind, isAnswer: true, ...tracking });
 }
 
 /** Undelivered messages must fit into one follow-up, which is otherwise shortened. */

@@ -3,12 +3,22 @@
 import { MAX_NOTES } from '#base/limits/tasks.ts';
 import { asData } from '#base/values/text.ts';
 
+/**
+ * - `message`: a user's message to the task's agent.
+ * - `grant`: the message with which a grant resumes the task.
+ * - `stop`: the question of an agent that has stopped, or what blocks it.
+ * - `remark`: any other note.
+ */
+export type NoteKind = 'message' | 'grant' | 'stop' | 'remark';
+
 export interface Note {
   /** Wall clock in ms. */
   readonly at: number;
   readonly index: number;
   readonly agent: string;
   readonly text: string;
+  /** What the note is. Absent below log level 10. */
+  readonly kind?: NoteKind;
   /** A user's message to the task's agent. Only commands that require the role `operate` create one. */
   readonly isAnswer?: true;
   /** The user asked to abort the agent's running tool. */
@@ -52,26 +62,9 @@ export function isUndelivered({ deliveredAt }: Note): boolean {
   return deliveredAt === null;
 }
 
-/** The note with the words of an agent that has stopped with a question, or because it is blocked. */
-export function stopNote({ status, summary }: { readonly status: string; readonly summary: string }): string {
-  return `${status}: ${summary}`;
-}
-
-/** Whether `stopNote` has written this text. A note has no field that says so. */
-export function isStopNote(text: string): boolean {
-  return /^(?:question|blocked): /.test(text);
-}
-
-const GRANT_START = 'I have allowed these commands for this ';
-
 /** The message with which a grant resumes a task. */
 export function grantNote(scope: string, commands: readonly string[]): string {
-  return `${GRANT_START}${scope}. Continue the task. ${asData(commands)}`;
-}
-
-/** Whether `grantNote` has written this text. */
-export function isGrantNote(text: string): boolean {
-  return text.startsWith(GRANT_START);
+  return `I have allowed these commands for this ${scope}. Continue the task. ${asData(commands)}`;
 }
 
 /** Whether there is a message after the log index `commentsUpTo`. */

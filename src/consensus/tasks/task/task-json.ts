@@ -65,15 +65,21 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
     history: historyOf(record),
     ...meterOf(record),
     code: last?.code ?? null,
+    ...causeOf(record),
     ...workOf(record, last),
     ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted }),
     ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
   };
 }
 
-/** Undefined once a user has retried the task. */
+/** The mark of a task that belongs to a failed repair. It no longer applies once a user has retried the task. */
 function abandonedOf({ abandoned, phase, spec }: TaskRecord): true | undefined {
   return phase.state === 'cancelled' || spec.role !== undefined ? abandoned : undefined;
+}
+
+/** The cause for which the latest attempt has parked the task. A retry, a cancel or a new gate outdates it. */
+function causeOf({ last, phase }: TaskRecord): Pick<TaskJson, 'cause'> {
+  return phase.state === 'parked' && phase.cause !== 'gate' ? present({ cause: last?.cause }) : {};
 }
 
 function historyOf(record: TaskRecord): readonly AttemptJson[] {

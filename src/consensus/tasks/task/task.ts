@@ -11,6 +11,7 @@ import {
   type MergeRequest,
 } from '../queue/queue-record.ts';
 import type { Attempt, EarlierAttempt } from './attempt-record.ts';
+import type { FailureCause } from './cause.ts';
 import type { Ungrantable } from './denial.ts';
 import type { AgentResult, Approval, Evidence, Review, UnresolvedReview } from './evidence.ts';
 import type { MessageJson, Note } from './note.ts';
@@ -219,6 +220,8 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly history?: readonly AttemptJson[];
   /** Machine-readable outcome of the latest attempt. */
   readonly code: string | null;
+  /** Why the latest attempt has parked the task, for the failures that `FailureCause` lists. From log level 10. */
+  readonly cause?: FailureCause;
   /** Total of all attempts. */
   readonly usage: Usage | null;
   /** The part of `usage` that reviewers have used. Absent until one was called. */
@@ -314,7 +317,6 @@ export function withoutPendingReview({ pendingReview: _dropped, ...record }: Tas
   return record;
 }
 
-/** Undefined once a user has written a comment that the agent must receive first. */
 /** The capability to carry out a `prompt`. Outside claimants always have it; instances must register it. */
 export const PROMPT_WORK = 'prompt-work';
 

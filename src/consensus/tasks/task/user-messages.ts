@@ -1,6 +1,8 @@
 /** The messages of users, for the agents that build on the work of a task, judge it or repair it. */
+
 import { present } from '#base/values/present.ts';
-import { isGrantNote, isStopNote, isUndelivered, type Note } from './note.ts';
+import { noteKind } from './legacy-text.ts';
+import { isUndelivered, type Note } from './note.ts';
 import type { ResultMessage, UserMessage } from './planned.ts';
 import { markReverted } from './reverts.ts';
 import type { TaskJson } from './task.ts';
@@ -12,7 +14,7 @@ export function messagesTo({ notes }: Pick<TaskJson, 'notes'>): readonly UserMes
 }
 
 function messageOf(note: Note, notes: readonly Note[]): UserMessage {
-  const before = notes.slice(0, notes.indexOf(note)).findLast(({ isAnswer, text }) => isAnswer || isStopNote(text));
+  const before = notes.slice(0, notes.indexOf(note)).findLast((one) => noteKind(one) !== 'remark');
   return { ...present({ inReplyTo: before?.isAnswer ? undefined : before?.text }), by: note.agent, text: note.text };
 }
 
@@ -38,7 +40,7 @@ export function resultMessages(tasks: readonly TaskJson[], reader?: TaskJson): r
 }
 
 function isInstruction(note: Note): boolean {
-  return note.isAnswer === true && !isUndelivered(note) && !isGrantNote(note.text);
+  return noteKind(note) === 'message' && !isUndelivered(note);
 }
 
 /** The identity of a message. Each tester of a round has a copy of it, which a later entry of the log may have added. */

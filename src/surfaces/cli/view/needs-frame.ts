@@ -4,7 +4,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { oneLine } from '#base/values/text.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
-import { causeLines } from './cause.ts';
+import { causeLines } from '#views/cause-text.ts';
 import type { FrameSize } from './live-screen.ts';
 import { cut, width } from './table.ts';
 

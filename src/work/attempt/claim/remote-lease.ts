@@ -131,8 +131,8 @@ export class RemoteLease implements TaskLease {
     return commentsIn(newNotes);
   }
 
-  async note(text: string): Promise<void> {
-    await this.#log.execute({ kind: 'note', ...this.claim, text });
+  async note(text: string, marks?: { readonly isStop?: true }): Promise<void> {
+    await this.#log.execute({ kind: 'note', ...this.claim, text, ...marks });
   }
 
   flushProgress(): Promise<void> {

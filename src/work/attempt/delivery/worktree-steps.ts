@@ -121,13 +121,13 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   /**
-   * The agent's result, with the concerns of all rounds if the log can take them, because the reviewer and the queue
-   * record that result.
+   * The agent's result, with the concerns of all rounds. It has only the fields that the log can take, because the reviewer
+   * and the queue record it.
    */
   async #resultOf(round: RoundReport): Promise<AgentResult | undefined> {
     const { lease, worktree } = this.#attempt;
     const result = resultWith(round, await despiteOutages(this.#attempt, () => recordConcerns(worktree, round)));
-    if (result?.concerns === undefined) return result;
+    if (result === undefined || (result.concerns ?? result.answer) === undefined) return result;
     return resultAt(Math.max(RUN_LEVEL, await lease.level()), { result }).result;
   }
 

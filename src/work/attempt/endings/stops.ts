@@ -3,11 +3,11 @@
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
+import { CAUSE_LEVEL, type FailureCause } from '#consensus/tasks/task/cause.ts';
 import { grantableCommands } from '#consensus/tasks/task/denial.ts';
-import { stopNote } from '#consensus/tasks/task/note.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
+import { denialReason, wordsOf } from '#views/cause-text.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { type AttemptOutcome, type CheckFailure, outcomeOfRound, parked, reportOfRound } from '../outcome.ts';
 import type { TaskLease } from '../port.ts';
@@ -35,12 +35,13 @@ export function stopOf(reported: Reported, taskId: string): CheckFailure | undef
     };
   }
   const more = denied.length > 1 ? ` and ${denied.length - 1} more` : '';
-  const denial = `permission denied: ${shortened(visibleCommand(command), MAX_COMMAND_CHARS)}${more}`;
+  const problem = `permission denied: ${shortened(visibleCommand(command), MAX_COMMAND_CHARS)}${more}`;
   const isGrantable = grantableCommands({ deniedCommands: denied, ungrantable }).length > 0;
-  const cause = isGrantable ? undefined : ungrantable.at(-1)?.cause;
-  const remedy =
-    cause === undefined ? `to allow it, run "raft-manager task grant ${taskId}"` : `it cannot be granted: ${cause}`;
-  return deniedWith(reported, { denial, remedy });
+  const obstacle = isGrantable ? undefined : ungrantable.at(-1)?.cause;
+  if (obstacle === undefined)
+    return deniedWith(reported, { problem, remedy: `to allow it, run "raft-manager task grant ${taskId}"` });
+  const failure = deniedWith(reported, { problem, remedy: `it cannot be granted: ${obstacle}` });
+  return { ...failure, cause: { kind: 'ungrantable', problem: obstacle } };
 }
 
 /** The failure for denied tools; undefined if there are none. Unlike a command, a tool cannot be granted. */
@@ -50,48 +51,28 @@ function toolDenial(reported: Reported): CheckFailure | undefined {
   const tools = shortened(plain(deniedTools.join(', ')), MAX_COMMAND_CHARS);
   if (deniedTools.every((tool) => blockedTools.includes(tool))) {
     return deniedWith(reported, {
-      denial: `a hook blocked ${tools}`,
+      problem: `a hook blocked ${tools}`,
       remedy: 'change the task or the hook, then retry the task',
     });
   }
-  const denial = `permission denied for ${tools}`;
+  const problem = `permission denied for ${tools}`;
   const remedy = "allow it in the agent file or the client's settings if it is needed, then retry the task";
-  return deniedWith(reported, { denial, remedy });
+  return deniedWith(reported, { problem, remedy });
 }
 
-function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'remedy', string>): CheckFailure {
-  const words = shortened(wordsOf(reported), Math.max(1, MAX_LINE_CHARS - `${denial}; ; ${remedy}`.length));
-  return { code: 'PERMISSION_DENIED', reason: shortened(`${denial}; ${words}; ${remedy}`, MAX_LINE_CHARS) };
-}
-
-/**
- * Reads the reason of `deniedWith`, which the log stores only as text. `ungrantable`: it ends with why the command cannot
- * be granted. `shortened`: the agent's words were cut, and stand between `denial` and `remedy`. `whole`: nothing is missing.
- */
-export function readDenial(
-  task: TaskJson,
-):
-  | { readonly kind: 'ungrantable'; readonly cause: string }
-  | { readonly kind: 'shortened'; readonly denial: string; readonly remedy: string }
-  | { readonly kind: 'whole' } {
-  const { reason, ungrantable } = task;
-  const cause = grantableCommands(task).length === 0 ? ungrantable?.at(-1)?.cause : undefined;
-  // A task that was parked for a denied edit may also have denied commands.
-  if (cause !== undefined && reason.endsWith(cause)) return { kind: 'ungrantable', cause };
-  const [words, cut] = [`; ${wordsOf(task)}`, reason.lastIndexOf('…; ')];
-  const start = [...reason.matchAll(/; /g)].find(
-    ({ index }) => index < cut && words.startsWith(reason.slice(index, cut)),
-  );
-  if (start === undefined) return { kind: 'whole' };
-  return { kind: 'shortened', denial: reason.slice(0, start.index), remedy: reason.slice(cut + '…; '.length) };
+function deniedWith(reported: Reported, parts: Record<'problem' | 'remedy', string>): CheckFailure {
+  const cause: FailureCause = { kind: 'denied', ...parts };
+  return { code: 'PERMISSION_DENIED', reason: denialReason(cause, wordsOf(reported)), cause };
 }
 
 /**
  * Adds the words of an agent that has stopped to the task's notes. A reason has only one line, and an agent without a
  * saved conversation learns from the note what an answer refers to.
  */
-export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'note'>): Promise<void> {
-  if (result !== undefined && isStop(result)) await lease.note(shortened(stopNote(result), MAX_NOTE_CHARS));
+export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'level' | 'note'>): Promise<void> {
+  if (result === undefined || !isStop(result)) return;
+  const text = shortened(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS);
+  await lease.note(text, (await lease.level()) >= CAUSE_LEVEL ? { isStop: true } : {});
 }
 
 /**
@@ -104,13 +85,4 @@ export async function parkIfStopped(end: ExecutionResult, lease: TaskLease): Pro
   if (stop === undefined) return outcomeOfRound(end);
   await noteStop(end, lease);
   return { ...reportOfRound(end), ...parked(stop) };
-}
-
-/** What the agent has reported, as one line. */
-export function wordsOf({ result }: Reported): string {
-  const said = plain(result?.summary ?? '')
-    .replaceAll(/ {2,}/g, ' ')
-    .trim();
-  const label = isStop(result) ? result?.status : 'the agent made no changes';
-  return said === '' ? `${label}` : `${label}: ${said}`;
 }

@@ -15,11 +15,11 @@ import {
   unclosedStop,
 } from '#definitions/agents/final-message.ts';
 import { UNDECLARED_CHANGES_TEXT, unverifiedNoChangeText } from '#prompts/feedback.ts';
+import { wordsOf } from '#views/cause-text.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
-import { wordsOf } from './stops.ts';
 
 type Reported = Pick<ExecutionResult, 'output' | 'result'>;
 type Feedback = Record<'message' | 'reason', string>;

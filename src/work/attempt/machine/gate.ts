@@ -106,7 +106,7 @@ export function decideGate(
     case 'escalated':
       // The user decides once, so earlier tests whose result is still open run now.
       return areEarlierTestsSettled(findings)
-        ? askUser(holdOf('review', review.reason))
+        ? { ...askUser(holdOf('review', review.reason)), ...present({ cause: review.cause }) }
         : { kind: 'needs-earlier-tests' };
   }
 }

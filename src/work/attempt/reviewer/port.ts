@@ -1,5 +1,6 @@
 /** What the delivery of a task needs from its reviewer agent. */
 
+import type { FailureCause } from '#consensus/tasks/task/cause.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ReviewedWork } from '#prompts/reviewer.ts';
@@ -23,7 +24,7 @@ export type ReviewOutcome =
    * A user must decide: the reviewer has escalated, given no valid verdict, or requested changes that cannot be passed
    * on, as for a command task.
    */
-  | { readonly kind: 'escalated'; readonly reason: string };
+  | { readonly kind: 'escalated'; readonly reason: string; readonly cause?: FailureCause };
 
 export interface Reviewer {
   /**

@@ -65,7 +65,7 @@ export interface TaskReviewerOptions extends Omit<CallSetting, 'fence'> {
 }
 
 /** Why there is no verdict. `isFinal`: another call would end alike. */
-interface NoVerdict extends Partial<Pick<FailedAttempt, 'code' | 'next'>> {
+interface NoVerdict extends Partial<Pick<FailedAttempt, 'cause' | 'code' | 'next'>> {
   readonly error: string;
   readonly isFinal?: boolean;
   /** What the reviewer has answered instead. It is for the user; the next call gets only `error`. */
@@ -100,9 +100,9 @@ export class TaskReviewer implements Reviewer {
    * way that another available client may not.
    */
   #withoutVerdict(missing: NoVerdict): ReviewOutcome {
-    const reason = reasonLine(this.#whyMissing(missing));
-    if (!mayHelp('another-client', missing) || !this.#options.hasOtherReviewer()) return escalated(reason);
-    throw new ReviewerUnavailable({ kind: 'failed', next: 'park', reason, ...present({ code: missing.code }) });
+    const why = { reason: reasonLine(this.#whyMissing(missing)), ...present({ cause: missing.cause }) };
+    if (!mayHelp('another-client', missing) || !this.#options.hasOtherReviewer()) return { kind: 'escalated', ...why };
+    throw new ReviewerUnavailable({ kind: 'failed', next: 'park', ...why, ...present({ code: missing.code }) });
   }
 
   #whyMissing({ answer = '', error }: NoVerdict): string {
@@ -224,10 +224,10 @@ export class TaskReviewer implements Reviewer {
 
 /** Why a failed call gave no verdict. A further call would be a new conversation. */
 function failureOf(answer: ExecutionResult): NoVerdict {
-  const { code, hold, next = 'retry', outcome, reason = outcome } = answer;
+  const { cause, code, hold, next = 'retry', outcome, reason = outcome } = answer;
   const mayPass =
     hold === undefined && outcome === 'failed' && (next === 'retry' || mayHelp('new-conversation', answer));
-  return { error: hold?.reason ?? reason, isFinal: !mayPass, next, ...present({ code }) };
+  return { error: hold?.reason ?? reason, isFinal: !mayPass, next, ...present({ code, cause }) };
 }
 
 function endOf(answer: string): string {

@@ -82,7 +82,7 @@ export class AgentRounds {
     this.#summaries.push(result.summary);
     const summary = joinedSummary(this.#summaries.filter(Boolean));
     if (summary === result.summary) return end;
-    return { ...end, result: { ...result, summary }, ownSummary: result.summary };
+    return { ...end, result: { ...result, summary, answer: result.summary }, ownSummary: result.summary };
   }
 
   /** Runs one round. An agent that may be waiting for a user, or may not have finished, is asked once for its result. */

@@ -99,8 +99,8 @@ export class LocalLease implements TaskLease {
     return this.inbox.take() ?? this.denials.followUp;
   }
 
-  note(text: string): Promise<void> {
-    return this.tools.note(text);
+  async note(text: string, marks?: { readonly isStop?: true }): Promise<void> {
+    await this.#options.session.execute({ kind: 'note', ...this.claim, text, ...marks });
   }
 
   flushProgress(): Promise<void> {

@@ -1,6 +1,6 @@
-import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import { isBound, NO_USAGE, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from '../port.ts';
+import { type ExplainedFailure, unenforcedBudget } from '../results/causes.ts';
 import { type AgentClient, modelOf } from './client.ts';
 
 /** Whether a client reports the usage that each kind of budget limits. */
@@ -9,8 +9,8 @@ type Reported = Readonly<Record<'cost' | 'token', boolean>>;
 const NOTHING: Reported = { cost: false, token: false };
 
 const LIMITS = [
-  { kind: 'cost', key: 'maxCostUsd', limit: (from: UsageLimits) => from.maxCostMicros },
-  { kind: 'token', key: 'maxTokens', limit: (from: UsageLimits) => from.maxTokens },
+  { kind: 'cost', limit: (from: UsageLimits) => from.maxCostMicros },
+  { kind: 'token', limit: (from: UsageLimits) => from.maxTokens },
 ] as const;
 
 /** Rejects the budgets that cannot be enforced with the usage that a client reports. */
@@ -23,8 +23,8 @@ export class BudgetSupport {
     this.#client = client;
   }
 
-  /** Returns an error message if it is known before the call that a budget cannot be enforced. */
-  errorBefore(execution: Execution): string | undefined {
+  /** Returns a failure if it is known before the call that a budget cannot be enforced. */
+  errorBefore(execution: Execution): ExplainedFailure | undefined {
     const { reports } = this.#client;
     const declared = { cost: reports === 'cost', token: reports !== 'nothing' };
     const reported = reports === 'unknown' ? this.#seen.get(modelOf(execution)) : declared;
@@ -41,18 +41,18 @@ export class BudgetSupport {
     const reported = { cost: before?.cost || usage.costMicros > 0, token: before?.token || tokensOf(usage) > 0 };
     // An answer without a result may be an error message, which shows nothing about other answers.
     if (result.doubt === undefined) this.#seen.set(modelOf(execution), reported);
-    const reason = this.#errorOf(execution, result.usage === undefined ? NOTHING : reported);
-    return reason === undefined ? result : { ...result, outcome: 'failed', reason, next: 'park' };
+    const failure = this.#errorOf(execution, result.usage === undefined ? NOTHING : reported);
+    return failure === undefined ? result : { ...result, outcome: 'failed', ...failure, next: 'park' };
   }
 
-  #errorOf({ budget, swarmBudget }: Execution, reported: Reported): string | undefined {
+  #errorOf({ budget, swarmBudget }: Execution, reported: Reported): ExplainedFailure | undefined {
     const missing = LIMITS.find(
       ({ kind, limit }) => !reported[kind] && (isBound(limit(budget)) || isBound(limit(swarmBudget))),
     );
     if (missing === undefined) return undefined;
-    const remedy = isBound(missing.limit(swarmBudget))
-      ? budgetRemedy(swarmBudget.runId)
-      : `remove \`${missing.key}\` from the task`;
-    return `${unenforcedBudgetReason(missing.kind)}: ${this.#client.title} does not report this usage; ${remedy}, or use another executor`;
+    return unenforcedBudget(missing.kind, isBound(missing.limit(swarmBudget)) ? swarmBudget : 'task', {
+      why: `${this.#client.title} does not report this usage`,
+      advice: ', or use another executor',
+    });
   }
 }

@@ -81,9 +81,10 @@ class Attempt {
   async run(): Promise<AttemptEnd> {
     const { budget, timeoutMs } = this.#execution;
     const { environment } = this.#options;
-    const validationError =
-      this.#client.validate?.(this.#execution, environment) ?? this.#budgets.errorBefore(this.#execution);
+    const validationError = this.#client.validate?.(this.#execution, environment);
     if (validationError !== undefined) return refused({ reason: validationError, next: 'park' });
+    const unenforced = this.#budgets.errorBefore(this.#execution);
+    if (unenforced !== undefined) return refused({ ...unenforced, next: 'park' });
     const program = findClient(this.#client, environment);
     // Another machine may have the client.
     if (program === undefined) return refused({ reason: missingClientError(this.#client, environment), next: 'retry' });
@@ -251,7 +252,7 @@ class Attempt {
 }
 
 /** The result of an attempt that was not started. */
-function refused(why: Pick<ExecutionResult, 'reason' | 'next'>): AttemptEnd {
+function refused(why: Pick<ExecutionResult, 'cause' | 'reason' | 'next'>): AttemptEnd {
   const result = { ...why, outcome: 'failed', exitCode: undefined, output: '', durationMs: 0 } as const;
   return { result, resetsAt: undefined };
 }

@@ -1,4 +1,4 @@
-import { AND_RESTART, budgetRemedy } from '#base/errors/reasons.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
 import { RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { DEFAULT_MAX_TURNS } from '#base/limits/tasks.ts';
 import { afterAwake } from '#base/shell/awake-timer.ts';
@@ -90,10 +90,8 @@ class Attempt {
     const modeError = invalidModeError(this.#execution.agent);
     if (modeError !== undefined) return { ...this.#end(), outcome: 'failed', reason: modeError, next: 'park' };
     if (!hasPrice(this.#model)) {
-      if (isBound(budget.maxCostMicros))
-        return this.#failed(withoutPrice(this.#model, 'remove `maxCostUsd` from the task'));
-      if (isBound(swarmBudget.maxCostMicros))
-        return this.#failed(withoutPrice(this.#model, budgetRemedy(swarmBudget.runId)));
+      if (isBound(budget.maxCostMicros)) return this.#failed(withoutPrice(this.#model, 'task'));
+      if (isBound(swarmBudget.maxCostMicros)) return this.#failed(withoutPrice(this.#model, swarmBudget));
     }
     const loop = await this.#openLoop();
     try {

@@ -1,9 +1,9 @@
 import Anthropic from '@anthropic-ai/sdk';
 import type { Message } from '@anthropic-ai/sdk/resources/messages';
 import { messageOf } from '#base/errors/errors.ts';
-import { unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import { requestFailureOf } from '#base/time/service-retry.ts';
 import { clip } from '#base/values/text.ts';
+import { type BudgetOwner, type ExplainedFailure, unenforcedBudget } from '../results/causes.ts';
 import { classify, classifyFinish, type FailureReport } from '../results/failure-table.ts';
 import { type Failure as Cause, FAILED, MAX_REASON_CHARS } from '../results/failures.ts';
 
@@ -55,7 +55,10 @@ export function outOfBudget(exhausted: string): Failure {
 }
 
 /** The failure for a cost budget that cannot be enforced because the model has no known price. */
-export function withoutPrice(model: string, remedy: string): Failure {
-  const reason = `${unenforcedBudgetReason('cost')}: no price is known for model ${model}; ${remedy} and use a token budget, or use another model`;
-  return { code: 'UNKNOWN_PRICE', next: 'park', reason };
+export function withoutPrice(model: string, owner: BudgetOwner): Failure & ExplainedFailure {
+  const words = {
+    why: `no price is known for model ${model}`,
+    advice: ' and use a token budget, or use another model',
+  };
+  return { code: 'UNKNOWN_PRICE', next: 'park', ...unenforcedBudget('cost', owner, words) };
 }

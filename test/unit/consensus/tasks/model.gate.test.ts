@@ -66,9 +66,15 @@ class Run {
     const measured = spent === undefined ? {} : { usage };
     switch (name) {
       case 'note':
-        return { kind: 'note' as const, ...base, text: 'so far' };
+        return { kind: 'note' as const, ...base, text: 'so far', ...(back % 2 === 0 && { isStop: true }) };
       case 'fail':
-        return { kind: 'fail' as const, ...base, reason: 'broke', ...measured };
+        return {
+          kind: 'fail' as const,
+          ...base,
+          reason: 'broke',
+          ...measured,
+          ...(back % 2 === 0 && { cause: { kind: 'denied', problem: 'no' } }),
+        };
       case 'save-turn': {
         const turn = 1 + (back % 6);
         return { kind: 'save-turn' as const, ...base, turn, usage, state: Uint8Array.of(pick, back) };

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { budgetRemedy } from '#base/errors/reasons.ts';
 import { retryWithoutLimit } from '#runs/act/budget.ts';
 import { withoutPrice } from '#work/executors/anthropic-api/outcome.ts';
 import { ASKS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
@@ -14,7 +13,7 @@ const ROWS = [
 test('the removal of a budget queues only the tasks that are still parked for it', async () => {
   const project = await HostedProject.open();
   const parkFor = (runId: string | undefined) =>
-    ({ failed: withoutPrice('m', budgetRemedy(runId)).reason, next: 'park' }) as const;
+    ({ failed: withoutPrice('m', { runId }).reason, next: 'park' }) as const;
   project.otherwise = async () => parkFor((await project.services.runs())[0]?.record.id);
   project.work.set('asks', ASKS).set('swarm', () => parkFor(undefined));
   const tasks = ['unpriced', 'dropped', 'asks', 'swarm'].map((id) => task(id));

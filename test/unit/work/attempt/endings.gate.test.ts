@@ -54,7 +54,7 @@ describe('an agent that stops', () => {
     expect((await answer(swarm, 'a', 'try again')).a).toMatchObject({ state: 'parked', reason: 'blocked: still' });
   });
 
-  test.each([6, 5])('parks a task without a worktree at log level %i', async (level) => {
+  test.each([10, 6, 5])('parks a task without a worktree at log level %i', async (level) => {
     const swarm = new WorktreeSwarm({ level });
     const scripts = {
       blocked: says('BLOCKED: no key'),
@@ -67,7 +67,12 @@ describe('an agent that stops', () => {
     };
     const tasks = await swarm.work(scripts, Object.fromEntries(Object.keys(scripts).map((id) => [id, NO_WORKTREE])));
     expect(tasks).toMatchObject({
-      blocked: { state: 'parked', code: 'BLOCKED', reason: 'blocked: no key', notes: [{ text: 'blocked: no key' }] },
+      blocked: {
+        state: 'parked',
+        code: 'BLOCKED',
+        reason: 'blocked: no key',
+        notes: [{ text: 'blocked: no key', ...(level === 10 && { kind: 'stop' }) }],
+      },
       insists: { state: 'parked', code: 'QUESTION', reason: 'question: Throw?', output: 'Throw?' },
       waits: { state: 'parked', code: 'QUESTION', reason: 'question: Throw?' },
       quiz: { state: 'completed', output: 'What is a rose?' },
@@ -187,7 +192,11 @@ describe('"no change"', () => {
     const tools = { deniedTools: ['Write'], blockedTools: ['Write'] };
     const a: Script = () => ({ ...endingOf({ text: 'NO CHANGES: none' }, {}), ...tools });
     const reason = expect.stringMatching(/^a hook blocked Write; .*; change the task or the hook/);
-    expect((await new WorktreeSwarm().work({ a })).a).toMatchObject({ code: 'PERMISSION_DENIED', reason });
+    expect((await new WorktreeSwarm({ level: 10 }).work({ a })).a).toMatchObject({
+      code: 'PERMISSION_DENIED',
+      reason,
+      cause: { kind: 'denied', problem: 'a hook blocked Write' },
+    });
   });
 
   test('does not deliver changes that the agent never reported as done', async () => {

@@ -35,13 +35,14 @@ test('an agent receives the goal and the summaries of its merged dependencies as
 });
 
 test('a summary describes the whole change, and not only its last follow-up', async () => {
-  const { a } = await new WorktreeSwarm({ verify: 'grep -q fixed a.txt' }).work({
+  const { a } = await new WorktreeSwarm({ level: 10, verify: 'grep -q fixed a.txt' }).work({
     a: ({ cwd, followUp }) => {
       writeFileSync(join(cwd, 'a.txt'), followUp === undefined ? 'broken\n' : 'fixed\n');
       return followUp === undefined ? 'Added parseDate().\nDONE' : 'Fixed a typo.\nDONE';
     },
   });
   expect(a?.result?.summary).toBe('Added parseDate().\n\nAfter a follow-up:\nFixed a typo.');
+  expect(a?.result?.answer).toBe('Fixed a typo.');
 });
 
 test('the summaries are bounded, and the output of commands is not passed on', () => {

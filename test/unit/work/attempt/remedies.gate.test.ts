@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { UNFINISHED_NOTE } from '#work/attempt/worker/handover.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
+import { unenforcedBudget } from '#work/executors/results/causes.ts';
 import { FAILED, type Failure } from '#work/executors/results/failures.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
@@ -140,4 +141,12 @@ describe('a new conversation', () => {
     const { t } = await swarm.work({ t: (call, round) => steps[round - 1]?.(call, round) ?? '' });
     expect(t).toMatchObject({ state: 'completed', attempts: 1 });
   });
+});
+
+test.each(['coder', 'reviewer'])('the log has the cause for which a %s cannot start', async (role) => {
+  const failure = unenforcedBudget('cost', {}, { why: 'no price', advice: '' });
+  const script: Script = (call, round) =>
+    role === 'reviewer' && round === 1 ? finish(call) : failing({ ...failure, next: 'park' });
+  const { t } = await new WorktreeSwarm({ level: 10, review: {} }).work({ t: script });
+  expect(t).toMatchObject({ state: 'parked', cause: failure.cause });
 });

@@ -1,0 +1,32 @@
+/** Builds the failures of an executor that have a `FailureCause`. */
+import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
+import { present } from '#base/values/present.ts';
+import type { FailureCause, SharedLimit } from '#consensus/tasks/task/cause.ts';
+import { causeText } from '#views/cause-text.ts';
+
+/** A cause with the reason of the task that it parks. */
+export interface ExplainedFailure {
+  readonly reason: string;
+  readonly cause: FailureCause;
+}
+
+const TASK_KEYS = { cost: 'maxCostUsd', token: 'maxTokens' } as const;
+
+/** The owner of a budget: the task, a run, or the swarm if there is no `runId`. */
+export type BudgetOwner = 'task' | { readonly runId?: string | undefined };
+
+/** The failure for a limit that cannot be enforced. `advice` continues the sentence that asks to remove the limit. */
+export function unenforcedBudget(
+  kind: SharedLimit['kind'],
+  owner: BudgetOwner,
+  { advice, why }: Record<'advice' | 'why', string>,
+): ExplainedFailure {
+  const removal = owner === 'task' ? `remove \`${TASK_KEYS[kind]}\` from the task` : budgetRemedy(owner.runId);
+  const cause: FailureCause = {
+    kind: 'unenforced-budget',
+    problem: `${unenforcedBudgetReason(kind)}: ${why}`,
+    remedy: removal + advice,
+    ...(owner !== 'task' && { limit: { kind, ...present({ runId: owner.runId }) } }),
+  };
+  return { reason: causeText(cause), cause };
+}
