@@ -253,6 +253,26 @@ describe('layers', () => {
   });
 });
 
+describe('clients', () => {
+  const clients = 'src/work/executors/agent-cli';
+
+  test.each([
+    { client: 'opencode', text: '// OpenCode needs this.' },
+    { client: 'codex', text: 'environment.CODEX_HOME;' },
+    { client: 'gemini', text: "read('.geminiignore');" },
+    { client: 'claude-code', text: "executor === 'claude-code';" },
+  ])('$client is named only in its directory', ({ client, text }) => {
+    expect(violations(alone(`${clients}/${client}/a.ts`, text))).toEqual([]);
+    expect(violations(alone(`${clients}/a.ts`, text))).toEqual([expect.stringContaining(`:1: names ${client};`)]);
+  });
+
+  test("a descriptor does not load its client's code", () => {
+    expect(violations(importing(`${clients}/codex/descriptor.ts`, `${clients}/codex/client.ts`))).toEqual([
+      expect.stringContaining('work/executors is above work/clients'),
+    ]);
+  });
+});
+
 describe('surfaces', () => {
   test.each(['base/shell/git', 'base/shell/program', 'work/git/branches', 'work/worktree/open/a', 'work/checks/a'])(
     'may not import %s',

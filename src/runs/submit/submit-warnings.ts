@@ -14,7 +14,7 @@ import { placeOf } from '#swarm/data-dir/state-folder.ts';
 import { supervisorOf } from '#swarm/hosting/launch.ts';
 import type { Overview } from '#swarm/port.ts';
 import { secretWarning } from '#views/secrets.ts';
-import { CLIENTS } from '#work/clients/catalog.ts';
+import { installedExecutor } from '../config/detect/client.ts';
 import { settingsOf } from '../record/settings.ts';
 import { checkReviews } from './review-preflight.ts';
 import { workersHere } from './sharing.ts';
@@ -212,15 +212,6 @@ async function workerRemedy(
   const file = first.requires.length === 0 ? join(PACKAGE_AGENTS, 'coder.md') : 'FILE';
   const listed = first.requires.length === 0 ? '' : ' list the capabilities in an agent file and';
   return [`To add a worker,${listed} run: ${commandLine(context, ['agent', file, ...executor])}`];
-}
-
-/** The first executor for prompts that can start here. Without any, `up` says how to install this one. */
-async function installedExecutor(environment: NodeJS.ProcessEnv): Promise<string> {
-  const { createExecutor } = await import('#work/executors/registry.ts');
-  for (const name of [...CLIENTS.map((one) => one.name), 'claude' as const]) {
-    if ((await (await createExecutor(name)).preflight?.(environment)) === undefined) return name;
-  }
-  return 'claude-code';
 }
 
 /** A command that acts on the caller's project when it is pasted into the caller's shell. */

@@ -102,6 +102,8 @@ interface ProjectFiles {
   readonly localInstructions?: readonly string[];
   /** The settings files that can name further instruction files, and the keys that do so, as they are written there. */
   readonly instructionSettings?: Readonly<Record<'paths' | 'keys', readonly string[]>>;
+  /** Matches, in the text of `.env`, a variable that replaces the client's system prompt or settings. */
+  readonly instructingVariables?: RegExp;
   /** The names of the files with patterns for the paths that the client's model may not read. */
   readonly ignore?: readonly string[];
 }

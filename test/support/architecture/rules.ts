@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { clientNameViolations } from './client-names.ts';
 import { wordingViolations } from './error-wording.ts';
 import { runAccessViolations, secondPathViolations } from './run-access.ts';
 import { type FileMap, readSource, resolveImport, type Source } from './source.ts';
@@ -19,6 +20,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['prompts', 'views'],
   ['definitions/agents', 'definitions/hooks'],
   ['definitions/task-file'],
+  ['work/clients'],
   ['work/git', 'work/sandbox'],
   ['work/worktree'],
   ['work/executors', 'work/checks'],
@@ -75,6 +77,9 @@ const INNER_LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['planning-checkout.ts'],
   ],
 };
+
+/** An executor's descriptor. It is stored with the executor, but belongs to `work/clients`, so it cannot load that code. */
+const DESCRIPTOR = /^src\/work\/executors\/.+\/descriptor\.ts$/;
 
 /** The folder that connects ports to their adapters. */
 const COMPOSE = 'compose';
@@ -207,6 +212,7 @@ export function violations(files: FileMap): readonly string[] {
       ...(layerOf(source.path) === SURFACE_LAYER ? surfaceViolations(source) : serviceViolations(source)),
       ...(layerOf(source.path) === SURFACE_LAYER ? runAccessViolations(source) : []),
       ...secondPathViolations(source),
+      ...clientNameViolations(source),
       ...commandViolations(source),
       ...superclassViolations(source),
       ...fileWriteViolations(source),
@@ -301,7 +307,7 @@ function forbiddenInsideFolder(from: string, target: string): string | undefined
 /** The part of a folder of `INNER_LAYERS` that contains `path`. The layer is -1 for a part that the table lacks. */
 function innerPartOf(path: string): { folder: string; name: string; layer: number } | undefined {
   const [folder, layers] = Object.entries(INNER_LAYERS).find(([one]) => path.startsWith(`src/${one}/`)) ?? [];
-  if (folder === undefined || layers === undefined) return undefined;
+  if (folder === undefined || layers === undefined || DESCRIPTOR.test(path)) return undefined;
   const [name = ''] = path.slice(`src/${folder}/`.length).split('/');
   return { folder, name, layer: layers.findIndex((names) => names.includes(name)) };
 }
@@ -430,6 +436,7 @@ function cycleText(loop: readonly string[]): string {
 
 /** The entry of `LAYERS` that contains a file: `consensus/raft` for `src/consensus/raft/log.ts`. */
 function folderOf(path: string): string | undefined {
+  if (DESCRIPTOR.test(path)) return 'work/clients';
   return LAYERS.flat().find((folder) => `${path}/`.startsWith(`src/${folder}/`));
 }
 

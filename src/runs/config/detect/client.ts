@@ -27,6 +27,14 @@ export async function detectClient(environment: NodeJS.ProcessEnv): Promise<Dete
   return choice(null, `none of ${programs} is in PATH, and ANTHROPIC_API_KEY is not set`);
 }
 
+/** The first executor for prompts that can start here. If there is none, the preferred client, which `up` explains how to install. */
+export async function installedExecutor(environment: NodeJS.ProcessEnv): Promise<string> {
+  for (const name of [...CLIENTS.map((one) => one.name), 'claude' as const]) {
+    if ((await (await createExecutor(name)).preflight?.(environment)) === undefined) return name;
+  }
+  return 'claude-code';
+}
+
 function choice(value: string | null, reason: string): DetectedSetting {
   return { what: 'client', value, reason };
 }

@@ -38,7 +38,7 @@ const RULES: readonly Rule[] = [
     failure: FAILED.BILLING,
     status: oneOf(402),
     type: /billing|spend_?limit|^(insufficient_quota|usage_not_included)$/i,
-    // Google asks to "check your plan and billing details" at every rate limit, so only Codex's sentence counts.
+    // Google asks to "check your plan and billing details" at every rate limit, so only OpenAI's sentence counts.
     wording:
       /spend(ing)?.?(limit|cap)|reached your specified .{0,40}usage limits|credit balance|out of credits|insufficient (credits|balance)|billing (to be enabled|account .{0,40}(disabled|closed))|^quota exceeded\. check your plan|upgrade to plus: /i,
     narrows: [FAILED.BAD_REQUEST, FAILED.API_KEY, FAILED.RATE_LIMITED],
@@ -97,7 +97,7 @@ const RULES: readonly Rule[] = [
     narrows: [FAILED.BAD_REQUEST],
   },
   {
-    // This is Bedrock's throttling. OpenCode drops its status and reports a `ContextOverflowError`.
+    // This is Bedrock's throttling. A client may drop its status and report a `ContextOverflowError`.
     failure: FAILED.RATE_LIMITED,
     wording: /too many (tokens|requests)( per \w+)?, (please )?wait/i,
     narrows: [FAILED.BAD_REQUEST, FAILED.CONTEXT_FULL],

@@ -3,6 +3,7 @@ import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ifCode, orElse } from '#base/errors/errors.ts';
 import { mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
+import { CLIENTS } from '../../clients/catalog.ts';
 import { isBeyondLink } from '../../git/linked-paths.ts';
 import type { Worktree } from '../../git/place.ts';
 import { readSettings } from '../../sandbox/paths.ts';
@@ -21,8 +22,8 @@ import { redirectImports } from './base-instructions.ts';
 
 type Undo = () => Promise<void>;
 
-/** Matches a variable that replaces a client's system prompt or settings. Gemini CLI reads such variables from `.env`. */
-const INSTRUCTING_VARIABLE = /\bGEMINI_(?:SYSTEM_MD|PROMPT_|CLI_)/;
+/** Whether the text of a `.env` file has a variable that replaces a client's system prompt or settings. */
+const instructsClient = (text: string): boolean => CLIENTS.some(({ files }) => files.instructingVariables?.test(text));
 
 /**
  * Saves the instructions, client settings and `trusted` files of a checkout. The returned function puts them back, and
@@ -38,7 +39,7 @@ export async function saveInstructions(
   const isNamed = (path: string): boolean =>
     isLoaded(path) ||
     CLIENT_FILES.test(path.replace(/\.env(?=\/|$)/, 'env')) ||
-    (basename(path) === '.env' && INSTRUCTING_VARIABLE.test(textOf(checkout, path)));
+    (basename(path) === '.env' && instructsClient(textOf(checkout, path)));
   const before = new Set(await listPaths(checkout));
   const targets = [...before].filter(isNamed).map((path) => realPathIn(top, path));
   const isGuarded = (path: string): boolean =>

@@ -45,6 +45,7 @@ export const GEMINI: ClientDescriptor = {
     passive: ['GEMINI.md'],
     instructions: ['GEMINI.md'],
     instructionSettings: { paths: ['.gemini/settings.json'], keys: ['"fileName"'] },
+    instructingVariables: /\bGEMINI_(?:SYSTEM_MD|PROMPT_|CLI_)/,
     ignore: ['.geminiignore'],
   },
   pathRules: {
