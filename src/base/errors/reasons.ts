@@ -75,16 +75,6 @@ export function isOutageReason(reason: string | null | undefined): boolean {
   return reason?.startsWith(OUTAGE_START) === true;
 }
 
-/** The last steps of remedies, which apply only to a worker. */
-export const AND_RESTART = 'and restart the swarm';
-export const AND_RETRY = 'and retry the task';
-/** A run keeps the values that the project file had at its start, but reads its task file again. */
-export const OR_IN_TASK_FILE = '(for this run: in its task file, then resume the run)';
-
-export function withoutWorkerSteps(reason: string): string {
-  return [AND_RESTART, AND_RETRY, OR_IN_TASK_FILE].reduce((text, step) => text.replace(` ${step}`, ''), reason);
-}
-
 /** The reason shown for a task that has released its agent for checks, and needs one again. */
 export const WAITING_FOR_AGENT = 'waiting for a free agent';
 

@@ -1,5 +1,4 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { absolutePath } from '#base/shell/program.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 
@@ -97,7 +96,7 @@ export function lackingVariable(from: Environment, names: readonly string[]): st
       return `${name} ${why}, so it is not passed to tasks; to allow it, start the swarm with ${MAY_TAKE}=${[...(listed ?? []), name].join(',')}`;
     }
     if (from[name] === undefined) {
-      return `${name} is not set in the environment that started the swarm or run on this machine, but \`envFrom\` lists it; set it ${AND_RESTART}`;
+      return `${name} is not set in the environment that started the swarm or run on this machine, but \`envFrom\` lists it; set it and restart the swarm`;
     }
   }
   return undefined;

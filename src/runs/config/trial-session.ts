@@ -1,12 +1,13 @@
 /** Starts an `acp:` agent with the checkout, variables and sandbox of a task, and opens a session without a prompt. */
+
 import { invariant } from '#base/errors/errors.ts';
-import { withoutWorkerSteps } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { type Finding, note, wrong } from '#swarm/health/doctor-instance.ts';
+import { causeText } from '#views/cause-text.ts';
 import { NO_SWARM } from '#work/attempt/reviewer/consultation.ts';
 import { openSandbox } from '#work/attempt/worker/attempt-sandbox.ts';
 import { loadCoders } from '#work/executors/agent-files/role-trust.ts';
@@ -56,20 +57,26 @@ export async function trySession(
   const notes: Finding[] = [];
   const warn = (text: string): void =>
     void notes.push(note({ ...topic, what: 'when the agent starts', advice: text.trim() }));
-  const { hold, reason } = await withPlanningCheckout({ commit, repository, root, signal, warn }, async (checkout) => {
-    const settings = { definition: agent, environment, executor, swarmRoot: project.state, workspace: repository };
-    const sandbox = await openSandbox(settings, spec, checkout.path);
-    const execution = {
-      ...NO_TASK,
-      ...present({ sandbox: sandbox?.policy }),
-      agent,
-      model: keys.model,
-      cwd: enterDirectory(checkout, spec.worktree?.directory),
-      environment: { ...taskEnvironment(spec, environment, checkout), ...planningMark(checkout.place) },
-    };
-    return executor.execute({ ...execution, signal, onOutput: warn }).finally(sandbox?.release);
-  });
+  const { cause, hold, reason } = await withPlanningCheckout(
+    { commit, repository, root, signal, warn },
+    async (checkout) => {
+      const settings = { definition: agent, environment, executor, swarmRoot: project.state, workspace: repository };
+      const sandbox = await openSandbox(settings, spec, checkout.path);
+      const execution = {
+        ...NO_TASK,
+        ...present({ sandbox: sandbox?.policy }),
+        agent,
+        model: keys.model,
+        cwd: enterDirectory(checkout, spec.worktree?.directory),
+        environment: { ...taskEnvironment(spec, environment, checkout), ...planningMark(checkout.place) },
+      };
+      return executor.execute({ ...execution, signal, onOutput: warn }).finally(sandbox?.release);
+    },
+  );
   if (reason === undefined) return notes;
   const what = hold?.code === 'LOGIN' ? 'the agent is not logged in' : 'the agent cannot open a session';
-  return [...notes, wrong({ ...topic, what, advice: withoutWorkerSteps(hold?.reason ?? reason) })];
+  return [
+    ...notes,
+    wrong({ ...topic, what, advice: cause === undefined ? (hold?.reason ?? reason) : causeText(cause) }),
+  ];
 }

@@ -1,7 +1,6 @@
 /** The conversation with a planner, until it gives a valid answer. */
 
 import { invariant, SwarmError } from '#base/errors/errors.ts';
-import { withoutWorkerSteps } from '#base/errors/reasons.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { momentOf } from '#base/time/local-time.ts';
 import type { Millis } from '#base/values/ids.ts';
@@ -11,6 +10,7 @@ import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { rejectionMessage } from '#prompts/feedback.ts';
+import { causeText } from '#views/cause-text.ts';
 import { type ConsultedAgent, consultationOf } from '#work/attempt/reviewer/consultation.ts';
 import { outlastingOutages } from '#work/executors/calls/model-outage.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '#work/executors/port.ts';
@@ -186,8 +186,8 @@ function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: PlannerC
     const advice = noun === 'plan' ? '; narrow the goal, or plan one part at a time' : '';
     return `the planner did not finish within ${Math.ceil(timeoutMs / 1000)} s${advice}`;
   }
-  // The executors' remedies are written for workers.
-  const cause = plain(withoutWorkerSteps(hold?.reason ?? reason));
+  // A reason may ask to retry the task or to restart the swarm, and the planner has neither.
+  const cause = plain(result.cause === undefined ? (hold?.reason ?? reason) : causeText(result.cause));
   const until = hold === undefined || code !== 'USAGE_LIMIT' ? 'later' : `after ${momentOf(hold.until)}`;
   const wait = hold?.code === 'USAGE_LIMIT' ? `try again ${until}` : undefined;
   const own = code === FAILED.BILLING.code ? 'add credit' : wait;

@@ -13,6 +13,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A coding agent that runs as a program and reports in lines on its standard output. */
 export interface AgentClient extends ProgramDescriptor {
+  /** The words after `login` that say how a running worker gets the login. Default: a restart of the swarm. */
+  readonly afterLogin?: string;
   /** What to try if the client fails before its first turn under `sandbox: strict`, for an unknown reason. */
   readonly strictRemedy?: string;
   /**
@@ -36,8 +38,8 @@ export interface AgentClient extends ProgramDescriptor {
    */
   command(call: ClientCall): Promise<ClientCommand>;
   createTranscript(call: ClientCall, command: ClientCommand): Transcript;
-  /** Returns the reason and the remedy if `stderr` shows that the client did not start because of the agent file. */
-  rejectionIn?(stderr: string): string | undefined;
+  /** Returns the problem and the remedy if `stderr` shows that the client did not start because of the agent file. */
+  rejectionIn?(stderr: string): Record<'problem' | 'remedy', string> | undefined;
   /**
    * Returns the error of a request that the client will repeat, if this piece of its standard error has one. Default: a
    * line that mentions a retry.

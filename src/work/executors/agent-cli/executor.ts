@@ -15,6 +15,7 @@ import { AccountPauses } from '../calls/account-pauses.ts';
 import { maxTurnsOf } from '../permissions/restrictions.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import { answerSchemaOf } from '../results/agent-result.ts';
+import { SettingsError } from '../results/causes.ts';
 import { BudgetSupport } from './budget-support.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment, Launch } from './client.ts';
 import { loginsDirectory, privateDirectory } from './confinement/access.ts';
@@ -36,8 +37,8 @@ const LINGER_MS = 10_000;
 
 /** Runs tasks with a coding agent's CLI: one invocation per attempt, in a separate process group. */
 export function createClientExecutor(client: AgentClient, options: ClientOptions): Executor {
-  const { name, login } = client;
-  const pauses = new AccountPauses({ login });
+  const { name } = client;
+  const pauses = new AccountPauses(client);
   const budgets = new BudgetSupport(client);
   return {
     name,
@@ -245,7 +246,8 @@ class Attempt {
   /** The result of an attempt whose command could not be built. */
   #setupFailure(error: unknown): AttemptEnd {
     if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE', 'TIMEOUT')) throw error;
-    const end = refused({ reason: error.message, next: error.code === 'TIMEOUT' ? 'retry' : 'park' });
+    const why = error instanceof SettingsError ? error.failure : { reason: error.message };
+    const end = refused({ ...why, next: error.code === 'TIMEOUT' ? 'retry' : 'park' });
     if (!this.#execution.signal.aborted) return end;
     return { ...end, result: { ...end.result, outcome: 'cancelled', next: 'retry' } };
   }

@@ -1,6 +1,5 @@
 /** Asks a client whether it is logged in, where that calls no model. */
 
-import { withoutWorkerSteps } from '#base/errors/reasons.ts';
 import { runProgram } from '#base/shell/program.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -25,5 +24,5 @@ export async function loginAdvice(executor: string, environment: Environment): P
     signal: new AbortController().signal,
     timeoutMs: TIMEOUT_MS,
   });
-  return probe.loggedOut.test(output) ? client?.login && withoutWorkerSteps(client.login) : undefined;
+  return probe.loggedOut.test(output) ? client?.login : undefined;
 }

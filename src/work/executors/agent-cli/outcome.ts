@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { failureOf, type ProgramResult } from '#base/shell/program.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
+import { causeText } from '#views/cause-text.ts';
 import type { ExecutionResult } from '../port.ts';
 import { classify, classifyLine, ERROR_LABEL, type FailureReport } from '../results/failure-table.ts';
 import { FAILED, type Failure, MAX_REASON_CHARS } from '../results/failures.ts';
@@ -13,7 +14,7 @@ export type StopReason = 'budget' | 'turns' | 'fatal' | 'silent-after-result';
 /** Maximum length of a hook's message in a failure reason. It leaves room for the remedy. */
 export const MAX_HOOK_CHARS = 250;
 
-export type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'code' | 'next'> &
+export type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'cause' | 'code' | 'next'> &
   Pick<ClientFailure, 'resetsAt'>;
 
 type Ends = Pick<Transcript, 'end' | 'endAtErrorExit' | 'endAtExit'>;
@@ -58,8 +59,10 @@ export function verdictOf(
   if (stop === 'turns') return { outcome: 'failed', exitCode, reason: 'turn limit reached', ...FAILED.MAX_TURNS };
   if (run.end.kind === 'timed-out') return { ...failure, exitCode };
   const rejection = client.rejectionIn?.(run.stderr);
-  if (rejection !== undefined)
-    return { outcome: 'failed', exitCode, reason: `${client.program}: ${rejection}`, next: 'park' };
+  if (rejection !== undefined) {
+    const cause = { kind: 'settings', ...rejection, problem: `${client.program}: ${rejection.problem}` } as const;
+    return { outcome: 'failed', exitCode, reason: `${causeText(cause)}, and retry the task`, cause, next: 'park' };
+  }
   const { known, message } = errorIn(run.stderr, client);
   const reason = `${client.program} exited without a result: ${failure.reason}${message === '' ? '' : `: ${message}`}`;
   return { ...failure, next: 'retry', ...known, exitCode, reason };

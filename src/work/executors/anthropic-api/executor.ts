@@ -1,4 +1,3 @@
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { DEFAULT_MAX_TURNS } from '#base/limits/tasks.ts';
 import { afterAwake } from '#base/shell/awake-timer.ts';
@@ -41,7 +40,7 @@ const DEFAULTS = { requestTimeoutMs: 120_000, idleTimeoutMs: 120_000 } as const;
 
 /** Runs tasks with the Messages API: one conversation with tools for each task, saved after each turn. */
 export function createClaudeExecutor(options: ClaudeOptions): Executor {
-  const pauses = new AccountPauses({ login: `set ANTHROPIC_API_KEY to a valid key ${AND_RESTART}` });
+  const pauses = new AccountPauses({ login: 'set ANTHROPIC_API_KEY to a valid key' });
   return {
     name: 'claude',
     account: 'claude',

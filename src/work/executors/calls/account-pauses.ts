@@ -23,7 +23,9 @@ const MAX_PAUSE_MS: Millis = 2 * 60 * MINUTE;
 
 interface AccountOptions {
   /** Login instructions for the user. Without them, a rejected login remains a failure of the task. */
-  readonly login: string | undefined;
+  readonly login?: string | undefined;
+  /** The words after `login` that say how a running worker gets the login. */
+  readonly afterLogin?: string;
   /** Returns the current Unix time in ms. */
   readonly now?: () => number;
 }
@@ -31,11 +33,13 @@ interface AccountOptions {
 /** Pauses an account after account-level failures, with exponential backoff if the service reports no reset time. */
 export class AccountPauses {
   readonly #login: string | undefined;
+  readonly #afterLogin: string;
   readonly #now: () => number;
   #pauses = 0;
 
-  constructor({ login, now = Date.now }: AccountOptions) {
+  constructor({ afterLogin = 'and restart the swarm', login, now = Date.now }: AccountOptions) {
     this.#login = login;
+    this.#afterLogin = afterLogin;
     this.#now = now;
   }
 
@@ -52,11 +56,10 @@ export class AccountPauses {
     const isKnown = resetsAt !== undefined && resetsAt > now;
     if (!isKnown) this.#pauses += 1;
     const until = Math.ceil(isKnown ? resetsAt : now + backoffMs);
-    return { ...result, hold: { code: pause.code, until, reason: this.#reasonFor(pause.code, result.reason ?? '') } };
-  }
-
-  #reasonFor(code: Pause['code'], message: string): string {
-    const remedy = code === 'LOGIN' ? `; ${this.#login}` : '';
-    return `${clip(oneLine(message), MAX_REASON_CHARS - remedy.length)}${remedy}`;
+    const remedy = pause.code === 'LOGIN' ? this.#login : undefined;
+    const steps = remedy === undefined ? '' : `; ${remedy} ${this.#afterLogin}`;
+    const problem = clip(oneLine(result.reason ?? ''), MAX_REASON_CHARS - steps.length);
+    const hold = { code: pause.code, until, reason: problem + steps };
+    return { ...result, hold, ...(remedy !== undefined && { cause: { kind: 'settings', problem, remedy } }) };
   }
 }

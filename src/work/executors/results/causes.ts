@@ -1,4 +1,5 @@
 /** Builds the failures of an executor that have a `FailureCause`. */
+import { SwarmError } from '#base/errors/errors.ts';
 import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { FailureCause, SharedLimit } from '#consensus/tasks/task/cause.ts';
@@ -29,4 +30,16 @@ export function unenforcedBudget(
     ...(owner !== 'task' && { limit: { kind, ...present({ runId: owner.runId }) } }),
   };
   return { reason: causeText(cause), cause };
+}
+
+/** The error of a client that cannot start until the user has corrected its settings. */
+export class SettingsError extends SwarmError {
+  readonly failure: ExplainedFailure;
+
+  /** `tip` is a further sentence after the remedy. */
+  constructor({ problem, remedy, tip }: Record<'problem' | 'remedy', string> & { readonly tip?: string }) {
+    const end = tip === undefined ? '' : `. ${tip}`;
+    super('BAD_INPUT', `${causeText({ problem, remedy })} and retry the task${end}`);
+    this.failure = { reason: this.message, cause: { kind: 'settings', problem, remedy: remedy + end } };
+  }
 }

@@ -1,4 +1,3 @@
-import { OR_IN_TASK_FILE } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
@@ -43,7 +42,9 @@ export function acpClient(name: ExecutorName, { lateMs = LATE_MS, startMs = STAR
     title: program,
     program,
     variables: CUSTOM_VARIABLES,
-    login: `log in, or export a key and list it under envFrom in raft-manager.yaml ${OR_IN_TASK_FILE}`,
+    login: 'log in, or export a key and list it under envFrom in raft-manager.yaml',
+    // A run keeps the values that the project file had at its start, but reads its task file again.
+    afterLogin: '(for this run: in its task file, then resume the run)',
     strictRemedy: STRICT_REMEDY,
     validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(ownRules(execution), program),
     command: async (call) => ({

@@ -2,9 +2,8 @@
  * Applies the keys of an agent file to one call of Claude Code. The client gets them as the definition of the session's
  * agent, and applies most of them itself. Those that it applies only to subagents become flags, settings or text.
  */
+
 import { join } from 'node:path';
-import { SwarmError } from '#base/errors/errors.ts';
-import { AND_RETRY } from '#base/errors/reasons.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
 import { clip, oneLine } from '#base/values/text.ts';
@@ -13,6 +12,7 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { unknownEntries } from '#definitions/agents/key-fates.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
 import { deniesServer } from '../../permissions/restrictions.ts';
+import { SettingsError } from '../../results/causes.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
 import { checkoutOf, directoriesUpTo, realPathOf } from '../settings-files.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';
@@ -129,17 +129,18 @@ function hookSettings(
   if (cause === undefined) return { notices: [], settings: { disableAllHooks: false } };
   const message = `${cause} turns off the hooks in ${agent.source.path}`;
   if (!hooks.has('PreToolUse')) return { notices: [message], settings: {} };
-  throw new SwarmError('BAD_INPUT', `${message}, which has a PreToolUse guard; change one of them ${AND_RETRY}`);
+  throw new SettingsError({ problem: `${message}, which has a PreToolUse guard`, remedy: 'change one of them' });
 }
 
 /**
  * Implements `AgentClient.rejectionIn`: reports the keys of the agent file that the client has rejected. The client
  * checks a definition more strictly than we do.
  */
-export function rejectedKeys(stderr: string): string | undefined {
+export function rejectedKeys(stderr: string): Record<'problem' | 'remedy', string> | undefined {
   const problems = /Invalid --agents configuration:\n([\s\S]*?)(?:\n\(read from |$)/.exec(stderr)?.[1];
-  return (
-    problems &&
-    `the agent file has an invalid key (${clip(oneLine(problems), MAX_PROBLEM_CHARS)}); correct it, trust the file again, ${AND_RETRY}`
-  );
+  if (!problems) return undefined;
+  return {
+    problem: `the agent file has an invalid key (${clip(oneLine(problems), MAX_PROBLEM_CHARS)})`,
+    remedy: 'correct it, trust the file again',
+  };
 }

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { anyOf } from '#base/shell/tool-variables.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { ClientDescriptor } from '../../../clients/descriptor.ts';
@@ -21,7 +20,7 @@ export const CLAUDE_CODE: ClientDescriptor = {
   program: 'claude',
   variable: 'RAFT_MANAGER_CLAUDE',
   configDirVariable: 'CLAUDE_CONFIG_DIR',
-  login: `run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN ${AND_RESTART}`,
+  login: 'run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN',
   reports: 'cost',
   forks: 'anywhere',
   resumeCommand: 'claude --resume',

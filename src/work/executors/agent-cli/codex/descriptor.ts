@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { anyOf } from '#base/shell/tool-variables.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { ClientDescriptor } from '../../../clients/descriptor.ts';
@@ -20,7 +19,7 @@ export const CODEX: ClientDescriptor = {
   program: 'codex',
   variable: 'RAFT_MANAGER_CODEX',
   configDirVariable: 'CODEX_HOME',
-  login: `run "codex login", or set CODEX_API_KEY ${AND_RESTART}`,
+  login: 'run "codex login", or set CODEX_API_KEY',
   reports: 'tokens',
   forks: 'anywhere',
   resumeCommand: 'codex resume',

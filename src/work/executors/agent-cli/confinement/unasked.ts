@@ -1,6 +1,5 @@
 /** Lets a client that has no sandbox run any command in ours. */
 
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { hasShell } from '../../permissions/denials.ts';
 import { grantsOf } from '../../permissions/grants.ts';
 import type { ClientCall, ClientCommand, ShellRules } from '../client.ts';
@@ -43,7 +42,7 @@ export async function unaskedShell(
     prefixes: [...prefixes, ...(rules.prefixes ?? [])],
   });
   if (script === undefined) {
-    return allowListBecause(`programs in the temporary directory cannot be started; set TMPDIR ${AND_RESTART}`);
+    return allowListBecause('programs in the temporary directory cannot be started; set TMPDIR and restart the swarm');
   }
   const environment = await select(script);
   return typeof environment === 'string'

@@ -1,5 +1,4 @@
 import { dirname, join } from 'node:path';
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { anyOf } from '#base/shell/tool-variables.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { ClientDescriptor } from '../../../clients/descriptor.ts';
@@ -35,7 +34,7 @@ export const GEMINI: ClientDescriptor = {
   program: 'gemini',
   variable: 'RAFT_MANAGER_GEMINI',
   configDirVariable: 'GEMINI_CLI_HOME',
-  login: `run "gemini" and log in with a Code Assist Standard or Enterprise account, or set GEMINI_API_KEY ${AND_RESTART}`,
+  login: 'run "gemini" and log in with a Code Assist Standard or Enterprise account, or set GEMINI_API_KEY',
   reports: 'tokens',
   resumeCommand: 'gemini --resume',
   models: /^gemini-/i,

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { AND_RESTART } from '#base/errors/reasons.ts';
 import { anyOf } from '#base/shell/tool-variables.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { ClientDescriptor } from '../../../clients/descriptor.ts';
@@ -29,7 +28,7 @@ export const OPENCODE: ClientDescriptor = {
   program: 'opencode',
   variable: 'RAFT_MANAGER_OPENCODE',
   configDirVariable: 'XDG_DATA_HOME',
-  login: `run "opencode auth login", or set the API key of your provider ${AND_RESTART}`,
+  login: 'run "opencode auth login", or set the API key of your provider',
   reports: 'cost',
   forks: 'in-same-directory',
   resumeCommand: 'opencode --session',

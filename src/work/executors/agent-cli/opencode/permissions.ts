@@ -3,11 +3,11 @@ import { isAbsolute } from 'node:path';
 import { type ParseError, parse as parseJsonc } from 'jsonc-parser';
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
-import { AND_RETRY } from '#base/errors/reasons.ts';
 import { matchesWildcard } from '#base/values/wildcard.ts';
 import { compoundCause } from '../../permissions/exact-command.ts';
 import type { Grants, OfferedTool } from '../../permissions/grants.ts';
 import { allowsServer, restrictsServers } from '../../permissions/restrictions.ts';
+import { SettingsError } from '../../results/causes.ts';
 import type { ClientCall } from '../client.ts';
 import { ALLOW_LIST, runsUnasked, type ShellSetup, unaskedShell } from '../confinement/unasked.ts';
 import { directoriesUpTo, table } from '../settings-files.ts';
@@ -195,10 +195,10 @@ function objectIn(source: string, text: string): Readonly<Record<string, unknown
   const errors: ParseError[] = [];
   const { data } = z.record(z.string(), z.unknown()).safeParse(parseJsonc(text, errors, { allowTrailingComma: true }));
   if (data !== undefined && errors.length === 0) return data;
-  throw new SwarmError(
-    'BAD_INPUT',
-    `cannot read your OpenCode permissions: ${source} is not a JSON object; fix it ${AND_RETRY}`,
-  );
+  throw new SettingsError({
+    problem: `cannot read your OpenCode permissions: ${source} is not a JSON object`,
+    remedy: 'fix it',
+  });
 }
 
 /** Why no permission rule of OpenCode allows exactly `command`; undefined if one does. */

@@ -39,7 +39,10 @@ describe('the pause of an account', () => {
 
   test('says what to do about a login, in one line of a record', () => {
     const { hold } = open().apply(failure('API_KEY', 'x'.repeat(900)));
-    expect(hold).toMatchObject({ code: 'LOGIN', reason: expect.stringMatching(/^x+; run "client login"$/) });
+    expect(hold).toMatchObject({
+      code: 'LOGIN',
+      reason: expect.stringMatching(/^x+; run "client login" and restart the swarm$/),
+    });
     expect(hold?.reason.length).toBeLessThanOrEqual(500);
   });
 

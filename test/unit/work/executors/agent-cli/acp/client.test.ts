@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { withoutWorkerSteps } from '#base/errors/reasons.ts';
 import { findMarked } from '#base/shell/processes.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
@@ -258,12 +257,12 @@ test('an agent that rejects its arguments fails with its error, not with the hin
 
 test("a missing login pauses the account, and names the agent's way to log in", async () => {
   const required = { error: { code: -32000, message: 'Authentication required' } };
-  const { hold } = await setUp({
+  const { cause, hold } = await setUp({
     answers: { ...initialized({ authMethods: LOGINS }), 'session/new': required },
   }).call();
   expect(hold).toMatchObject({ code: 'LOGIN', reason: expect.stringContaining('Run `agent login`') });
   expect(hold?.reason).toMatch(/envFrom .*its task file, then resume the run/);
-  expect(withoutWorkerSteps(hold?.reason ?? '')).toMatch(/envFrom in raft-manager\.yaml$/);
+  expect(cause?.remedy).toMatch(/envFrom in raft-manager\.yaml$/);
 });
 
 test.each([
