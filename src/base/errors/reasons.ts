@@ -1,4 +1,4 @@
-/** The log stores the reason of a failure only as text. Those that must be read again are written and read here alone. */
+/** The reasons that several modules write or recognize. The log stores them as text, so their wording is fixed. */
 import { MAX_LINE_CHARS } from '../limits/tasks.ts';
 import { clip, oneLine } from '../values/text.ts';
 
@@ -32,7 +32,7 @@ export function heldPortReason(port: number, holder: string): string {
   return `port ${port} is held by ${holder}; ${PORT_ADVICE}`;
 }
 
-/** True if it ends with a `heldPortReason`. */
+/** True if `reason` ends with a `heldPortReason`. */
 export function hasHeldPort(reason: string): boolean {
   return reason.endsWith(PORT_ADVICE);
 }
