@@ -31,7 +31,7 @@ export interface RoleQuestion {
    * Reads an answer, and returns the end of the attempt or the errors that the agent must correct. `fallback` ends the
    * attempt if no correction is left.
    *
-   * `modified` lists the tracked files that the agent has changed. They are restored before a correction.
+   * `modified` lists the tracked files and instructions that the agent has changed. They are restored before a correction.
    */
   read(
     answer: ExecutionResult & { readonly modified?: readonly string[] },

@@ -59,7 +59,7 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
       const cause =
         modified.length === 0
           ? 'no command was executed on the unchanged result'
-          : `tracked files were changed during the check, which must be repeated on the restored files: ${asData(modified.slice(0, MAX_EVIDENCE_ITEMS))}`;
+          : `tracked files or instructions were changed during the check, which must be repeated on the restored files: ${asData(modified.slice(0, MAX_EVIDENCE_ITEMS))}`;
       const whyUnproven = isModel && !hasExecuted ? cause : undefined;
       return readCheck(answer, { ...setting, ...share, inherited, whyUnproven });
     },

@@ -72,7 +72,7 @@ test('met needs a command on the files as setup has left them', async () => {
   });
   expect(task, task?.reason ?? '').toMatchObject({ state: 'completed', usage: { turns: 3 } });
   expect(swarm.told.get('check')?.join()).toMatch(
-    /tracked files were changed.*a\.txt.*AGENTS\.md.*no command was executed/s,
+    /tracked files or instructions were changed.*a\.txt.*AGENTS\.md.*no command was executed/s,
   );
 });
 
