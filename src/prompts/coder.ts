@@ -7,8 +7,7 @@ import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { Note } from '#consensus/tasks/task/note.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
-import type { SandboxFacts } from './passages.ts';
-import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, sandboxRules } from './passages.ts';
+import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, type SandboxFacts, sandboxLimits } from './passages.ts';
 
 /** The facts about a task and its attempt. `Execution` describes the fields that the two share. */
 export interface CoderBrief extends PlanContext {
@@ -63,7 +62,7 @@ export function coderRules(brief: CoderBrief, reader: Reader): readonly string[]
       ? ['raft-manager records your result. Do not claim, complete, fail or cancel this task yourself.']
       : []),
     ...(worktree === undefined ? [RESERVATION_RULES[reader.reservations]] : worktreeRules(brief)),
-    ...(sandbox === undefined ? [] : sandboxRules(sandbox, 'coder')),
+    ...(sandbox === undefined ? [] : sandboxRules(sandbox)),
     ...(answerSchema === undefined ? resultRules(reader, worktree) : []),
   ];
 }
@@ -102,6 +101,15 @@ function verifyRule(verify: string, verifyMs: Millis | undefined): string {
     return `${opening} Run it yourself first if you are permitted to: ${asData(verify)}`;
   const when = verifyMs === undefined ? 'Unless the project is small, do not' : 'It is slow, so do not';
   return `${opening} You are told if it fails. ${when} run all of it yourself: run only the tests that concern your change, if you are permitted to. Other agents need the same cores, so do not run several suites at once. The command: ${asData(verify)}`;
+}
+
+function sandboxRules(sandbox: SandboxFacts): readonly string[] {
+  return [
+    `${sandboxLimits(sandbox)} Git is read-only in it: do not stage or commit. It rejects very long commands, so write large files with your file tools. If the sandbox blocks something that the task needs, report it instead of working around it.`,
+    sandbox.unasked
+      ? 'Shorten the output of tests, for example with `| tail`. If the sandbox keeps them from running, run the verification command exactly as given, which may be allowed more.'
+      : 'If you run the verification command, do so without a pipe.',
+  ];
 }
 
 /** Tells a coder what to report, in the one format that its client uses. Feedback refers to these rules. */

@@ -46,7 +46,7 @@ export function openConflictText(conflict: ConflictFacts): string {
   return hasMarkers ? `${describeConflict(conflict)} ${REMOVE_MARKERS}` : describeConflict(conflict);
 }
 
-/** What conflicts, what git left in the worktree, and how to get each version. Without the conflict's own path. */
+/** Says what conflicts, what git left in the worktree, and how to get each version. It omits the conflict's own path. */
 function describeConflict(conflict: ConflictFacts): string {
   const { ours, theirs } = conflict;
   const commands = Object.entries({ ours, theirs }).flatMap(([side, version]) =>

@@ -46,17 +46,10 @@ export interface SandboxFacts {
   readonly unasked?: boolean;
 }
 
-/** What an agent is told about its sandbox, as lines of its prompt. */
-export function sandboxRules({ unasked }: SandboxFacts, role: 'coder' | 'tester'): readonly string[] {
+/** Tells a coder or tester what its sandbox allows. */
+export function sandboxLimits({ unasked }: SandboxFacts): string {
   const commands = unasked ? 'You may run any shell command; it runs in a sandbox.' : 'Commands may run in a sandbox.';
-  const limits = `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Only commands can write to $TMPDIR, not your file tools. Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
-  if (role === 'tester') return [limits];
-  return [
-    `${limits} Git is read-only in it: do not stage or commit. It rejects very long commands, so write large files with your file tools. If the sandbox blocks something that the task needs, report it instead of working around it.`,
-    unasked
-      ? 'Shorten the output of tests, for example with `| tail`. If the sandbox keeps them from running, run the verification command exactly as given, which may be allowed more.'
-      : 'If you run the verification command, do so without a pipe.',
-  ];
+  return `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Only commands can write to $TMPDIR, not your file tools. Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
 }
 
 /** The marker that starts the line with the verdict. `id` is random, so that no file under review can contain the marker. */

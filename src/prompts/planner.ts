@@ -7,8 +7,13 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import { asBlock } from './blocks.ts';
-import type { RuntimeVersions, Specialist } from './passages.ts';
-import { OUTDATED_TESTS, runtimeParagraphs, specialistParagraphs } from './passages.ts';
+import {
+  OUTDATED_TESTS,
+  type RuntimeVersions,
+  runtimeParagraphs,
+  type Specialist,
+  specialistParagraphs,
+} from './passages.ts';
 
 interface PlanningBrief {
   /** The user's whole request. */
@@ -61,20 +66,12 @@ export interface TaskLimits {
 interface Revision {
   /** The title, criteria and assumptions. */
   readonly summary: object;
-  readonly tasks: readonly { readonly [Key in TaskKey]?: string | readonly string[] }[];
+  readonly tasks: readonly EarlierTask[];
   readonly text: string;
 }
 
-type TaskKey =
-  | 'acceptance'
-  | 'agent'
-  | 'dependsOn'
-  | 'files'
-  | 'id'
-  | 'prompt'
-  | 'run'
-  | 'title'
-  | keyof TaskLimits['fixed'];
+type EarlierTask = Partial<Record<'agent' | 'id' | 'maxTurns' | 'prompt' | 'run' | 'timeout' | 'title', string>> &
+  Record<'acceptance' | 'dependsOn' | 'files', readonly string[]>;
 
 const MAX_LISTED_PATHS = 50;
 

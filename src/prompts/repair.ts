@@ -14,14 +14,15 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
-import type { RuntimeVersions, Specialist } from './passages.ts';
 import {
   ASSUMPTIONS_NOTICE,
   commentText,
   defectText,
   OUTDATED_TESTS,
+  type RuntimeVersions,
   resultComments,
   runtimeParagraphs,
+  type Specialist,
   specialistParagraphs,
 } from './passages.ts';
 

@@ -9,9 +9,7 @@ export const MAX_TASK_FILE_BYTES = 4 * MIB;
 /** Nesting depth of a task file; a list in a task is at 4. The YAML composer recurses. */
 export const MAX_TASK_FILE_DEPTH = 32;
 
-/**
- * Reported problems of one task file. Each may be compared with the ids of all tasks, and people read the first few.
- */
+/** The most problems that are reported for one task file. Each may be compared with the ids of all tasks. */
 export const MAX_TASK_FILE_PROBLEMS = 50;
 
 /** The most tasks in a plan. It is more than a user reads before approving them. */

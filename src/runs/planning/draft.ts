@@ -26,8 +26,14 @@ import { withoutFirstUse } from '#definitions/task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent, lostCriteria } from '#definitions/task-file/run-goal.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
-import type { TaskLimits, UserReply } from '#prompts/planner.ts';
-import { PLANNING_RULES, planningMessage, repliesMessage, TEXT_FORMAT } from '#prompts/planner.ts';
+import {
+  PLANNING_RULES,
+  planningMessage,
+  repliesMessage,
+  type TaskLimits,
+  TEXT_FORMAT,
+  type UserReply,
+} from '#prompts/planner.ts';
 import { joinedSwarmOf, realPathOf } from '#swarm/data-dir/discovery.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';

@@ -4,8 +4,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifMissing, orElse } from '#base/errors/errors.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
-import type { CoderBrief, Reader } from '#prompts/coder.ts';
-import { coderRules, nextTaskNotice, resumeMessage, taskMessage } from '#prompts/coder.ts';
+import {
+  type CoderBrief,
+  coderRules,
+  nextTaskNotice,
+  type Reader,
+  resumeMessage,
+  taskMessage,
+} from '#prompts/coder.ts';
 import { STRUCTURED_FORMAT, systemText } from '#prompts/passages.ts';
 import { hasShell } from './permissions/denials.ts';
 import type { Execution } from './port.ts';

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Note } from '#consensus/tasks/task/note.ts';
-import type { ReviewBrief } from '#prompts/reviewer.ts';
-import { reviewMessage } from '#prompts/reviewer.ts';
+import { type ReviewBrief, reviewMessage } from '#prompts/reviewer.ts';
 import type { ReviewOrder } from '#work/attempt/reviewer/port.ts';
 
 const NO_DIFF = { files: [], omitted: [], parts: { prefix: '/review/diff', count: 0 } };

@@ -1,6 +1,7 @@
+/** The reasons and notes that tell a user why the work in a worktree cannot be merged yet. */
+
 import { listText } from '#base/values/text.ts';
-import type { TaskRejection } from '#prompts/feedback.ts';
-import { noChangesText, refusedCommitText } from '#prompts/feedback.ts';
+import { noChangesText, refusedCommitText, type TaskRejection } from '#prompts/feedback.ts';
 import { firstLine } from '../../merge-queue/output.ts';
 import type { RetryVerdict } from '../policy.ts';
 

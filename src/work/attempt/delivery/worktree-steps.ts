@@ -11,8 +11,7 @@ import { type AgentResult, APPROVED_WORK_LEVEL } from '#consensus/tasks/task/evi
 import { POST_HOOK_LEVEL } from '#consensus/tasks/task/post-hook.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
-import type { Conflict } from '#prompts/feedback.ts';
-import { conflictText, joinedMessage, setupText } from '#prompts/feedback.ts';
+import { type Conflict, conflictText, joinedMessage, setupText } from '#prompts/feedback.ts';
 import { verifyHeading } from '#views/check-output.ts';
 import { hidesTestOutput } from '../../checks/weakened/find.ts';
 import { gitIn, isMergedInto } from '../../git/place.ts';

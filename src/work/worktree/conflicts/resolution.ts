@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { rm, writeFile } from '#base/shell/files.ts';
 import { quotedPath } from '#prompts/blocks.ts';
-import type { ConflictSide } from '#prompts/conflict.ts';
-import { openConflictText, REMOVE_MARKERS } from '#prompts/conflict.ts';
+import { type ConflictSide, openConflictText, REMOVE_MARKERS } from '#prompts/conflict.ts';
 import { HOW_TO_KEEP } from '#prompts/feedback.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import {

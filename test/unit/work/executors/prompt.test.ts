@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { asBlock } from '#prompts/blocks.ts';
-import { sandboxRules } from '#prompts/passages.ts';
+import { testerRules } from '#prompts/tester.ts';
 import { promptOf, promptWithRules, readerOf } from '#work/executors/agent-cli/prompt.ts';
 import { systemPrompt } from '#work/executors/prompt.ts';
 import { answerSchemaOf } from '#work/executors/results/agent-result.ts';
@@ -84,7 +84,7 @@ test.each([
   const execution = executionOf({ cwd: ownFolder(), worktree: { verify: 'npm test' }, sandbox: { unasked } });
   expect(systemPrompt(execution, readerOf())).toContain(rule);
   expect(systemPrompt(execution, readerOf())).not.toContain(lacks);
-  expect(sandboxRules({ unasked }, 'tester').join()).not.toMatch(/commit|verification|pipe|task/);
+  expect(testerRules({ unasked }).at(-1)).not.toMatch(/commit|verification|pipe|task/);
 });
 
 test('an agent is told one format of its result, and nothing about the swarm that it cannot use', () => {
