@@ -3,7 +3,7 @@ import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 
 /** The usage that an executor reports. `cost` includes tokens, and `unknown` means that only its answers show it. */
-export type UsageReport = 'cost' | 'tokens' | 'nothing' | 'unknown';
+type UsageReport = 'cost' | 'tokens' | 'nothing' | 'unknown';
 
 /** The budgets, models and rules that an executor supports. */
 export interface ExecutorDescriptor {
