@@ -12,7 +12,14 @@ import { commentText } from './passages.ts';
  * Limits for the parts of a message. A message has at most two outputs and a list, or the conflicts and a list, so it
  * stays below 32 KiB.
  */
-const MAX_CHARS = { output: 12_600, conflicts: 20_000, list: 2_000, review: 16 * 1024, commitMessage: 500 } as const;
+const MAX_CHARS = {
+  output: 12_600,
+  conflicts: 20_000,
+  list: 2_000,
+  review: 16 * 1024,
+  commitMessage: 500,
+  hook: 10_000,
+} as const;
 
 /** The most conflicts that one message describes. */
 const MAX_CONFLICTS = 40;
@@ -294,6 +301,14 @@ export const GRANTED_MEANWHILE = 'The user has meanwhile allowed a command that 
 
 export const NEW_CONVERSATION =
   'Your earlier conversation could not be continued. The files may contain part of your work: check what is done, then continue. Avoid reading very large files or outputs. Your result must describe the whole task.';
+
+/** Passes the feedback of a user's Stop hook to an agent that has tried to finish. */
+export function hookRequest(feedback: string): string {
+  return [
+    'A Stop hook of the user does not let you finish yet. Its feedback states the rest of your task. Do that, then report the result of the whole task again, in your final message: structured output is now unavailable.',
+    asBlock('feedback of the hook', feedback, { maxChars: MAX_CHARS.hook }),
+  ].join('\n');
+}
 
 export function tooLongText(maxTokens: number): string {
   return `Your last response exceeded ${maxTokens} tokens and was discarded. Its tool calls were not executed. Work in smaller steps, and write large files in several parts.`;

@@ -1,3 +1,4 @@
+/** How an executor receives the messages that users send while its agent works. */
 import type { Note } from '#consensus/tasks/task/note.ts';
 
 export type UserMessage = Pick<Note, 'agent' | 'index' | 'interrupt' | 'text'>;

@@ -11,8 +11,7 @@ import {
   unclosedStop,
 } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
-import { asBlock } from '#prompts/blocks.ts';
-import { joinedMessage, NEW_CONVERSATION, resultRequest } from '#prompts/feedback.ts';
+import { hookRequest, joinedMessage, NEW_CONVERSATION, resultRequest } from '#prompts/feedback.ts';
 import { afterSpending, inNewConversation } from '../../executors/calls/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { FAILED, mayHelp } from '../../executors/results/failures.ts';
@@ -180,16 +179,6 @@ export class AgentRounds {
       },
     };
   }
-}
-
-/** Maximum length of the feedback of hooks in a prompt. */
-const MAX_FEEDBACK_CHARS = 10_000;
-
-function hookRequest(feedback: string): string {
-  return [
-    'A Stop hook of the user does not let you finish yet. Its feedback states the rest of your task. Do that, then report the result of the whole task again, in your final message: structured output is now unavailable.',
-    asBlock('feedback of the hook', feedback, { maxChars: MAX_FEEDBACK_CHARS }),
-  ].join('\n');
 }
 
 /** Maximum length of an agent's words in the reason of a failure. */
