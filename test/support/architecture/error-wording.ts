@@ -11,7 +11,8 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/consensus/storage/wal-damage.ts': 'message',
   'src/consensus/tasks/queue/queue-record.ts': 'notice',
   'src/consensus/tasks/task/submission-gate.ts': 'reason',
-  'src/work/attempt/endings/stops.ts': 'note',
+  // It reads the records of earlier log levels.
+  'src/consensus/tasks/task/legacy-text.ts': 'reason',
   // They classify the errors of the program or library that they call.
   'src/definitions/agents/yaml-causes.ts': 'message',
   'src/consensus/etcd/gateway.ts': 'reason',

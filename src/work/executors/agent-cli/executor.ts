@@ -15,7 +15,7 @@ import { AccountPauses } from '../calls/account-pauses.ts';
 import { maxTurnsOf } from '../permissions/restrictions.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import { answerSchemaOf } from '../results/agent-result.ts';
-import { SettingsError } from '../results/causes.ts';
+import { explanationOf } from '../results/causes.ts';
 import { BudgetSupport } from './budget-support.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment, Launch } from './client.ts';
 import { loginsDirectory, privateDirectory } from './confinement/access.ts';
@@ -246,8 +246,7 @@ class Attempt {
   /** The result of an attempt whose command could not be built. */
   #setupFailure(error: unknown): AttemptEnd {
     if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE', 'TIMEOUT')) throw error;
-    const why = error instanceof SettingsError ? error.failure : { reason: error.message };
-    const end = refused({ ...why, next: error.code === 'TIMEOUT' ? 'retry' : 'park' });
+    const end = refused({ ...explanationOf(error), next: error.code === 'TIMEOUT' ? 'retry' : 'park' });
     if (!this.#execution.signal.aborted) return end;
     return { ...end, result: { ...end.result, outcome: 'cancelled', next: 'retry' } };
   }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { SettingsError } from '../results/causes.ts';
+import { settingsError } from '../results/causes.ts';
 import { checkoutOf, readSettingsText } from './settings-files.ts';
 
 /**
@@ -35,8 +35,8 @@ export async function requireInWorktree(cwd: string, name: string, restriction: 
  * The error for a settings file `name` whose restrictions are missing from the worktree `cwd`. It asks for a copy,
  * because a retry reuses the worktree, so a commit or `.worktreeinclude` helps only later tasks.
  */
-export function notInWorktree(cwd: string, name: string): SettingsError {
-  return new SettingsError({
+export function notInWorktree(cwd: string, name: string): Error {
+  return settingsError({
     problem: `${name} in your checkout has restrictions that are missing from the task's worktree`,
     remedy: `copy it to ${join(cwd, name)}`,
     tip: 'For new runs, either commit it, or add it to both .gitignore and .worktreeinclude',

@@ -7,7 +7,7 @@ import { parse as parseToml } from 'smol-toml';
 import * as z from 'zod';
 import { ifMissing, isCode, messageOf, orElse } from '#base/errors/errors.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
-import { SettingsError } from '../results/causes.ts';
+import { settingsError } from '../results/causes.ts';
 
 /** A list in a settings file; empty when it is missing. */
 export const strings = z
@@ -67,9 +67,9 @@ export async function filesIn(directory: string, suffix = ''): Promise<readonly 
  * The error for a settings file that cannot be read. It has only the first line of the cause: the rest of a parse error
  * quotes the file, which may contain secrets.
  */
-function unreadable(path: string, error: unknown): SettingsError {
+function unreadable(path: string, error: unknown): Error {
   const [cause] = messageOf(error).split('\n');
-  return new SettingsError({ problem: `cannot read the restrictions in ${path}: ${cause}`, remedy: 'fix it' });
+  return settingsError({ problem: `cannot read the restrictions in ${path}: ${cause}`, remedy: 'fix it' });
 }
 
 /** Whether `path` leads to a regular file. False if it cannot be examined. */

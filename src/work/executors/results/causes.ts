@@ -1,9 +1,11 @@
 /** Builds the failures of an executor that have a `FailureCause`. */
+
 import { SwarmError } from '#base/errors/errors.ts';
 import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { FailureCause, SharedLimit } from '#consensus/tasks/task/cause.ts';
 import { causeText } from '#views/cause-text.ts';
+import type { ExecutionResult } from '../port.ts';
 
 /** A cause with the reason of the task that it parks. */
 export interface ExplainedFailure {
@@ -32,14 +34,18 @@ export function unenforcedBudget(
   return { reason: causeText(cause), cause };
 }
 
-/** The error of a client that cannot start until the user has corrected its settings. */
-export class SettingsError extends SwarmError {
-  readonly failure: ExplainedFailure;
+/** The error of a client that cannot start until the user has corrected its settings. `tip` is a sentence after the remedy. */
+export function settingsError({
+  problem,
+  remedy,
+  tip,
+}: Record<'problem' | 'remedy', string> & { readonly tip?: string }): SwarmError {
+  const end = tip === undefined ? '' : `. ${tip}`;
+  const failureCause: FailureCause = { kind: 'settings', problem, remedy: remedy + end };
+  return new SwarmError('BAD_INPUT', `${causeText({ problem, remedy })} and retry the task${end}`, { failureCause });
+}
 
-  /** `tip` is a further sentence after the remedy. */
-  constructor({ problem, remedy, tip }: Record<'problem' | 'remedy', string> & { readonly tip?: string }) {
-    const end = tip === undefined ? '' : `. ${tip}`;
-    super('BAD_INPUT', `${causeText({ problem, remedy })} and retry the task${end}`);
-    this.failure = { reason: this.message, cause: { kind: 'settings', problem, remedy: remedy + end } };
-  }
+/** The reason that an error gives, and its cause if it is a `settingsError`. */
+export function explanationOf({ details, message }: SwarmError): Pick<ExecutionResult, 'cause' | 'reason'> {
+  return { reason: message, ...present({ cause: details.failureCause as FailureCause | undefined }) };
 }

@@ -12,7 +12,7 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { unknownEntries } from '#definitions/agents/key-fates.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
 import { deniesServer } from '../../permissions/restrictions.ts';
-import { SettingsError } from '../../results/causes.ts';
+import { settingsError } from '../../results/causes.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
 import { checkoutOf, directoriesUpTo, realPathOf } from '../settings-files.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';
@@ -129,7 +129,7 @@ function hookSettings(
   if (cause === undefined) return { notices: [], settings: { disableAllHooks: false } };
   const message = `${cause} turns off the hooks in ${agent.source.path}`;
   if (!hooks.has('PreToolUse')) return { notices: [message], settings: {} };
-  throw new SettingsError({ problem: `${message}, which has a PreToolUse guard`, remedy: 'change one of them' });
+  throw settingsError({ problem: `${message}, which has a PreToolUse guard`, remedy: 'change one of them' });
 }
 
 /**

@@ -7,7 +7,7 @@ import { matchesWildcard } from '#base/values/wildcard.ts';
 import { compoundCause } from '../../permissions/exact-command.ts';
 import type { Grants, OfferedTool } from '../../permissions/grants.ts';
 import { allowsServer, restrictsServers } from '../../permissions/restrictions.ts';
-import { SettingsError } from '../../results/causes.ts';
+import { settingsError } from '../../results/causes.ts';
 import type { ClientCall } from '../client.ts';
 import { ALLOW_LIST, runsUnasked, type ShellSetup, unaskedShell } from '../confinement/unasked.ts';
 import { directoriesUpTo, table } from '../settings-files.ts';
@@ -195,7 +195,7 @@ function objectIn(source: string, text: string): Readonly<Record<string, unknown
   const errors: ParseError[] = [];
   const { data } = z.record(z.string(), z.unknown()).safeParse(parseJsonc(text, errors, { allowTrailingComma: true }));
   if (data !== undefined && errors.length === 0) return data;
-  throw new SettingsError({
+  throw settingsError({
     problem: `cannot read your OpenCode permissions: ${source} is not a JSON object`,
     remedy: 'fix it',
   });
