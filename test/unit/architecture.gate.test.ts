@@ -157,9 +157,15 @@ describe('layers', () => {
       told: 'work/worktree/commit is not below work/worktree/open',
     },
     {
+      why: 'another executor',
+      from: 'src/work/executors/agent-cli/acp/a.ts',
+      target: 'src/work/executors/anthropic-api/b.ts',
+      told: 'work/executors/anthropic-api is not below work/executors/agent-cli',
+    },
+    {
       why: 'the attempt from the merge queue',
       from: 'src/work/merge-queue/a.ts',
-      target: 'src/work/attempt/b.ts',
+      target: 'src/work/attempt/worker/b.ts',
       told: 'work/attempt is above work/merge-queue',
     },
     {
@@ -239,7 +245,7 @@ describe('layers', () => {
 
   test.each([
     { why: 'in runs', path: 'src/runs/act/a.ts', count: 1 },
-    { why: 'in an attempt', path: 'src/work/attempt/a.ts', count: 1 },
+    { why: 'in an attempt', path: 'src/work/attempt/worker/a.ts', count: 1 },
     { why: 'but not elsewhere', path: 'src/views/a.ts', count: 0 },
   ])('refuse a second type of the same name $why', ({ count, path }) => {
     const files = new Map([path, 'src/work/git/b.ts'].map((one) => [one, 'export type Entry = string;']));

@@ -31,7 +31,6 @@ import { catchUp, fetchRun } from '../worktree/result/remote.ts';
 import { fetchCommits } from '../worktree/result/result-branch.ts';
 import { requireSpace } from '../worktree/steps/outages.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
-import { missingIncludeText } from './delivery/worktree-feedback.ts';
 import { AttemptCapacity } from './lease/capacity.ts';
 import type { OutputSource } from './lease/progress-feed.ts';
 import type { AttemptHost, TaskLease } from './port.ts';
@@ -96,7 +95,9 @@ export async function openAttempt(lease: TaskLease, host: AttemptHost, task: Wor
   // During an outage a worker waits, and a claimant is told.
   const worktree = await measure('worktree', claimant === undefined ? () => merger.patiently(open) : open, () => ({}));
   try {
-    for (const pattern of worktree.missing) lease.showProgress(missingIncludeText(pattern));
+    for (const pattern of worktree.missing) {
+      lease.showProgress(`.worktreeinclude: no ignored file in the checkout matches ${pattern}\n`);
+    }
     return { host, lease, measure, merger, task, timeline, worktree };
   } catch (error) {
     worktree.release();

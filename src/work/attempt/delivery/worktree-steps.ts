@@ -34,6 +34,7 @@ import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/g
 import { requireSpace } from '../../worktree/steps/outages.ts';
 import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 import { noteStop } from '../endings/stops.ts';
+import { ignoredNote } from '../endings/unmerged-reasons.ts';
 import { emptyRequest, recordConcerns, recordResult, resultWith } from '../endings/worktree-ending.ts';
 import { followUpOf } from '../lease/comments.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
@@ -46,7 +47,6 @@ import { forgetLostTests, markAskedAboutLoss, recordLostTests, wasAskedAboutLoss
 import { despiteOutages } from './outages.ts';
 import { headForRevision, requestedFiles } from './overlap.ts';
 import { withArchive } from './worktree-archive.ts';
-import { ignoredNote } from './worktree-feedback.ts';
 import { setUpWorktree } from './worktree-setup.ts';
 
 /** The steps of an attempt, on a real worktree. `AttemptSteps` documents them. */

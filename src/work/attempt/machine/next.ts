@@ -17,8 +17,8 @@ import { missingProgramIn } from '../../git/hook-programs.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { firstLine } from '../../merge-queue/output.ts';
 import type { Refusal } from '../../worktree/record/refusal.ts';
-import { missingProgramReason, noChanges, refusedCommit, rejectionReason } from '../delivery/worktree-feedback.ts';
 import { stopOf } from '../endings/stops.ts';
+import { missingProgramReason, noChanges, refusedCommit, rejectionReason } from '../endings/unmerged-reasons.ts';
 import {
   needsEmptyRequest,
   noChangeIn,

@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ProgramDescriptor } from '../../clients/descriptor.ts';
-import { ANTHROPIC_MODELS } from '../anthropic-api/descriptor.ts';
+import { ANTHROPIC_MODELS } from '../../clients/model-names.ts';
 import type { WorkEntry } from '../history.ts';
 import type { Denials } from '../permissions/denials.ts';
 import type { Execution, JsonSchema, Wait } from '../port.ts';

@@ -1,7 +1,5 @@
 import type { ExecutorDescriptor } from '../../clients/descriptor.ts';
-
-/** Matches the model names that only Claude Code and the Messages API know, or that leave the choice to the client. */
-export const ANTHROPIC_MODELS = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(\[1m\])?|claude-.*)$/i;
+import { ANTHROPIC_MODELS } from '../../clients/model-names.ts';
 
 /** The executor `claude`, which calls the Messages API itself. */
 export const MESSAGES_API: ExecutorDescriptor = {

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { anyOf } from '#base/shell/tool-variables.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { ClientDescriptor } from '../../../clients/descriptor.ts';
+import { ANTHROPIC_MODELS } from '../../../clients/model-names.ts';
 import { allExcept, COMMON, GOOGLE_CLOUD } from '../../../clients/variables.ts';
-import { ANTHROPIC_MODELS } from '../../anthropic-api/descriptor.ts';
 
 /** The tool with which the model returns structured output. */
 export const STRUCTURED_TOOL = 'StructuredOutput';

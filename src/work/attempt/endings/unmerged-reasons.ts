@@ -8,10 +8,6 @@ import type { RetryVerdict } from '../policy.ts';
 /** The most paths that are listed in a note, and in the one line of a reason. */
 const MAX_PATHS = { note: 40, line: 3 } as const;
 
-export function missingIncludeText(pattern: string): string {
-  return `.worktreeinclude: no ignored file in the checkout matches ${pattern}\n`;
-}
-
 /** Describes a rejection to the user, in one line. */
 export function rejectionReason({ code, hasOtherWork, ignored, reason }: TaskRejection): string {
   if (code === 'MERGE_CONFLICT') return reason;
