@@ -225,7 +225,7 @@ function textOf({ following, rest }: Section): string {
   return joined([{ text: rest }, ...untilGap(following)]);
 }
 
-/** What follows discarded lines may belong to another marker. */
+/** The lines before the first notice of discarded output. Later lines may belong to another marker. */
 function untilGap(lines: readonly Line[]): readonly Line[] {
   const gap = lines.findIndex(isGap);
   return gap === -1 ? lines : lines.slice(0, gap);
@@ -289,7 +289,7 @@ export interface Outline {
 }
 
 export interface OutlinedSection extends Pick<Section, 'at' | 'marker'> {
-  /** The first line after its text. */
+  /** The index of the first line after the section's text. */
   readonly end: number;
   /** The text, if the marker is `CONCERN`. */
   readonly concern?: string;

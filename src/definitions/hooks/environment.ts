@@ -22,11 +22,11 @@ export interface HookContext {
   readonly RAFT_MANAGER_RUN?: string;
   /** The attempt in the trace of its task, as W3C Trace Context. Absent while no traces are sent. */
   readonly TRACEPARENT?: string;
-  /** `true` or `false`; only around a `post` hook. */
+  /** Whether the task has succeeded. Set only for a `post` hook. */
   readonly SUCCESS?: 'true' | 'false';
 }
 
-/** A learner keeps its leader when that has gone silent, because it starts no election. */
+/** The silence after which a leader counts as lost. A learner starts no election, so it keeps its `leaderId`. */
 const LEADER_SILENT_MS = 5_000;
 
 /** What a node knows of its swarm, without a request. A leader without contact to a quorum steps down. */

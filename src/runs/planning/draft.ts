@@ -169,7 +169,7 @@ async function withRoles(
   const { defaults, runGoal, topLevel } = parseTaskFile(out, text, { project: projectKeys });
   const lost = lostCriteria(current ?? {}, runGoal);
   if (lost.length > 0) warn(`the revision changed or removed these criteria: ${lost.join(', ')}`);
-  // After the first draft with criteria, these keys are the user's.
+  // Only the first draft with criteria sets `planner` and `tester`; later drafts keep the user's values.
   if (runGoal === undefined || current?.criteria !== undefined) return text;
   const isRequested = planner !== undefined || (model !== undefined && model === agent.model);
   const choice = present({ agent: runGoal.planner?.agent, executor: agent.executor.name, model: agent.model });
@@ -382,7 +382,7 @@ async function consult(
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
   const conversation = { agent, checkout, confinement, cwd, environment, message, timeoutMs, signal, accept, onEvent };
   const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
-  // A custom agent has no other way to get its key. The user has allowed the project file, but maybe not the plan.
+  // A custom agent needs `envFrom` for its API key. Only the project file's is used: the plan may not be trusted.
   const envFrom = isCustomExecutor(planner) ? (planning.projectKeys.envFrom ?? []) : [];
   const asked = { ...format, ...conversation, envFrom, ask, onSpent };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...asked });

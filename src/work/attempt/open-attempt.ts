@@ -127,7 +127,7 @@ export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
     signal: lease.signal,
     spec: task.worktree,
     setupKey: setupKeyOf(checkedTaskOf(task)),
-    // A run with a subject was for other tasks, for which the command may select other tests.
+    // Runs of `verify` with a `subject` are omitted: they were for other tasks, and may have selected other tests.
     knownRuns: async (commit: string) =>
       (await history.read({ commit, task: checkedTaskOf(task) })).filter(({ subject }) => subject === ''),
     task: {
@@ -233,7 +233,7 @@ export async function locateClone(
   signal: AbortSignal,
 ): Promise<Pick<RunPlace, 'repository' | 'root'>> {
   if (remote !== undefined) {
-    // This machine may not have the base commit yet.
+    // Fetch before `checkWorktrees`, which needs the base commit.
     const clone = { repository: await findRepository(cwd), root: cwd, run };
     // The result of a run is in its log, and copies of other tasks' branches would look like unmerged work.
     await fetchRun(clone, remote, { only: runId === run ? taskBranch(run, bareId(id)) : undefined, signal });

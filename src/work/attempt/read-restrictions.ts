@@ -18,7 +18,7 @@ import { canonical } from '../sandbox/paths.ts';
 export interface ReadRuleSources {
   readonly cwd: string;
   readonly environment: Environment;
-  /** The agent files of the readers. If there are none, the files that hold the workers' roles apply. */
+  /** The agent files whose deny rules apply. If there are none, those of the workers' roles are used. */
   readonly agentFiles: readonly string[];
 }
 

@@ -222,7 +222,7 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
       /** See `MergeRequest.hasPostHook`. */
       readonly hasPostHook?: true;
     };
-  /** Takes it out again. Rejected once its merge is decided. */
+  /** Takes the work of an attempt out of its merge queue. Rejected once its merge is decided. */
   readonly withdraw: TaskFence<Id>;
   readonly complete: TaskFence<Id> &
     AttemptResult & {
@@ -253,15 +253,15 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly release: TaskFence<Id> & {
     readonly reason: string;
     readonly usage?: Usage;
-    /** Applies to the account of the instance; never `FAILING` or `UNFIT`. Below level 8, the task waits as long. */
+    /** A pause of the instance's account; never `FAILING` or `UNFIT`. Below level 8, the task waits for its end. */
     readonly hold?: AccountHold;
   };
   readonly cancel: TaskVersion & { readonly taskId: Id; readonly reason: string };
-  /** Requested by a person, it resets the counts of failures and losses, and ends the pause after a failure. */
+  /** Queues a task again, or ends its pause after a failure. A user's retry resets its failures and losses. */
   readonly retry: HostFence &
     TaskVersion & {
       readonly taskId: Id;
-      /** The `notBefore` of the pause to end. Set by the coordinator, whose clock decides, and keeps the counts. */
+      /** The `notBefore` of the pause that the coordinator ends. Such a retry does not reset the counts. */
       readonly pausedUntil?: number;
       /** What a person tells the next attempt. */
       readonly answer?: { readonly by: string; readonly text: string };

@@ -335,7 +335,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('start-run'),
     key: id,
-    // Leaves room for a number.
+    // The limit leaves room for the number that is appended if the name is in use.
     name: id.max(56),
     taken: z.array(id).default([]),
     plan: runPlan,

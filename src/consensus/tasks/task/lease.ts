@@ -107,7 +107,7 @@ export function returnLease(
   const ended = endLease(change, held, { outcome: 'released', ...code, ...(usage === undefined ? {} : { usage }) });
   const { at, state } = change;
   const instance = state.level < HANDOVER_LEVEL ? undefined : state.instances.get(held.lease.holder);
-  // A claimant has no account whose hold would keep the task from returning to it at once.
+  // The task need not wait if the hold keeps it from returning to this worker. A claimant has no account to hold.
   const mayMove = instance !== undefined && holdOn(state, instance, ended, at) !== undefined;
   if (!outlivesAttempt(change, ended)) requeue(change, ended, { notBefore: mayMove ? 0 : (hold?.until ?? 0), reason });
 }
@@ -136,7 +136,7 @@ export function declineLease(change: Change, held: Held, failure: Failure): 'que
   return park(change, { ...withoutRequest(ended), phase: { state: 'parked', cause: 'asked' }, reason }, ended.merge);
 }
 
-/** A declined attempt has a commit only if its machine could not check that. The next one delivers it without an agent. */
+/** Keeps the commit that a declined attempt could not check, so that the next one delivers it without an agent. */
 function withFinishedWork({ index }: Change, ended: TaskRecord): TaskRecord {
   const { fence: commentsUpTo = 0, output = '', result, work } = ended.last ?? {};
   if (work?.commit === undefined) return ended;
@@ -209,7 +209,7 @@ export function failLease(change: Change, held: Held, failure: Failure): 'queued
   const { cause, code, result } = failure;
   const ended = endLease(change, held, { outcome: 'failed', result, ...present({ code, cause }) });
   if (isDecided(ended.merge) && outlivesAttempt(change, ended)) return 'queued';
-  // Without a reviewer it comes from `withFinishedWork`, and this attempt has judged it.
+  // Without a reviewer, `pendingReview` comes from `withFinishedWork`, and this attempt has now checked that commit.
   const isJudged = change.state.level >= HANDOVER_LEVEL && result.work && !ended.spec.worktree?.review;
   const judged = isJudged ? withoutPendingReview(ended) : ended;
   const record = { ...withoutDeclines(withoutRequest(judged)), failures: ended.failures + 1 };
@@ -228,8 +228,8 @@ export function failLease(change: Change, held: Held, failure: Failure): 'queued
 }
 
 /**
- * Work that was rejected on a failing head stays on standby. It first returns to the queue if the head has moved since, or
- * if there is other work, which the holder could not try together with it while its attempt had it.
+ * Parks a task. Work that was rejected on a failing head stays on standby in the merge queue. The task is queued
+ * instead if the head has moved since, or if the merge queue has other work to try together with it.
  */
 function park(change: Change, parked: TaskRecord, request: TaskRecord['merge']): 'queued' | 'parked' {
   const { last, spec } = parked;

@@ -49,7 +49,7 @@ that change its workers restart it; running tasks then return to the queue.`,
     executeUp(options, givenOptions(command)),
   );
   for (const option of bootstrapOptions()) command.addOption(option);
-  // For the process that a session starts.
+  // Internal: `bringUp` passes this option to the supervisor that it starts for a session.
   const temporary = new Option('--temporary [time]', 'stop after the swarm has been idle for this long').hideHelp();
   command.addOption(temporary.argParser(parseTime).preset(DEFAULT_IDLE_TIMEOUT));
   command.addOption(new Option('--founded', 'skip the checks that the parent process has already run').hideHelp());
@@ -98,7 +98,7 @@ async function executeUp(options: UpOptions, given: GivenOptions): Promise<void>
   };
   const request = { ...callerOf(project), given, options: await withProjectWorkers(options, folder), start };
   if (await prepareAndStart(request)) return ended;
-  // It is temporary, or another process has started it at the same time.
+  // The swarm was already running: it is temporary, or another process has just started it.
   if (options.temporary === undefined) unmarkTemporary(folder);
   if (isPermanent || options.foreground) throw alreadyRunning(folder);
   announce(await clusterStatusOf(folder), folder, options);
@@ -115,7 +115,7 @@ async function checkRolesChanged(project: ProjectFolder): Promise<void> {
   throw alreadyRunning(folder);
 }
 
-/** They apply to a new swarm; an existing one keeps its workers. */
+/** Adds the project file's `agents` and `executor` as defaults. An existing swarm keeps its workers. */
 async function withProjectWorkers(options: UpOptions, folder: SwarmFolder): Promise<UpOptions> {
   if ((options.temporary ?? options.worker ?? options.agentFile) !== undefined) return options;
   await askToTrustProject();
@@ -144,7 +144,7 @@ function callerOf(project: ProjectFolder) {
   return { project, environment: process.env, identity: { name: OPERATOR, version: packageVersion() }, warn };
 }
 
-/** Instances read the setting when they start. */
+/** Rejects `--compact-etcd` for a running swarm or a standby, because instances read it only at startup. */
 function checkCanCompact(folder: SwarmFolder, { compactEtcd, standby }: UpOptions): void {
   if (compactEtcd === undefined || (!standby && keeperOf(folder) === undefined)) return;
   const message = '--compact-etcd only takes effect at startup; stop the swarm first with "raft-manager down"';

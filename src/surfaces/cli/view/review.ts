@@ -34,7 +34,7 @@ const INDENT = 2;
 /** Prints the whole prompt and output. */
 const SHOW_ALL = 'raft-manager review --json';
 
-/** `runGoal` gives the criteria of a check that has no verdicts, and the verdict of a round with several testers. */
+/** A task with its run's goal, which supplies criteria without verdicts and the joint verdict of several testers. */
 type ReviewedTask = TaskDetail & { readonly runGoal?: GoalJson | undefined };
 
 /** A tester with the findings of all areas, because the decision applies to all of them. */

@@ -79,7 +79,7 @@ interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
   readonly concerns: readonly Concern[];
   /** The findings that the check keeps unless the answer refers to them. */
   readonly inherited?: readonly EarlierFinding[];
-  /** Why no criterion can be met, no defect reproduced, and no concern resolved or confirmed. */
+  /** Why the tester's answer proves nothing, such as that it ran no command. Undefined if it counts as evidence. */
   readonly whyUnproven: string | undefined;
 }
 

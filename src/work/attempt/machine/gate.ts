@@ -55,7 +55,7 @@ export function decideGate(
   const isUnconfirmed = findings.checked?.earlierTests === 'unconfirmed';
   const approved = approvalOf(state);
   const accepted = acceptedKinds(task.evidence?.approvals ?? [], approved);
-  // With `checks`, approving this commit accepts only the holds in it.
+  // `checks` is set even if empty, so that an approval of this commit accepts only the listed holds, not all kinds.
   const work = { ...change.work, checks: {} };
   const checksWith = (all: readonly Hold[]): Checks =>
     present({

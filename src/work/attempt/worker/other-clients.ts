@@ -36,7 +36,7 @@ export class OtherClients {
     if (outcome.kind !== 'failed' || outcome.work !== undefined) return outcome;
     const { isDeclined, ...failure } = outcome;
     if (mayHelp('another-client', failure)) {
-      // Without a taker the log decides, because the workers of a host may still be starting.
+      // The task is declined even if no other site has a worker for it, because workers may still be starting.
       const isFutile = this.#takers.length > 0 && this.#able.length === 0;
       return isFutile ? failure : { ...failure, isDeclined: true };
     }

@@ -66,7 +66,7 @@ export async function prepareInTurn(
   });
   await show();
   if (isShared) return checkout.prepare();
-  // A tester that works without the turn has found that `setup` starts no server.
+  // If another tester is working while this one has the turn, its `setup` started no server, so no turn is needed.
   if (tasks().some((other) => hasArea(other) && leaseOf(other) !== undefined && other.stage === 'working')) {
     await turn.release();
     return checkout.prepare();

@@ -58,7 +58,7 @@ export async function isRestackOf(place: Repository, earlier: Range, later: Rang
 
 interface ExcerptOptions {
   readonly maxChars: number;
-  /** The path of the parts, up to their number. */
+  /** The path prefix of the numbered files that hold the rest of the diff. */
   readonly prefix: string;
 }
 

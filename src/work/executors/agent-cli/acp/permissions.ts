@@ -109,7 +109,7 @@ export class RequestPolicy {
     const commands = commandsIn(call);
     if (commands.length > 0) return this.#authorizeCommands(access, call, { commands, source: 'arguments' });
     const title = commandInTitle(call);
-    // A listed command, such as `Rscript test.R`, may read like a sentence.
+    // A title that reads like a sentence, such as `Rscript test.R`, is still a command if the rules list it.
     const grant = shellGrant(access.permissions);
     const isListed = grant.kind === 'listed' && isGranted(grant.allowed, simpleCommand(title ?? '') ?? []);
     if (title === undefined || (isDescription(title) && !isListed))

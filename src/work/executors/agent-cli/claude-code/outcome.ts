@@ -48,7 +48,7 @@ export function endOf(
 /** The failure of a `success` that was cut off, or stopped by a hook; undefined if the model has finished. */
 function earlyEnd({ stopReason, structured, terminalReason, text, turns }: ResultEvent): ClientEnd | undefined {
   if (structured !== undefined) return undefined;
-  // Only the text of a blocked prompt is the hook's. It is followed by the prompt.
+  // If the hook blocked the prompt (no turns), `text` is the hook's message and then the prompt.
   if (HOOK_STOPS.includes(terminalReason)) return stoppedByHook(turns === 0 ? text.split('\n\n')[0] : '');
   const cutOff = classifyFinish(stopReason);
   return cutOff && { kind: 'failed', ...cutOff };

@@ -42,7 +42,7 @@ export function clientPolicy(
   const others = real(
     CLIENTS.flatMap((other) => [user, { HOME: user.HOME }].flatMap((one) => other.statePaths(one, homeOf(one)))),
   ).filter((path) => ![realPathOf(homeOf(user)), ...own].some((needed) => isWithin(path, needed)));
-  // A file that is hidden by itself could not be replaced by the link to its copy.
+  // The copied login is hidden only through its directory: a link to the copy could not replace a hidden file.
   const copied = real(access?.copied && [access.copied.path]).filter((path) => own.some((one) => isWithin(one, path)));
   const secrets = [...base.unreadable, ...others].filter((path) => ![...login, ...copied].includes(path));
   const isAllowed = (path: string): boolean =>

@@ -38,7 +38,7 @@ export const OPENCODE: ClientDescriptor = {
   files: {
     directory: '.opencode',
     settings: SETTINGS,
-    // The executor cannot pass on a rule with an exception.
+    // These keys stay in the settings file, because the executor cannot pass on a rule that has an exception.
     restrictingKeys: ['agent', 'default_agent', 'model', 'permission', 'tools'],
     passive: ['agent', 'agents'],
     instructionSettings: { paths: SETTINGS, keys: ['"instructions"'] },
