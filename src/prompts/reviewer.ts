@@ -130,7 +130,7 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
   const { details, holds, output, result } = order;
   const { prompt, run, title } = task;
   const earlier = task.evidence?.reviews ?? [];
-  // The result is usually read from the message, but may be that of an earlier round.
+  // Whether the final message lacks a text of the result, as it may if the result is from an earlier round.
   const isNew = (text: string | undefined) => text?.split('\n').some((line) => !output.includes(line));
   const isPlain = asData(prompt) === `"${prompt}"`;
   const labelled = {

@@ -110,7 +110,7 @@ export const ERROR_KINDS = [
   'git',
   // A git remote, GitHub, a tracker, etcd or an HTTP endpoint refused a request, or its response is invalid.
   'service',
-  // Such a service cannot be reached, or reports a fault of its own.
+  // An external service cannot be reached, or reports a fault of its own.
   'unavailable',
   'rate-limit',
   // Another process holds a lock, or changes the same thing.

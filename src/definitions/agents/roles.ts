@@ -29,7 +29,7 @@ export interface AgentSearch {
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
-/** The agent with the method of `role` before its own instructions. Its permissions do not change. Idempotent. */
+/** Puts the instructions of the packaged agent for `role` before the agent's own. Keeps its permissions. Idempotent. */
 export async function withMethod(
   agent: AgentDefinition,
   role: Exclude<Role, 'raft-manager'>,
@@ -38,12 +38,12 @@ export async function withMethod(
   const method = (await loadAgentFile(packagedFile(role))).body.trim();
   const own = agent.body.trim();
   if (own.startsWith(method)) return agent;
-  // A copy from any release has nothing but the method of that release.
+  // An unedited copy of the packaged file of any release has no instructions of the user.
   const addsNothing = own === '' || RELEASED_AGENTS[`${role}.md`]?.includes(agent.source.sha256);
   return { ...agent, body: addsNothing ? method : `${method}\n\n${EXPERTISE_NOTICE}\n\n${own}` };
 }
 
-/** Whether the file leaves its permissions open. Elsewhere that means all tools, without a sandbox. */
+/** Whether an agent file sets neither `tools` nor `sandbox`. Outside a role, that means all tools and no sandbox. */
 export function omitsPermissions({ sandbox, tools }: AgentDefinition): boolean {
   return tools.allowed === undefined && sandbox === undefined;
 }

@@ -15,7 +15,7 @@ export interface RoleFile {
   readonly notices?: readonly string[];
 }
 
-/** The names of the siblings. Their engines are part of every instance, and read no agent file. */
+/** The agent names of the four plugins that are built into every instance. The plugins read no agent file. */
 const SIBLINGS: readonly string[] = [
   'crdt-synchronizer',
   'performance-benchmarker',
@@ -24,7 +24,7 @@ const SIBLINGS: readonly string[] = [
 ];
 
 /**
- * The files that a swarm or a run would use if it started in this directory, by role, and the user's files for siblings.
+ * The agent files that a swarm or run started in `cwd` would use, by role, and the user's files named in `SIBLINGS`.
  *
  * @throws SwarmError DATA_DAMAGED if the trust store cannot be read.
  */

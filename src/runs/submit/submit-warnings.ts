@@ -128,7 +128,7 @@ async function expectedWorkers(
 ): Promise<readonly Worker[]> {
   if (run !== undefined) {
     const { isEmbedded, roster: own } = settingsOf(project, run);
-    // A function takes prompts, whichever executor the roster names.
+    // In an embedded run, a function of the program executes prompts, whichever executor the roster names.
     return (await workersOf(own)).map((worker) => (isEmbedded ? [...worker, PROMPT_WORK] : worker));
   }
   if (loneRunOf(folder) !== undefined) return [];
@@ -187,7 +187,7 @@ async function warningOf(group: Stranded, target: SubmitTarget, context: SubmitC
   const ids = tasks.slice(0, MAX_IDS).map(({ id }) => inLog(id));
   const more = tasks.length > MAX_IDS ? ` and ${tasks.length - MAX_IDS} more` : '';
   const claim = ['task', 'claim', inLog(first), ...requires.flatMap((name) => ['--capabilities', name])];
-  // Both commands need the run's swarm.
+  // `task claim` and `task cancel` work only while the run's swarm is running.
   const when = run === undefined || run.state === 'running' ? '' : ' after resuming';
   const cancel = commandLine(context, ['task', 'cancel', inLog(first)]);
   return [

@@ -12,7 +12,7 @@ import { callArgument } from '#work/executors/results/call-line.ts';
 import { outputLines } from './output.ts';
 import type { CheckOutput, Checks, ConversationItem, ConversationPage, Speaker, ToolArgument } from './task-wire.ts';
 
-/** The limits of a response. */
+/** The most conversation items, characters and check outputs in one response to the board. */
 const MAX_ITEMS = 200;
 const MAX_PAGE_CHARS = 400_000;
 const MAX_CHECKS = 20;
@@ -20,7 +20,7 @@ const MAX_CHECKS = 20;
 const MAX_TEXT_CHARS = 16 * 1024;
 /** The limit of the argument that stands for a collapsed tool call. */
 const MAX_SUMMARY_CHARS = 156;
-/** More than fit in the transcript of one attempt. */
+/** The size of each attempt's range of item numbers. No transcript has that many items. */
 const ITEMS_PER_ATTEMPT = 2 ** 20;
 
 type Entry = AttemptTranscript['entries'][number];
@@ -75,7 +75,7 @@ function contentsOf(transcript: AttemptTranscript, task: ConversationSource['tas
   return withoutRepetition(contents);
 }
 
-/** An attempt ends with its reason, which for a question or a blocker is the end of the agent's last message. */
+/** Drops an attempt's closing notice if it repeats the end of the agent's last message, as for a question. */
 function withoutRepetition(contents: readonly Content[]): readonly Content[] {
   const [message, reason] = contents.slice(-2);
   if (message?.kind !== 'message' || reason?.kind !== 'notice') return contents;
@@ -146,7 +146,7 @@ function argumentsOf(input: unknown): readonly ToolArgument[] {
   });
 }
 
-/** Only the items of a response are shortened and searched for paths. What a user wrote stays as it is. */
+/** Shortens the texts of an item for display, and makes their paths relative. What a user wrote stays as it is. */
 function displayed(content: Content, source: ConversationSource): Content {
   if (content.kind === 'attempt' || content.kind === 'missing' || content.kind === 'user') return content;
   if (content.kind !== 'call') return { ...content, text: displayedText(content.text, source) };

@@ -9,9 +9,9 @@ import type { Roster } from '../data-dir/roster.ts';
 import { withCandidate } from './plan-swarm.ts';
 
 export interface RoleSearch extends Pick<AgentSearch, 'environment'> {
-  /** Default: the workspace of the roster. */
+  /** The directory in which the search for agent files starts. Default: the workspace of the roster. */
   readonly directory?: string | undefined;
-  /** Default: all. */
+  /** The roles for which agent files are searched. Default: all `WORKER_ROLES`. */
   readonly roles?: readonly WorkerRole[] | undefined;
   warn(text: string): void;
 }
@@ -35,7 +35,7 @@ export async function withRoleFiles({ roleFiles: former, ...roster }: Roster, se
     for (const warning of (await loadWithWarnings(agent.source.path)).warnings) warn(warning);
   }
   const staffed = { ...roster, ...(Object.keys(roleFiles).length > 0 && { roleFiles }) };
-  // A run names these keys together with those of its other agents.
+  // A run, which sets `roles`, warns about the keys of these agent files together with those of its other agents.
   if (search.roles === undefined) await warnAboutKeys(staffed, warn);
   return (roleFiles['raft-manager'] ?? former?.['raft-manager']) === undefined ? staffed : withManagerTraits(staffed);
 }

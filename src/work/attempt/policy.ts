@@ -55,7 +55,10 @@ export function isConclusive({ code, rejection }: RetryVerdict, head: string): b
   return rejection === undefined || (rejection.head === head && !rejection.isBaseRed && !rejection.isUnchecked);
 }
 
-/** The verdict on work that must pass the gate again. It reaches an agent only if an attempt has ended meanwhile. */
+/**
+ * The verdict on work that the merge queue has returned because its earlier tests must run first. Its message reaches
+ * an agent only if an attempt has ended meanwhile.
+ */
 export function uncheckedVerdict(rejection: Rejection, work: WorktreeResult): RetryVerdict {
   return {
     kind: 'retry',
@@ -118,7 +121,7 @@ export function countRevision(
 
 /** The least that a model's round on a new task is expected to take. A quick round of one task says little about the next. */
 const USUAL_ROUND_MS: Millis = 180_000;
-/** The time for an ordinary commit. Few are refused, so an agent does not wait for slow git hooks. */
+/** How long an idle agent is kept while its work is committed. Commits rarely fail, so slow hooks are not awaited. */
 const QUICK_COMMIT_MS: Millis = 2_000;
 
 /**

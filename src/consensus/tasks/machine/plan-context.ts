@@ -21,10 +21,10 @@ const MAX_LISTED_TASKS = 50;
 const MAX_SUMMARY_CHARS = 4_000;
 /** The most text of one kind, in UTF-16 code units: summaries, concerns, criteria, assumptions, titles or messages. */
 const MAX_TOTAL_CHARS = 24_000;
-/** Less of a text would say nothing. */
+/** The least length allotted to each of several texts that share a limit. Texts that do not fit are left out. */
 const MIN_SHARE_CHARS = 200;
 
-/** Empty for a shell command. The output of a dependency that is a shell command is not passed on. */
+/** What a task's agent is told about the plan; empty for a shell command. Omits the output of shell dependencies. */
 export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanContext {
   const [{ runId, spec }, { runs, tasks }] = [task, machine];
   if (spec.prompt === undefined) return {};

@@ -18,9 +18,9 @@ export interface AgentResult {
   readonly summary: string;
   /** The summary of the last round alone, if `summary` covers earlier rounds too. From log level 10. */
   readonly answer?: string;
-  /** Why it changed or removed existing tests. */
+  /** Why the agent changed or removed existing tests. */
   readonly testChanges?: string;
-  /** Problems that it has noticed, and that do not block its task. From log level 7, as are `check` and `proposed`. */
+  /** Problems that the agent has noticed, and that do not block its task. From level 7, like `check` and `proposed`. */
   readonly concerns?: readonly string[];
   /** The report of a tester. */
   readonly check?: GoalCheck;
@@ -57,13 +57,13 @@ export const EARLIER_OUTCOMES = ['passed', 'failed', 'waived'] as const;
 
 /** The run of the earlier versions of the tests that a task has changed or removed, against its source. */
 export interface EarlierTests {
-  /** `waived`: they did not run, because of `testChanges: allow`. */
+  /** The outcome of the earlier tests. `waived`: they did not run, because of `testChanges: allow`. */
   readonly outcome: (typeof EARLIER_OUTCOMES)[number];
   /** The test files that the task has changed or removed; at most `MAX_EVIDENCE_ITEMS`, as is `failing`. */
   readonly files: readonly string[];
   /** Names of tests, as far as the runner reports them. */
   readonly failing: readonly string[];
-  /** They passed, and the task has only added lines to them. From log level 7. */
+  /** Whether the earlier tests passed, and the task has only added lines to their files. From log level 7. */
   readonly onlyAdded?: boolean;
 }
 
@@ -79,7 +79,7 @@ export interface Hold {
    * - `review`: the reviewer has not approved.
    */
   readonly kind: (typeof HOLD_KINDS)[number];
-  /** One line. */
+  /** A description of the finding, in one line. */
   readonly text: string;
 }
 
@@ -96,7 +96,7 @@ export interface ApprovedWork {
 
 /** The checks of one commit. */
 export interface Checks {
-  /** Includes those that were accepted, except approved content and an approved loss of tests. */
+  /** The findings on the commit, including accepted ones, except approved content and an approved loss of tests. */
   readonly holds?: readonly Hold[];
   /** Absent if the task has no approval, and below `APPROVED_WORK_LEVEL`. */
   readonly approved?: ApprovedWork;

@@ -33,7 +33,7 @@ import { leaseOf, type SavedState, type TaskRecord, withoutRequest } from './tas
 import { VERSION_LEVEL } from './version.ts';
 import type { WorktreeResult } from './worktree.ts';
 
-// Reports of workers on their tasks, and commands of people on any task.
+// Commands that change the state of a task, from its worker or from users.
 
 export function start(change: Change, command: CommandOf<'start'>): TaskResult<'start'> {
   const held = findHeld(change.state, command);
@@ -132,7 +132,7 @@ export function release(change: Change, command: CommandOf<'release'>): TaskResu
   return accept(fenceOf(command));
 }
 
-/** Takes effect at once. The worker is told by a watch event, or when its fence is refused. */
+/** Cancels a task at once. Its worker is told by a watch event, or when its fence is refused. */
 export function cancel(change: Change, { taskId, reason }: CommandOf<'cancel'>): TaskResult<'cancel'> {
   const record = change.state.tasks.get(taskId);
   if (record === undefined) return unknownTask(taskId);
@@ -149,7 +149,10 @@ export function cancel(change: Change, { taskId, reason }: CommandOf<'cancel'>):
   return accept({ taskId });
 }
 
-/** Such a run cannot finish until its failed tasks are retried or cancelled. No task has a run below `RUN_LEVEL`. */
+/**
+ * Whether the task is in a run that has not ended, and so waits for its failed tasks to be retried or cancelled.
+ * No task has a run below `RUN_LEVEL`.
+ */
 function isInUnfinishedRun({ runs }: MachineState, { runId }: TaskRecord): boolean {
   const run = runId === undefined ? undefined : runs.get(runId);
   return run !== undefined && !hasEnded(run.phase);
@@ -248,7 +251,7 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   return accept({ taskId: task.id });
 }
 
-/** The record with another spec. Opening a gate approves the work itself, so other work at a gate is a new version. */
+/** Replaces a task's spec. Changed work at a gate gets a new version, because opening the gate approves that work. */
 function withSpec({ index, state }: Change, record: TaskRecord, spec: TaskSpec<FullId>): TaskRecord {
   const isGated = record.phase.state === 'parked' && record.phase.cause === 'gate';
   const isNew = isGated && state.level >= VERSION_LEVEL && !isSameWork(spec, record.spec);
@@ -312,7 +315,7 @@ function fenceOf({ taskId, fence }: TaskFence<FullId>): TaskFence<FullId> {
   return { taskId, fence };
 }
 
-// Reports during an attempt.
+// Commands with which a worker reports the turns and the output of a running attempt.
 
 export function saveTurn(change: Change, command: CommandOf<'save-turn'>): TaskResult<'save-turn'> {
   const held = findHeld(change.state, command);
@@ -344,7 +347,7 @@ export function saveTurn(change: Change, command: CommandOf<'save-turn'>): TaskR
   return accept({ taskId, fence, state: 'parked' });
 }
 
-/** Also renews the lease. */
+/** Emits the output of an attempt as an event, and renews the lease. */
 export function progress(change: Change, command: CommandOf<'progress'>): TaskResult<'progress'> {
   const held = findHeld(change.state, command);
   if (!held.ok) return held;

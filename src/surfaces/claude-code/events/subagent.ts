@@ -60,7 +60,7 @@ const SPAWNED = 'teammate_spawned';
 export async function afterAgentCall(input: HookInput, session: Session): Promise<Answer> {
   const { agentType, task } = callOf(input);
   const status = textOf(input.toolResponse, 'status');
-  // The subagent may start later than this, and takes what is known of the call.
+  // The record of the call is kept, because a background subagent may start after this event and then reads it.
   if (status === LAUNCHED) return NOTHING;
   const agentId = textOf(input.toolResponse, 'agentId') ?? agentOf(input, session);
   if (status === SPAWNED) {
@@ -156,7 +156,7 @@ export async function onSubagentStop(input: HookInput, session: Session): Promis
     leave(session, subagent),
   ]);
   if (post.status === 'rejected') throw post.reason;
-  // There is room for one message. Leases that were not released expire.
+  // A hook answers with one message, so that of the post hook wins. Leases that were not released expire.
   if (left.status === 'rejected' && post.value.kind === 'nothing') throw left.reason;
   return post.value;
 }
@@ -166,8 +166,8 @@ const LEAVING_MS = 2_000;
 const POLL_INTERVAL_MS = 50;
 
 /**
- * False at the end of a teammate that was shut down. Its last turn ends with a call of a tool, so without a last message
- * (client 2.1.356); only then is the team's file worth waiting for.
+ * Whether a teammate is still in its team after a turn. One that was shut down ends with a tool call and has no last
+ * message (client 2.1.356), so only then does this wait for the team's file to change.
  */
 async function staysInTeam(name: string, input: HookInput, session: Session): Promise<boolean> {
   const waitMs = textOf(input.fields, 'last_assistant_message') === undefined ? LEAVING_MS : 0;

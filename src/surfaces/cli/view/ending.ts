@@ -19,7 +19,7 @@ import { lastLines, noColours, type TableOptions, width } from './table.ts';
 import { section } from './task-record.ts';
 import { wrapLines } from './wrap.ts';
 
-/** How much an ending shows. The numbers are limits. */
+/** The level of detail of a command's closing summary. Each number is the most items of its kind that are shown. */
 export interface Detail {
   readonly hasTable: boolean;
   readonly goal: GoalDetail;
@@ -28,7 +28,7 @@ export interface Detail {
   readonly tasks: number;
 }
 
-/** The first that fits the screen is used. None shortens a cause. */
+/** The levels of detail, fullest first. The first that fits the screen is used. None shortens why a task stopped. */
 const DETAILS: readonly Detail[] = [
   { hasTable: true, goal: 'all', notes: 20, outputLines: 10, tasks: 10 },
   { hasTable: false, goal: 'all', notes: 20, outputLines: 10, tasks: 10 },
@@ -48,9 +48,9 @@ export interface EndingOptions extends TableOptions {
 
 /** Something that waits for the user. */
 interface Need {
-  /** `columns`: the room for prose. */
+  /** Renders the description of what waits, with prose wrapped at `columns`. */
   readonly lines: (detail: Detail, columns: number) => readonly string[];
-  /** The command that deals with it, and then the alternatives. */
+  /** The command that the user should run next, followed by its alternatives. */
   readonly next: readonly string[];
 }
 
@@ -89,7 +89,7 @@ interface TaskContext {
   readonly run: RunJson | undefined;
   /** Added below the cause. */
   readonly details?: readonly string[];
-  /** Its program has failed, and has completed no task. */
+  /** Whether the program of the run's executor has failed, and has completed no task. */
   readonly isExecutorSuspect?: boolean;
 }
 
@@ -133,7 +133,7 @@ function stepsFor(task: TaskJson, name: string, { command, isExecutorSuspect, ru
   return [
     `fix the cause, then resume: ${resume}`,
     ...grant,
-    // Members keep the executor with which they have joined.
+    // `--executor` does not help a run without its own workers: members keep the executor with which they joined.
     ...(isExecutorSuspect && run.sharing?.helpers !== 'all'
       ? [`correct the executor: ${resume} --executor EXECUTOR`]
       : []),
@@ -141,7 +141,10 @@ function stepsFor(task: TaskJson, name: string, { command, isExecutorSuspect, ru
   ];
 }
 
-/** What a run needs besides decisions on its tasks. `hasDecisions`: these resume it, so that is no further need. */
+/**
+ * What the user must do for the run itself, such as resume or land it. `hasDecisions`: some tasks wait for a decision.
+ * Deciding resumes a run that needs review, so that step is then left out.
+ */
 export function runNeed(
   run: RunJson,
   { command, hasDecisions }: { readonly command: string; readonly hasDecisions: boolean },
@@ -174,7 +177,7 @@ function deliveryStep(run: RunJson, command: string): Step | undefined {
     const text = `the pull request of run ${id}: ${followSummary(follow)}`;
     return { text, args: `runs ${follow.state === 'stopped' ? 'follow' : 'show'} ${id}` };
   }
-  // A later run has the result with its reverts.
+  // A run with reverted tasks is not offered for landing, because a later run has its result with the reverts.
   if (!awaitsLanding(run) || run.reverted !== undefined) return undefined;
   if (isGoalOpen(goal)) return { text: `run ${id} did not land: ${goalHeadline(goal)}`, args: `runs show ${id}` };
   const outcome = result?.error == null ? 'is ready to land' : `did not land: ${result.error}`;

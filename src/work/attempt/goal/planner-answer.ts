@@ -151,7 +151,7 @@ export function findAnswer(output: string, key: string): { readonly value: unkno
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       invalid += 1;
-      // A broken correction must not be replaced by a draft before it, but a mention of the format is no correction.
+      // Invalid JSON that starts like an answer overrides an earlier valid draft. A mere mention of `key` does not.
       const isAnswer = opening.test(candidate) || (!('value' in found) && candidate.includes(`"${key}"`));
       if (isAnswer) found = { error: `the answer is not valid JSON: ${error.message}` };
     }

@@ -45,7 +45,7 @@ function withFinishedWork(state: AttemptState): AttemptState | undefined {
   return needsOnlyGate ? { ...state, mayDefer: false } : undefined;
 }
 
-/** Examines the verdict on earlier work; undefined if there is none. */
+/** The transition that examines the merge queue's verdict on previously submitted work; undefined without a verdict. */
 export function examineEarlier(state: AttemptState, message?: string): Transition | undefined {
   const { earlier: verdict } = state.facts;
   const phase = { kind: 'examining-earlier', message } as const;

@@ -16,7 +16,7 @@ const LIMITS = [
 /** Rejects the budgets that cannot be enforced with the usage that a client reports. */
 export class BudgetSupport {
   readonly #client: Pick<AgentClient, 'reports' | 'title'>;
-  /** What the answers have reported, by model. Without it, every task would make one call outside the budget. */
+  /** The kinds of usage that each model has reported. Kept so that not every task makes one call outside the budget. */
   readonly #seen = new Map<string | undefined, Reported>();
 
   constructor(client: Pick<AgentClient, 'reports' | 'title'>) {

@@ -8,7 +8,7 @@ import type { Permissions } from './path-rules.ts';
 
 /** The state that determines whether a command may run, besides the rules of the agent file. */
 export interface CommandAccess {
-  /** Checks commands of agents with a restricted shell. @throws SwarmError if a target file is not allowed. */
+  /** Checks the file names in a command such as `mv` in a restricted shell. @throws SwarmError if one is forbidden. */
   checkNewNames(words: readonly string[]): Promise<void>;
   /** Commands that the user has allowed, exactly as written. */
   readonly granted: readonly string[];

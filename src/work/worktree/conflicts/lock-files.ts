@@ -159,7 +159,7 @@ async function regenerate(
     };
   }
   const lock = { worktree, path, tool };
-  // The agent may have run the tool, which is kept. Markers are from a run of this function that was killed.
+  // Keep the lock file, which the agent may have regenerated, unless an interrupted call has left conflict markers.
   const isInterrupted = (await withMarkers(worktree, [path])).length > 0;
   await gitOn(worktree, isInterrupted ? ['checkout', '--quiet'] : ['add', '--force'], path);
   if (await loadsCode(lock)) {

@@ -313,7 +313,7 @@ export class AcpDialogue implements Transcript, Dialogue {
     this.#prompted = sessionId;
     this.#active = sessionId;
     this.#updates.begin();
-    // The start of a turn checks the limits, which the previous one may have reached.
+    // `begin` triggers a check of the limits, which interrupts the dialogue if the previous turn has reached one.
     if (this.#isInterrupted) return 'cancelled';
     const answer = await this.#request('session/prompt', { sessionId, prompt: [{ type: 'text', text }] }).finally(
       () => {

@@ -10,7 +10,7 @@ import { filesIn } from '../settings-files.ts';
 export interface ClientAccess {
   /** Settings and programs within the client's directories. Everything else in those is hidden. */
   readonly readable: readonly string[];
-  /** The files with its login, which the task's policy may hide. They are readable. */
+  /** The files with the client's login. They are readable even if the task's policy hides them. */
   readonly login: readonly string[];
   /** The writable paths: the login and the sessions. Files that the client creates elsewhere in its directories are discarded. */
   readonly writable: readonly string[];
