@@ -275,7 +275,7 @@ function followUpText(followUp: string, { isProgram }: Reader): string {
   return isProgram ? `follow-up: ${asData({ text: texts.join('') })}` : `follow-up:\n${texts.join('')}`;
 }
 
-/** The next message of a resumed session. It identifies a new attempt. */
+/** The next message of a resumed session. If a new attempt has begun, the message says so. */
 export function resumeMessage(brief: CoderBrief, reader: Reader): string {
   const { answeredFence, fence, worktree } = brief;
   const isSameAttempt = answeredFence === fence && !reader.isProgram;

@@ -42,7 +42,7 @@ export function grantsText(granted: readonly string[]): string {
 
 /** What a prompt needs to know of a sandbox. */
 export interface SandboxFacts {
-  /** Whether the agent may run any command in it without permission. */
+  /** Whether the agent may run any command in the sandbox without asking for permission. */
   readonly unasked?: boolean;
 }
 

@@ -44,7 +44,7 @@ export function causeLines(task: TaskJson): readonly string[] {
 function denialText(task: TaskJson): string {
   const cause = failureCauseOf(task);
   if (cause === undefined) return task.reason;
-  // An ending shows no evidence for a result that is not notable.
+  // Quote the agent for a role or a `done` result, because the evidence at the end of a run omits its words then.
   const words = task.role !== undefined || (task.result?.status ?? 'done') === 'done' ? wordsOf(task) : undefined;
   if (cause.kind === 'ungrantable') return `command denied: ${causeText(cause, words)}`;
   const whole = causeText(cause, wordsOf(task));

@@ -27,7 +27,7 @@ export function isStepTimeout(reason: string): boolean {
 
 const PORT_ADVICE = 'derive the ports of tests from $RAFT_SLOT';
 
-/** Agents read it too, so it does not suggest stopping the holder. */
+/** The reason for a port that is in use. Agents read it too, so it does not suggest stopping the holder. */
 export function heldPortReason(port: number, holder: string): string {
   return `port ${port} is held by ${holder}; ${PORT_ADVICE}`;
 }

@@ -41,7 +41,10 @@ const NO_TASK = {
   timeoutMs: TIMEOUT_MS,
 } satisfies Partial<Execution>;
 
-/** Returns the notices of the session, and why it could not be opened. The user must have allowed `keys`. */
+/**
+ * Opens a trial session of an `acp:` agent, and returns its notices and any failure. The user must have allowed the
+ * project file that `keys` come from.
+ */
 export async function trySession(
   name: ExecutorName,
   keys: ProjectKeys,

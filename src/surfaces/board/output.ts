@@ -118,7 +118,7 @@ async function readBlock(
   return { lines, isFirst };
 }
 
-/** Commands in the log have the full id, also for a client that is scoped to a run. */
+/** The bare id of a command's task. The log has the full id, also for a client that is scoped to a run. */
 function taskOf(command: unknown): string | undefined {
   const { taskId } = (command ?? {}) as { readonly taskId?: unknown };
   return typeof taskId === 'string' ? bareId(taskId) : undefined;

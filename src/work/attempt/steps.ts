@@ -37,7 +37,7 @@ export interface CommittedChange {
 /** What the checks have found in a change. */
 export interface GateFindings extends Pick<ReviewOrder, 'checked'> {
   readonly holds: readonly Hold[];
-  /** The output of the commands behind the holds. */
+  /** The output of the checks that produced the findings in `holds`. */
   readonly details: string;
   readonly earlierTests?: NonNullable<Checks['earlierTests']>;
   /** The test files to which the task has only added lines. Replaces `earlierTests` if those are left to the merge queue. */
@@ -83,7 +83,7 @@ export interface AttemptSteps {
     readonly showsFailure?: boolean;
   }): Promise<(Failure & { readonly advice: string }) | undefined>;
 
-  /** Stores the agent's result before anything is committed. `isDeclared`: the agent stands behind its changes. */
+  /** Stores the agent's result before anything is committed. `isDeclared`: it has reported its changes as done. */
   recordRound(order: {
     readonly round: RoundReport;
   }): Promise<{ result: AgentResult | undefined; isDeclared: boolean }>;

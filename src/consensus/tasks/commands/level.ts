@@ -304,7 +304,7 @@ function checkAt(level: number, check: GoalCheck): GoalCheck {
   return level >= DEFECT_LEVEL ? unrated : withoutDefects(unrated);
 }
 
-/** Defects that cannot be repaired must still be reported. */
+/** The check for a log below `DEFECT_LEVEL`: its defects move to `uncovered`, so that they are still reported. */
 function withoutDefects({ confirmedConcerns: _confirmed, defects = [], ...check }: GoalCheck): GoalCheck {
   const findings = defects.map(({ evidence, summary }) =>
     clip(`defect, not repaired below log level ${DEFECT_LEVEL}: ${summary}\n${evidence}`, MAX_STATEMENT_CHARS),

@@ -14,7 +14,7 @@ interface RunTasks {
   /** The ids of the tasks, in order of submission. */
   readonly ids: Set<string>;
   readonly counts: Record<TaskState, number>;
-  /** Text of its finished tasks. */
+  /** The total length of the texts of the run's finished tasks; see `charsOf`. */
   chars: number;
 }
 
@@ -226,13 +226,13 @@ export class TaskIndex {
     this.#linkDependencies(record);
   }
 
-  /** Only the planner changes dependencies, and only those of a task that is not completed. */
+  /** Updates the indexes if a task's dependencies have changed. Only the planner does that, before completion. */
   #relink(before: TaskRecord, after: TaskRecord): void {
     if (before.spec === after.spec || before.spec.dependsOn.join() === after.spec.dependsOn.join()) return;
     for (const id of before.spec.dependsOn) remove(this.#dependents, id, before.id);
     this.#close(before);
     this.#linkDependencies({ ...before, spec: after.spec });
-    // As on a replica that has loaded a snapshot.
+    // Sort the dependents by submission, so that their order equals that on a replica that has loaded a snapshot.
     const orderOf = (id: string): number => this.#tasks.get(id)?.order ?? 0;
     for (const id of after.spec.dependsOn) {
       this.#dependents.set(id, new Set([...this.dependentsOf(id)].sort((a, b) => orderOf(a) - orderOf(b))));
@@ -260,7 +260,7 @@ export class TaskIndex {
     if (ids.size === 0) this.#runs.delete(record.runId);
   }
 
-  /** `record` no longer needs its dependencies. */
+  /** Stops counting `record` as an unfinished dependent of its dependencies. */
   #close(record: TaskRecord): void {
     for (const id of new Set(record.spec.dependsOn)) {
       const left = (this.#open.get(id) ?? 0) - 1;
@@ -307,7 +307,7 @@ function noRunTasks(): RunTasks {
   return { ids: new Set(), counts: noTasks(), chars: 0 };
 }
 
-/** Tasks of a run are removed only together with it. */
+/** Whether the task is finished and belongs to no run. Tasks of a run are removed only together with the run. */
 function isForgettable({ phase, runId }: TaskRecord): boolean {
   return runId === undefined && isFinished(phase.state);
 }

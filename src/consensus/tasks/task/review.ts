@@ -18,7 +18,7 @@ import type { WorktreeSpec } from './worktree.ts';
 /** First level at which a revert that git has made alone needs no review. */
 export const PLAIN_REVERT_LEVEL = 9;
 
-/** Also renews the lease. */
+/** Moves a task to the review stage, stores the work to be reviewed, and renews the lease. */
 export function startReview(change: Change, command: CommandOf<'start-review'>): TaskResult<'start-review'> {
   const held = findReviewed(change.state, command);
   if (!held.ok) return held;
@@ -31,7 +31,7 @@ export function startReview(change: Change, command: CommandOf<'start-review'>):
   return accept({ spent: spentBy(counted) });
 }
 
-/** Also renews the lease. */
+/** Records the verdict of a review, and renews the lease. */
 export function recordReview(change: Change, command: CommandOf<'record-review'>): TaskResult<'record-review'> {
   const held = findReviewed(change.state, command);
   if (!held.ok) return held;

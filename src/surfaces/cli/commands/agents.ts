@@ -39,7 +39,7 @@ export function defineAgents(agents: Command): void {
 }
 
 interface ListedAgent extends RegisteredAgent {
-  /** The role that it has when the user names no agent. */
+  /** The role that this agent takes when the user names no agent for that role. */
   readonly role: string | null;
 }
 

@@ -64,7 +64,7 @@ type Options = Pick<
 };
 
 interface EarlierTestsOrder extends Record<'commit' | 'start', string> {
-  /** Whether added lines may be left to the merge queue. */
+  /** Whether the check may be left to the merge queue if the task has only added lines to test files. */
   readonly mayDefer?: boolean;
   /** Whether a reviewer agent will judge a failure, for which one run may be enough. */
   readonly isForReviewer?: boolean;

@@ -330,7 +330,8 @@ export class WorktreeSteps implements AttemptSteps {
     const message = joinedMessage(correction, ...texts);
     const fingerprint = hasCommit ? await this.fingerprint() : undefined;
     if (fingerprint === undefined || !hasCommit || cause.about !== 'combination') return { message, fingerprint };
-    // The queue returns work whose tests it cannot count. That work may pass once the gate has seen it with the other work.
+    // Omit the fingerprint if the head hides test output: the queue rejects work whose tests it cannot count, and the
+    // same files may pass once the gate has checked them together with the head.
     return (await hidesTestOutput(worktree.place, fingerprint.head, spec)) ? { message } : { message, fingerprint };
   }
 

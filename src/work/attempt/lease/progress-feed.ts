@@ -58,8 +58,8 @@ export class ProgressFeed {
   }
 
   /**
-   * Queues output for sending. A log below `OUTPUT_SOURCE_LEVEL` gets all output as the task's own, and needs no
-   * repetition of a failure.
+   * Queues output for sending. Below `OUTPUT_SOURCE_LEVEL`, output is sent without its source, and `failure` output,
+   * which repeats the end of a failed check, is dropped.
    */
   add(text: string, given?: OutputSource): void {
     const source = this.#options.machine.level < OUTPUT_SOURCE_LEVEL ? undefined : given;

@@ -51,7 +51,7 @@ export interface GatePass {
 /** The work of a round is being committed, or is verified as it is because it has no commit. */
 export interface CommitPhase {
   readonly kind: 'committing';
-  /** Whether the agent stands behind its changes, if there are any. */
+  /** Whether the agent has reported its changes, if there are any, as done. */
   readonly isDeclared: boolean;
   /** The number of conflicts of this round that were resolved without the agent. */
   readonly merges: number;
@@ -70,7 +70,7 @@ export interface SubmitPhase extends Pick<CommitPhase, 'merges' | 'pass'> {
 type Phase =
   /** The worktree is made ready for its first round, which must resolve `conflicts`. */
   | { readonly kind: 'starting'; readonly conflicts: readonly Conflict[] }
-  /** `AttemptFacts.earlier` is being examined. `message`: for a claimant, unless that verdict has another one. */
+  /** The verdict in `AttemptFacts.earlier` is being examined. A claimant gets `message` unless it must revise. */
   | { readonly kind: 'examining-earlier'; readonly message?: string | undefined }
   /** The worktree is made ready to act on `verdict`, or without one to deliver the work that it has. */
   | { readonly kind: 'resuming'; readonly verdict?: RoundVerdict }

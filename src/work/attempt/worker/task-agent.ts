@@ -43,7 +43,7 @@ async function chooseAgent(spec: TaskSpec, worker: AttemptOptions): Promise<Task
   const trust = trustIn(worker.definition, worker.trust);
   requireGuard(worker.definition, use, trust);
   const own = usableAgent(worker.definition, use, trust);
-  // The user may have followed the remedy of the denial since the worker started.
+  // Decide again on hooks that were denied: the user may have trusted them since the worker started.
   const hooks =
     worker.hooks.kind === 'denied'
       ? await decideHooks(worker.definition, worker.hooks.required, [executor])

@@ -60,7 +60,7 @@ export async function readUserSecrets(checkout: string, signal: AbortSignal | un
     await pauses.take();
   }
   return {
-    // A template is judged by its values alone.
+    // A template such as `.env.example` never counts as a copy. Only secret values in it are reported.
     originalOf: (path, text) => {
       if (copies.size === 0 || TEMPLATE.test(path) || text.length > 2 * MAX_FILE_BYTES) return undefined;
       return copies.get(/^version \S+\noid sha256:(\w{64})\n/.exec(text)?.[1] ?? sha256Of(normalized(text)));

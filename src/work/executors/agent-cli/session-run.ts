@@ -229,7 +229,7 @@ export class SessionRun {
     const answer = { ...end, text: end.answer, hasSchema };
     const earlier = this.#messages.before(answer);
     const { doubt, output, ...ending } = endingOf({ ...answer, earlier }, call.execution);
-    // The output of a custom agent may be a log, and calling it again repeats its work.
+    // Fewer doubts count for a custom agent: its output may be a log, and asking it again repeats its work.
     const isDoubted =
       doubt === 'question' || doubt === 'continued' || (doubt !== undefined && !isPlainProgram(client.name));
     const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);

@@ -52,7 +52,7 @@ async function callWithin(
 
 /** Whether the client stopped at its own cost limit, and that limit came from the hard budget, not from the task. */
 function hasStoppedItself({ budget, hardCostMicros }: Execution, { code, usage = NO_USAGE }: ExecutionResult): boolean {
-  // A cost that the log does not count would be spent again by each further attempt.
+  // Only a cost that the log counts can exhaust the budget. Otherwise each further attempt would spend it again.
   const isCounted = usage.costMicros > 0 && usage.unpricedTokens === undefined;
   const isWithinTaskBudget = exhaustion(addUsage(budget.spent, usage), budget) === undefined;
   return code === FAILED.BUDGET.code && hardCostMicros !== undefined && isCounted && isWithinTaskBudget;

@@ -137,8 +137,8 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
 }
 
 /**
- * Adds an earlier `report` of the same call to the `later` ending. A block or question stands, and so does any result
- * that only a remark follows. Both are in doubt, because the later turn may have changed the outcome.
+ * Combines an earlier `report` of the same call with the `later` ending. The earlier result wins if only it is a block
+ * or question, or if `later` is a mere remark. It is then in doubt: the later turn may have changed the outcome.
  */
 function withEarlierReport(later: Ending, report: string): Ending {
   const own = endingOf({ text: report, hasSchema: true }, {});
@@ -182,7 +182,7 @@ function reportedEnding(answer: Answer): Ending {
   const concerns = joinedConcerns(report.concerns);
   const result: AgentResult = { status, summary, ...present({ testChanges: testsNote, concerns }) };
   const label = status === 'done' || reason === '' ? '' : `${LABELS[status]}: ${reason}`;
-  // Conflicts are resolved from these lines, which users and claimants write too.
+  // The conflict choices become `KEEP` lines of the output, the form in which users and claimants give theirs.
   const kept = report.keep.map(({ path, version }) => `KEEP ${version.toUpperCase()}: ${quotedPath(path)}`);
   const output = [message === reason && label !== '' ? '' : message, ...kept, label].join('\n\n').trim();
   return { output, result, ...present({ commitMessage: commitMessage || undefined }) };

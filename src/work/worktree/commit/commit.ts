@@ -198,7 +198,7 @@ export async function recentSubjects(worktree: Worktree): Promise<readonly strin
   return subjects.filter((subject) => subject !== '');
 }
 
-/** Stores a new proposal before anything can fail, because the agent's next answer need not repeat it. */
+/** Stores a newly proposed commit message before anything can fail: the agent's next answer need not repeat it. */
 async function noteProposal(worktree: Worktree, { commitMessage, output }: CommitOptions): Promise<void> {
   const state = (await readRecord(worktree.record))?.message ?? {};
   const proposal = proposedMessage(output, commitMessage) ?? (state.isRejected ? lastLine(output) : undefined);
@@ -251,7 +251,7 @@ async function hasWork(worktree: TaskWorktree, commit: string): Promise<boolean>
   const start = await ownStart(worktree, commit);
   if (start === commit) return false;
   if ((await new Objects(worktree.place, undefined).changes(start, commit)).length > 0) return true;
-  // A base that merges without conflicts is part of the start.
+  // Look for a merge of commits that `start` lacks. A base that merged without conflicts is already in `start`.
   const known = earlierWork(worktree, start);
   const merged = (await readCommits(worktree, ['--merges', commit, ...known])).flatMap(({ parents }) =>
     parents.slice(1),

@@ -98,7 +98,7 @@ async function undoneChanges(
   { conflicts, merged }: ConflictRecord,
 ): Promise<readonly StoredConflict[]> {
   const known = new Set(conflicts.flatMap(pathsOf));
-  // A submodule stays where it was when a merge moves its gitlink.
+  // Submodules are left out, because a merge that moves a gitlink does not update the submodule's checkout.
   const entries = merged.filter(
     ({ ours, path, theirs }) => !known.has(path) && ![ours, theirs].map(modeOf).includes(GITLINK),
   );
@@ -188,7 +188,7 @@ async function put(worktree: Worktree, path: string, version: Version): Promise<
   const isRepository = isDirectory && existsSync(join(worktree.path, path, '.git'));
   await setEntries(worktree, new Map([[path, version]]));
   if (isRepository) {
-    // Otherwise staging would record the commit that the submodule has checked out.
+    // Check out the chosen commit in the submodule, or staging would record the submodule's current commit.
     const id = modeOf(version) === GITLINK ? objectOf(version) : undefined;
     if (id !== undefined)
       await gitIn(worktree, ['-C', `./${path}`, 'checkout', '--quiet', '--detach', id], { exitCodes: [1, 128] });

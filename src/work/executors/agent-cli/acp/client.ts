@@ -22,7 +22,10 @@ const LATE_MS: Millis = 2_000;
 /** The variable with the path of the script that runs a command in the sandbox. */
 const SHELL_VARIABLE = 'RAFT_MANAGER_SANDBOX_SHELL';
 
-/** The user must choose this, because an agent with another home directory lacks the restrictions of its settings. */
+/**
+ * The remedy for an agent that needs a writable home directory in the strict sandbox. It is not applied automatically,
+ * because an agent with another home directory lacks the restrictions of its settings.
+ */
 const STRICT_REMEDY = `under "sandbox: strict" the home directory is read-only; give the agent an empty one with "acp: sh -c 'HOME=$TMPDIR exec COMMAND'", and its key with envFrom`;
 
 /**
@@ -75,8 +78,8 @@ function commandsNote(execution: Execution): string {
 }
 
 /**
- * The agent with only the restrictions that the user wrote for it. An agent need not ask for permission, so these park
- * its task. The tools of a role and the rules that a tester inherits only decide its requests.
+ * The agent with only the restrictions that the user wrote for it. These park the task, because an `acp:` agent can act
+ * without asking. A role's tool list and a tester's inherited rules are only used to answer permission requests.
  */
 function ownRules({ agent, consultation }: Execution): Pick<Execution, 'agent'> {
   if (consultation === undefined) return { agent };

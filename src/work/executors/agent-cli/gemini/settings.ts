@@ -86,7 +86,7 @@ export async function readGeminiSettings(
   const directories = await projectDirectories(cwd);
   const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
   await checkTrust(directories, { processEnv, own, trustFile });
-  // There is no flag to pass an ignore file.
+  // The worktree must have the user's ignore files, because the client has no flag to pass one.
   for (const name of ['.geminiignore', ...own.flatMap(({ context }) => context.fileFiltering.customIgnoreFilePaths)]) {
     await requireInWorktree(cwd, name, IGNORE_PATTERN);
   }
