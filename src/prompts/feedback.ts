@@ -24,7 +24,7 @@ const MAX_CHARS = {
 /** The most conflicts that one message describes. */
 const MAX_CONFLICTS = 40;
 
-/** The phrases with which feedback asks for a report. The rules of a coder say how to give each. */
+/** The phrases that ask an agent to report a result or a decision. The coder's system prompt says how to answer. */
 export const REPORT = {
   keep: 'report which version of a path',
   done: 'report the task as done',
@@ -35,7 +35,7 @@ export const REPORT = {
   thisMessage: 'Report this commit message',
 } as const;
 
-/** The marker line that answers each phrase, for claimants and functions, which have no system prompt. */
+/** The output line that answers each `REPORT` phrase. Claimants and worker functions have no system prompt for it. */
 const MARKERS: readonly (readonly [line: string, ...requests: string[]])[] = [
   ['"KEEP OURS: PATH", "KEEP THEIRS: PATH" or "KEEP CURRENT: PATH"', REPORT.keep],
   ['"DONE"', REPORT.done],

@@ -11,7 +11,10 @@ export function noticeAbout({ name }: AgentDefinition, items: readonly string[],
   return [`${items.map(quoted).join(', ')} of agent ${quoted(name)} ${verb} ${predicate}`];
 }
 
-/** Whether a task must not start, because the agent's guard has this fate. The tools of an `exec:` agent are unknown. */
+/**
+ * Whether a task must not start because its agent's `PreToolUse` hook, which `fate` describes, cannot run. False for an
+ * `exec:` agent, whose tools are unknown.
+ */
 export function lacksGuard(fate: Fate | undefined, { executor }: AgentUse): boolean {
   return fate?.kind === 'unavailable' && fate.cause !== 'place' && EXECUTOR_NAMES.some((name) => name === executor);
 }

@@ -28,7 +28,10 @@ export function effectiveAgent(...layers: readonly (AgentChoice | boolean | unde
   return layers.findLast((layer) => typeof layer === 'object') ?? {};
 }
 
-/** Undefined without criteria, assumptions, title and specification. The option `tester` wins over `file`, and that over `project`. */
+/**
+ * The goal of a run; undefined if the task file has no criteria, assumptions, title or specification. The option
+ * `tester` overrides `file`, which overrides `project`.
+ */
 export function runGoalOf(
   file: Fields<keyof typeof GOAL | 'goal'>,
   { project, tester }: Fields<'tester'> & { readonly project?: Fields<'planner' | 'tester'> | undefined },

@@ -91,7 +91,8 @@ export function readGoalAnswer(
 ): CheckedAnswer<AnsweredPlan> {
   const candidates =
     structured === undefined ? ANSWER_KEYS.map((key) => findAnswer(output, key)) : [{ value: structured }];
-  // An empty `noPlanReason` in a draft must not select that draft over a broken correction.
+  // An object with `tasks` counts only if it was found by that key. Otherwise an empty `noPlanReason` would select a
+  // draft of the plan although a malformed correction follows it.
   const [found] = candidates.flatMap((one, at) =>
     'value' in one && (at === 0 || !('tasks' in Object(one.value))) ? one : [],
   );

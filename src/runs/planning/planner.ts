@@ -122,7 +122,7 @@ async function converse<Plan>(conversation: PlannerCall<Plan>, spent: { usage?: 
     }
     rejections += 1;
     const errors = checked.errors.map(plain);
-    // The first refusal has the reason; later ones refer to it.
+    // Of consecutive replies without a plan, the first is quoted: it has the reason, and later ones refer to it.
     said = checked.said === undefined ? '' : said || checked.said.trim();
     if (rejections === MAX_INVALID_ANSWERS) {
       const message = `the planner gave no valid ${noun} in ${MAX_INVALID_ANSWERS} attempts: ${errors.join('; ')}${quote('It said', said)}`;
@@ -186,7 +186,7 @@ function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: PlannerC
     const advice = noun === 'plan' ? '; narrow the goal, or plan one part at a time' : '';
     return `the planner did not finish within ${Math.ceil(timeoutMs / 1000)} s${advice}`;
   }
-  // A reason may ask to retry the task or to restart the swarm, and the planner has neither.
+  // `result.reason` is the last choice: it may advise retrying a task or restarting a swarm, and planning has neither.
   const cause = plain(result.cause === undefined ? (hold?.reason ?? reason) : causeText(result.cause));
   const until = hold === undefined || code !== 'USAGE_LIMIT' ? 'later' : `after ${momentOf(hold.until)}`;
   const wait = hold?.code === 'USAGE_LIMIT' ? `try again ${until}` : undefined;

@@ -92,7 +92,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const { cwd, environment, warn } = context;
   const { besides, parsed } = await admitPlan(source, given, context);
   const name = runName(parsed.origin.name, new Date());
-  // A function takes both scripts and prompts.
+  // Embedded workers are functions of the calling program. They take scripts and prompts, so `checkWork` is skipped.
   const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
   const options = await withWorkers(parsed, given, context);
   const agents = options.worker?.length ?? options.agents ?? DEFAULT_INSTANCES;
@@ -199,7 +199,7 @@ async function admitPlan(
     };
     return { besides, parsed: admitTasks(input, { ...besides, project }) };
   };
-  // Only the admitted file tells whether the run has a coder, and where the search for it starts.
+  // The task file is first validated without the coder's defaults, to learn if there is a coder and where to find it.
   const first = admit(named);
   const ofCoder = given.agentFile === undefined ? await coderSteps(first.parsed, context) : {};
   const { besides, parsed } = Object.keys(ofCoder).length === 0 ? first : admit(ofCoder);

@@ -24,10 +24,10 @@ import { projectKeyLines } from './project-trust.ts';
 /** A file about which the user decides. */
 export interface TrustSubject {
   readonly source: HookSource;
-  /** What allowing it permits, as text and as JSON fields. */
+  /** What trusting the file permits, as lines of text. `details` has it as JSON fields. */
   readonly lines: readonly string[];
   readonly details: object;
-  /** Warnings about the keys that have no effect even then. */
+  /** Warnings about the file's keys that have no effect even if it is trusted. */
   readonly notices: readonly string[];
   /** Allows the content that `lines` show. @throws SwarmError DISK_FAILED; OWN_WORK for a project file within a task. */
   allow(): Promise<void>;
@@ -35,7 +35,7 @@ export interface TrustSubject {
 
 /** Reads a project file, a file that names registries, or an agent file. @throws SwarmError BAD_INPUT */
 export async function loadTrustSubject(file: string): Promise<TrustSubject> {
-  // A decision applies to the target of a link.
+  // Trust applies to the target of a symbolic link, so a link to a project file counts as a project file.
   if ([file, realPathOf(file)].some((path) => basename(path) === PROJECT_FILE_NAME)) {
     const source = await readProjectFile(resolve(file));
     if (source === undefined) {
@@ -85,7 +85,7 @@ function roleSections(agent: AgentDefinition): readonly Section[] {
 function scriptSections({ extra, hooks }: AgentDefinition): readonly Section[] {
   const texts = (...values: readonly unknown[]) => values.filter((value) => typeof value === 'string');
   const { executor, setup, verify } = extra;
-  // These commands need the same permission.
+  // A custom executor, `setup` and `verify` run commands, so they need the user's trust as hooks do.
   const commands = { executor: texts(executor).filter((text) => isCustomExecutor(text)) };
   const scripts = { pre: hooks.pre, post: hooks.post, ...commands, setup: texts(setup), verify: texts(verify) };
   return Object.entries(scripts).flatMap(([kind, all]) => all.map((script): Section => [kind, scriptLines(script)]));

@@ -11,7 +11,7 @@ import { executorOf, type Roster, type RosterNode } from './roster.ts';
 type NodeAgent = Pick<RosterNode, 'agentFile' | 'isAgentChosen'>;
 
 export interface NodeAgents {
-  /** The instance registers with it, and uses it for tasks without a worktree. */
+  /** The agent with which the instance registers, and which does its tasks without a worktree. */
   readonly own: AgentDefinition;
   readonly inWorktree: AgentDefinition;
   /** One for each file of `roleFiles` that is no longer valid or trusted. */
@@ -63,7 +63,7 @@ export function loadWorkers(
 
 export interface RosterWorker extends NodeAgents {
   readonly executor: string;
-  /** Undefined if the user named its file. */
+  /** The role that selects the worker's agent file. Undefined if the user named the file. */
   readonly role: WorkerRole | undefined;
 }
 
@@ -78,7 +78,7 @@ export function workerNotices(worker: RosterWorker, { hasWorktree }: Pick<AgentU
   return agentNotices(hasWorktree ? inWorktree : own, use);
 }
 
-/** Gives the `workerNotices` of a swarm, which can get both kinds of task. An invalid file is reported elsewhere. */
+/** Warns about agent file keys that have no effect, in worktrees or outside. An invalid file is reported elsewhere. */
 export async function warnAboutKeys(roster: Roster, warn: (text: string) => void): Promise<void> {
   const workers = (await loadWorkers(roster).catch(ifBadInput)) ?? [];
   const notices = workers.flatMap((worker) =>

@@ -89,12 +89,12 @@ export function purposeOf(subject: TaskRecord): NonNullable<GoalMarks['replanned
   return subject.referral?.state === 'completed' ? 'defects' : 'criteria';
 }
 
-/** A user's answer is worth a round of its own. */
+/** Whether the planner gets another round to repair unmet criteria. A user's new message allows an extra round. */
 function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): boolean {
   const round = roundOf(check, tasks);
   const report = verdictOf(round, goal);
   if (!verdictsIn(goal, report).some(({ status }) => status === 'unmet')) return false;
-  // Other work may meet them, and the check is repeated after it.
+  // Unfinished or newly merged tasks may meet the unmet criteria, and the check is repeated after them.
   const others = tasks.filter(({ id }) => id !== check.id).map(toJson);
   const startedAt = check.last?.fence ?? 0;
   if (!isFinal(others) || others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt))
@@ -106,7 +106,10 @@ function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskReco
   return roundsIn(tasks) < MAX_GOAL_ROUNDS && (before === 0 || countNotMet(goal, report) < before);
 }
 
-/** A question, a denied command, a hold other than an unresolved review, or a failure of the base or of `setup` is not the plan's fault. */
+/**
+ * Whether a task's failure calls for the planner. A question, a denied command, a hold other than an unresolved review,
+ * or a failure of the base or of `setup` is not the plan's fault.
+ */
 function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): boolean {
   const { merge, referral, replannedFor, spec } = record;
   if ((merge ?? referral ?? spec.role ?? spec.worktree?.reverts) !== undefined) return false;
@@ -118,7 +121,7 @@ function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): 
   return next === 'retry' || code === 'VERIFY_FAILED' || record.unresolvedReview !== undefined;
 }
 
-/** Lets the subject of a planner that has ended continue. `proposed` has no `proposalErrors`. */
+/** Ends a task's wait for `planner`, and applies the `proposed` tasks, which must have no `proposalErrors`. */
 export function endReferral(change: Change, planner: TaskRecord, proposed: readonly ProposedTask[]): void {
   const waiting = subjectOf({ planner, tasks: tasksOfRun(change.state, planner.runId ?? '') });
   if (waiting?.referral === undefined) return;

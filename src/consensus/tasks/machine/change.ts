@@ -40,7 +40,7 @@ export type TaskEvent<Id extends TaskId = TaskId> =
   | { readonly type: 'note'; readonly taskId: Id; readonly agent: string; readonly text: string }
   /** Its phase, the reason why it waits, or its request to be merged has changed, and its state has not. */
   | { readonly type: 'phase'; readonly taskId: Id; readonly phase: WorkPhase | null }
-  /** A merge queue has changed. `notice`: something that the user should know now. `baseFailure`: its head has begun to fail so. */
+  /** A merge queue has changed. `notice`: a message to show the user now. `baseFailure`: a new failure of its head. */
   | { readonly type: 'queue'; readonly queue: string; readonly notice?: string; readonly baseFailure?: string }
   /** Its agent has received messages of users. */
   | { readonly type: 'delivered'; readonly taskId: Id }
@@ -55,7 +55,7 @@ export type TaskEvent<Id extends TaskId = TaskId> =
       readonly agent: string;
       readonly fence: number;
       readonly text: string;
-      /** It is the output of `setup` or `verify` instead. */
+      /** Set if `text` is output of `setup` or `verify`, not of the executor. */
       readonly isCheck?: true;
     }
   /** A `setup` or `verify` has failed for this task. `output` repeats the end of its output. */
@@ -68,7 +68,7 @@ export type TaskEvent<Id extends TaskId = TaskId> =
       readonly type: 'instance';
       readonly instanceId: string;
       readonly change: 'registered' | 'gone';
-      /** The key of the run whose tasks it takes. */
+      /** The key of the run whose tasks the instance takes. */
       readonly runKey?: string;
     }
   /** `change`: the new phase, or what else has changed. */
@@ -102,7 +102,7 @@ export type TaskEvent<Id extends TaskId = TaskId> =
       readonly change: 'granted' | 'released' | 'expired';
       readonly holder: string;
       readonly paths: readonly string[];
-      /** The task that it was made for. */
+      /** The task for which the paths were reserved. */
       readonly taskId?: Id;
     };
 
@@ -197,7 +197,7 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   foldWork(hash, before, after);
 }
 
-/** Hashed with their names, since each may be absent. */
+/** Hashes the changes to a task's usage, progress, approvals and reviews. Each may be absent, so names are included. */
 function foldWork(hash: RunningHash, before: TaskRecord | undefined, after: TaskRecord): void {
   const { approvals, approvedCommit, earlier, reviews, usage, usageBefore, progress, saved } = after;
   if (before?.usage !== usage) hash.value({ usage });

@@ -19,7 +19,10 @@ export function legacyCause(task: TaskJson, words: string): FailureCause | undef
   return kind && { kind: 'unenforced-budget', problem, remedy, limit: { kind, ...present({ runId }) } };
 }
 
-/** Reads `PROBLEM; WORDS…; REMEDY`. A reason whose words were not cut is shown as it is, and needs no cause. */
+/**
+ * Parses the cause from the reason of a denial: `PROBLEM; WORDS…; REMEDY`, where WORDS is the start of the agent's
+ * report. A reason with the whole report is shown as it is, and needs no cause.
+ */
 function legacyDenial(task: TaskJson, words: string): FailureCause | undefined {
   const { reason, ungrantable } = task;
   const problem = grantableCommands(task).length === 0 ? ungrantable?.at(-1)?.cause : undefined;

@@ -104,8 +104,8 @@ export interface TaskRecord extends GoalMarks {
   readonly notes: readonly Note[];
   /** The latest ended attempt. */
   readonly last: Attempt | undefined;
-  // Absent, not undefined, until the log contains usage: members of older releases hash exactly the fields that
-  // exist.
+  // The fields below are absent, not undefined, until they are set: members of older releases hash exactly the fields
+  // that exist.
   /** The attempts before `last`, oldest first; at most `MAX_EARLIER_ATTEMPTS`. */
   readonly earlier?: readonly EarlierAttempt[];
   /** Total of all attempts. */
@@ -129,9 +129,9 @@ export interface TaskRecord extends GoalMarks {
   readonly reviewSpending?: ReviewSpending;
   /** The commands that a user has granted for this task. */
   readonly granted?: readonly string[];
-  /** Absent: it belongs to no run. */
+  /** The run to which the task belongs, if any. */
   readonly runId?: string;
-  /** The log index at which a task of a run entered its state, or at which a task got other work at its gate. */
+  /** The log index of the last change of the task's state (in a run only), or of its work while parked at its gate. */
   readonly changedIndex?: number;
   /** The stage of an attempt in a worktree, outside the merge queue. Absent if the attempt began below level 6. */
   readonly stage?: 'setup' | 'working' | 'review';
@@ -141,7 +141,7 @@ export interface TaskRecord extends GoalMarks {
   readonly chain?: number;
   /** The sites (`siteOf`) that cannot do it, for example with its agent or budget. Forgotten when it is parked or ends. */
   readonly declinedBy?: readonly string[];
-  /** The sites on which it has failed without using an attempt. Forgotten with the next failure that counts. */
+  /** The sites (`siteOf`) where the task failed without using up an attempt. Cleared by the next counted failure. */
   readonly failedOn?: readonly string[];
 }
 
@@ -158,7 +158,7 @@ export interface AttemptJson {
   readonly startedAt: number | null;
   readonly endedAt: number | null;
   readonly code: string | null;
-  /** What it had used when it last reported that. */
+  /** The usage that the attempt last reported. */
   readonly usage: Usage | null;
 }
 
@@ -179,7 +179,7 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   /** Present if it belongs to a repair of defects that has failed. Its work is not in the result, but stays on `branch`. */
   readonly abandoned?: true;
   readonly state: TaskState;
-  /** Null unless an attempt or the merge queue has it. Absent in responses of releases before log level 6. */
+  /** What the task is doing during an attempt or in the merge queue, else null. Absent in releases before level 6. */
   readonly phase?: WorkPhase | null;
   /** Present if the log has it as assigned or running, but its run or swarm has stopped. */
   readonly interrupted?: true;
@@ -209,11 +209,11 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   /** Wall clock in ms. Absent in answers of the first release, as is `history`. */
   readonly submittedAt?: number;
   readonly finishedIndex: number | null;
-  /** The log index at which a task of a run entered its state, or at which a task got other work at its gate. */
+  /** The log index of the last change of the task's state (in a run only), or of its work while parked at its gate. */
   readonly changedIndex?: number;
   /**
-   * Names the state of a parked, failed or cancelled task, for a decision on it. `Run.status`, `Run.result` and the event `task`
-   * have it.
+   * The version of a parked, failed or cancelled task. A user's decision that names another version is rejected.
+   * Present in `Run.status`, `Run.result` and the event `task`.
    */
   readonly version?: number;
   /** The latest attempts, the oldest first, with the present one. */
@@ -259,7 +259,7 @@ export interface AgentSession {
   /** The executor, such as `claude-code`. */
   readonly client: string;
   readonly id: string;
-  /** Where it works. */
+  /** The working directory of the session. */
   readonly folder: string;
   /** Folder of the client's settings; empty for the default. */
   readonly configFolder: string;

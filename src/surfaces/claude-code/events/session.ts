@@ -78,7 +78,7 @@ export async function onSessionEnd(_input: HookInput, session: Session): Promise
   return NOTHING;
 }
 
-/** Removes subagents from the members if no process hosts them, which would do so itself. */
+/** Removes subagents from the swarm's members. Does nothing if a process hosts the swarm, as that removes them. */
 export async function retireUnhosted(
   node: NodeLink,
   { folder }: Session,

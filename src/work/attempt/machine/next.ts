@@ -116,7 +116,7 @@ function onSetUp(state: AttemptState, { value: failure }: EffectResult<'runSetup
   // Conflict markers in a manifest make `setup` fail.
   if (phase.conflicts.length > 0) return firstRound(state, conflictText(phase.conflicts));
   if (failure === undefined) return firstRound(state, undefined);
-  // Unfinished work may be the cause, and then every attempt would fail before its agent could finish it.
+  // An agent's unfinished work may have broken `setup`. The agent must then run, or every attempt would fail here.
   const hasWorked = facts.task.prompt !== undefined && !facts.isNew && facts.record.wasPrepared;
   if (hasWorked) return firstRound(state, setupText(failure));
   const { advice: reason, code, output } = failure;
@@ -298,7 +298,7 @@ function onFingerprint(state: AttemptState, { change, value }: EffectResult<'fin
 }
 
 function inspect(state: AttemptState, change: CommittedChange): Transition {
-  // A user who decides on a commit must see the result of its earlier tests.
+  // The earlier tests are not left to the merge queue if a user decides on the commit, who must see their result.
   const mayDefer = state.mayDefer && (approvalOf(state) ?? change.held) === undefined;
   return { state, step: { kind: 'inspect', change, mayDefer } };
 }
@@ -348,7 +348,7 @@ function onMergeVerdict(state: AttemptState, verdict: MergeVerdict): Transition 
   if (rejection.isUnchecked) {
     const strict = { ...state, mayDefer: false };
     const isFirst = state.phase.kind === 'submitting' && state.phase.repeats === undefined;
-    // Without turns, all tasks of a returned batch would run their earlier tests at once.
+    // The tasks of a batch that the queue has returned take turns, or all would run their earlier tests at once.
     if (isFirst) return { state: strict, step: { kind: 'awaitQueueTurn', rejection } };
     return onVerdict(strict, uncheckedVerdict(rejection, work));
   }
@@ -403,7 +403,8 @@ function onRevision(
   state: AttemptState,
   { cause, value: { fingerprint, message } }: EffectResult<'beginRevision'>,
 ): Transition {
-  // A retry or a resume verifies again, because the cause may be gone. A verdict that it recalls is therefore not kept.
+  // A failure is kept so that the same work is not verified twice. One from before a retry or a resume is not kept,
+  // because its cause may be gone.
   const isKept = cause.kind === 'retry' && fingerprint && state.hasSubmitted && isConclusive(cause, fingerprint.head);
   const failure = isKept ? { verdict: cause, fingerprint } : undefined;
   return { state: { ...state, failure }, step: { kind: 'runAgent', message, cause } };

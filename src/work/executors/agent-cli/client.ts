@@ -47,7 +47,7 @@ export interface AgentClient extends ProgramDescriptor {
   retryNoticeIn?(stderr: string): string | undefined;
 }
 
-/** A call of a client with a sandbox of its own. `unasked` is that of our sandbox's policy. */
+/** A request to run a client that has its own sandbox inside ours. For `unasked`, see `SandboxPolicy`. */
 export interface NestingRequest extends Pick<ClientCommand, 'args'>, Pick<ClientCall, 'tempDir'> {
   readonly unasked: boolean | undefined;
   readonly user: Environment;

@@ -170,7 +170,7 @@ class Rebuild {
     return `Changes of others were missing after your git commands, and are restored in ${paths}${this.#doubtful.size > MAX_LISTED ? ' and more' : ''}.\nIf the task requires deleting or reverting them, do so again. Otherwise change nothing. Do not run git reset, merge, rebase or checkout.`;
   }
 
-  /** Moves the files of each visited commit back to the baseline. Returns false if it stopped at conflicts. */
+  /** Undoes changes that came from commits on which the task does not build. Returns false if stopped by conflicts. */
   async #restore({ baseline, lastSound, visited }: Lineage): Promise<boolean> {
     for (const { fork, state } of visited) {
       const correction = `The worktree had files of ${state.slice(0, 12)}, on which the task does not build. The task's changes were moved back to its start, ${baseline.slice(0, 12)}. If the task needs changes of that commit, apply them as edits, for example with "git merge --squash".`;
@@ -204,7 +204,10 @@ class Rebuild {
     return merged;
   }
 
-  /** Carries out a transfer, and notes `correction` if it changes files. Returns false if it stopped at conflicts. */
+  /**
+   * Merges the changes from `transfer.from` to `transfer.to` into the worktree, and records the message `correction` if
+   * files change. Returns false if it stopped at conflicts.
+   */
   async #transfer(transfer: Transfer, correction: string): Promise<boolean> {
     const worktree = this.#worktree;
     const plan = await planTransfer(worktree, transfer);

@@ -13,13 +13,13 @@ import { commandsIn, isDescription, pathsIn, setsVariables } from './tool-call.t
 export interface Approval {
   readonly commands: readonly string[];
   readonly source: 'arguments' | 'title';
-  /** Whether a sandbox confines them, so that any directory and variables are allowed. */
+  /** Whether the commands run in a sandbox, so that any directory and variables are allowed. */
   readonly isConfined?: boolean;
 }
 
 const MAX_QUOTED_CHARS = 120;
 
-/** Describes how `update` deviates from the approval of its call; undefined if it does not. Its content is only output. */
+/** Describes how `update` deviates from its call's approval, if it does. Ignores `update.content`, which is output. */
 export function deviationIn(
   { rawInput, title, toolCallId }: ToolCallUpdate,
   { commands, isConfined, source }: Approval,

@@ -49,7 +49,7 @@ export async function sessionSettings(
 async function additionsOf(call: Call, mode: string | undefined): Promise<Additions> {
   const { environment, execution } = call;
   const { cwd, sandbox: policy } = execution;
-  // The hook would outrank the permission mode.
+  // A restrictive permission mode gets no grants, because the hook that applies them would override the mode.
   const isRestricted = isRestrictive({ defaultMode: mode });
   const commands = isRestricted ? [] : grantedCommands(execution);
   if (policy === undefined) return { settings: grantHook({ commands }) };

@@ -117,7 +117,7 @@ function disabledTools(grants: Grants): readonly string[] {
 
 function disabledServers({ rules }: Grants, { servers }: CodexSettings): readonly string[] {
   if (!restrictsServers(rules)) return [];
-  // The client ignores the servers of a project that it does not trust, and rejects an entry without a transport.
+  // Each override names a transport: Codex requires one, and ignores the server's own entry in an untrusted project.
   const entries = new Map(
     servers
       .filter(({ name }) => !allowsServer(rules, name))
