@@ -9,7 +9,6 @@ const EVERY_CLIENT = {
   'src/work/executors/registry.ts': 'the registry of code',
   'src/definitions/agents/executor-name.ts': 'the stored and public names',
   'src/surfaces/api/executor.ts': 'documents the public names',
-  'src/work/executors/permissions/autorun.ts': 'protects the files of all coding agents, built in or not',
 };
 
 const MODEL_FAMILY = { 'src/swarm/telemetry/task-tracer.ts': 'a family of models, whichever client runs it' };

@@ -1,6 +1,7 @@
 import { getNodeValue, parseTree } from 'jsonc-parser';
 import { matchesPath } from '#base/values/wildcard.ts';
 import { lintAgent } from '#definitions/agents/load.ts';
+import { clientFiles } from '../../clients/catalog.ts';
 
 /** A file that other programs execute or follow automatically, so that writing it has effects outside the task. */
 export interface Autorun {
@@ -12,6 +13,8 @@ export interface Autorun {
   /** A phrase that says which program executes or follows the file, and when. */
   readonly why: string;
 }
+
+const CLIENT_FILES = ['directory', 'settings', 'instructions', 'localInstructions'] as const;
 
 /**
  * The files and directories that run automatically, matched at any depth. The project's own code and build files are
@@ -71,10 +74,9 @@ const AUTORUN: readonly Autorun[] = [
   },
   {
     names: [
-      '.claude',
+      ...CLIENT_FILES.flatMap(clientFiles).map(foldPath),
       '.claude.json',
       '.claude-plugin',
-      'claude{,.local}.md',
       '.mcp.json',
       'skill.md',
       'agents{,.override}.md',
@@ -90,11 +92,6 @@ const AUTORUN: readonly Autorun[] = [
       '.roo',
       '.roorules*',
       '.roomodes',
-      '.codex',
-      '.gemini',
-      'gemini.md',
-      '.opencode',
-      'opencode.json{,c}',
       '.continue',
       '.kiro',
       '.junie',
