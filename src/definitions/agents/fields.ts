@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { deniedTool, isTool, reportTools } from './client-view.ts';
 import { type DiagnosticCode, SEVERITIES } from './diagnostic.ts';
+import { isWellFormed } from './tool-rule.ts';
 import { UNKNOWN_HOOK_HINT } from './unknown-keys.ts';
 import type { Fields } from './yaml-fields.ts';
 
@@ -157,7 +158,12 @@ export function readTools(fields: Fields): ToolRules {
   const tools = readOwnTools(fields) ?? toolsOfMisspelt(values) ?? toolsOfCapabilities(values.capabilities);
   const disallowed = readField(fields, 'disallowedTools', DISALLOWED) ?? [];
   const denied = [...tools.denied, ...disallowed].flatMap((entry) => splitOutside(entry, /\s/)).map(deniedTool);
-  return { allowed: tools.allowed, denied: [...new Set(denied)] };
+  const malformed = tools.allowed?.find((rule) => !isWellFormed(rule));
+  if (malformed !== undefined) {
+    const message = `the rule \`${malformed.slice(0, 60)}\` does not end with its closing parenthesis, and allows nothing`;
+    fields.report({ at: fields.valueAt('tools'), code: 'unknown-tool', message, hint: 'write it as `Tool(pattern)`' });
+  }
+  return { allowed: tools.allowed?.filter(isWellFormed), denied: [...new Set(denied)] };
 }
 
 function readOwnTools(fields: Fields): ToolRules | undefined {

@@ -33,3 +33,12 @@ export function commandsOf(rule: string): readonly string[] {
 export function canonicalCommand(pattern: string): string {
   return pattern.replace(/:\*$/, ' *');
 }
+
+/**
+ * Whether a rule closes its parentheses and ends with them, if it has any. `patternOf` reads `Bash(git *` as the whole
+ * tool, which is safe only for a deny rule, so every reader of allow rules drops those that are not well formed.
+ */
+export function isWellFormed(rule: string): boolean {
+  const unquoted = rule.replaceAll(/\\[()]|"[^"]*"|'[^']*'/g, '');
+  return !rule.includes('(') || (rule.endsWith(')') && unquoted.split('(').length <= unquoted.split(')').length);
+}

@@ -39,8 +39,8 @@ export class Permissions {
   readonly #denied: readonly ToolRule[];
 
   constructor({ allowed, denied }: ToolRules) {
-    this.#allowed = (allowed ?? READ_ONLY).map(ruleOf);
-    this.#denied = denied.map(ruleOf);
+    this.#allowed = (allowed ?? READ_ONLY).map(allowRuleOf);
+    this.#denied = denied.map((rule) => parseRule(rule.trim()));
   }
 
   /** The names of all tools that the agent file requests. */
@@ -90,8 +90,8 @@ export class Permissions {
   }
 }
 
-/** Parses a rule. A malformed one, such as `Bash(git *`, counts as the name of an unknown tool, and so allows nothing. */
-function ruleOf(text: string): ToolRule {
+/** Parses an allow rule. A malformed one, such as `Bash(git *`, counts as the name of an unknown tool, and so allows nothing. */
+function allowRuleOf(text: string): ToolRule {
   const rule = parseRule(text.trim());
   return rule.pattern !== undefined && /^[^)\s]+$/.test(rule.tool) ? rule : { tool: text.trim(), pattern: undefined };
 }

@@ -106,9 +106,9 @@ const TOOLS = [
     tools: { allowed: undefined, denied: ['Write', 'Edit'] },
   },
   {
-    why: 'an unclosed parenthesis loses nothing',
-    lines: ['tools: Read, Bash(a, b'],
-    tools: { allowed: ['Read', 'Bash(a, b'], denied: [] },
+    why: 'a quoted parenthesis need not be closed',
+    lines: ['tools: Read, Bash(grep "(" *)'],
+    tools: { allowed: ['Read', 'Bash(grep "(" *)'], denied: [] },
   },
 ];
 
@@ -116,6 +116,19 @@ test.each(TOOLS)('tools: $why', ({ lines, tools }) => {
   const { definition, remarks } = lintFields(...lines);
   expect(remarks).toEqual([]);
   expect(definition?.tools).toEqual(tools);
+});
+
+test.each([
+  'tools: Read, Bash(git *',
+  'tools: Read, Edit(docs/**) only',
+  'tools: Read, Bash(git *, Edit(docs/**)',
+  'tools: {Read: true, "mcp__db(query": true}',
+  'allowed-tools: Read, Bash(',
+  'capabilities: {allowed_tools: [Read, "Bash(git *"]}',
+])('a malformed allow rule is dropped and reported: %s', (line) => {
+  const { definition, remarks } = lintFields(line);
+  expect(definition?.tools.allowed).toEqual(['Read']);
+  expect(remarks).toContainEqual(expect.stringContaining('unknown-tool'));
 });
 
 const CAPABILITIES = [

@@ -3,7 +3,7 @@
 import { basename, dirname, relative } from 'node:path';
 import * as z from 'zod';
 import { runGit } from '#base/shell/git.ts';
-import { canonicalCommand, patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
+import { canonicalCommand, isWellFormed, patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Execution } from '../../port.ts';
 import type { Environment } from '../client.ts';
 import { checkoutOf, realPathOf, strings, table } from '../settings-files.ts';
@@ -71,7 +71,7 @@ export async function readSandboxSettings(
     hasExclusions: own.some(({ sandbox }) => strings.parse(sandbox.excludedCommands).length > 0),
     forbidsLocalBinding: layers.some(({ sandbox }) => table.parse(sandbox.network).allowLocalBinding === false),
     forbidsTrustService: layers.some(({ sandbox }) => sandbox.enableWeakerNetworkIsolation === false),
-    allowed: own.flatMap(({ permissions }) => commandPatterns(permissions.allow)),
+    allowed: own.flatMap(({ permissions }) => commandPatterns(permissions.allow.filter(isWellFormed))),
     ask: layers.flatMap(({ permissions }) => permissions.ask),
     widening: layers.filter((one) => one.source === 'project' && mayWiden(one)).map(({ path }) => path),
   };

@@ -1,5 +1,6 @@
 import { dirname, join, relative, resolve } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
+import { isWellFormed } from '#definitions/agents/tool-rule.ts';
 import { gitIn, type Worktree } from '../../../git/place.ts';
 import { directoriesUpTo, readSettingsFile } from '../settings-files.ts';
 import type { UserSetup } from '../user-setup.ts';
@@ -13,7 +14,7 @@ import { setupNotices, untrackedServerNotices } from './setup-notices.ts';
 export const claudeCodeSetup: UserSetup = {
   async allowedRules({ directory, environment }) {
     if (environment.RAFT_MANAGER_CLAUDE_PERMISSION_MODE === 'bypassPermissions') return ['Bash'];
-    return (await readClaudeSettings(directory, environment)).allow;
+    return (await readClaudeSettings(directory, environment)).allow.filter(isWellFormed);
   },
   restrictions: async ({ directory, environment }) =>
     (await readSettingsLayers(directory, environment)).map(({ content, path }) => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { grantsOf, unsupportedRestrictionError, unsupportedRuleError } from '#work/executors/permissions/grants.ts';
+import { Permissions } from '#work/executors/permissions/path-rules.ts';
 import { agentWith } from '../../../../support/executors/execution.ts';
 
 const worktree = { verify: 'npm test' };
@@ -21,6 +22,8 @@ describe('what an agent may do in another client', () => {
       worktree,
       is: { edits: 'allowed', commands: ['git *', 'make', 'ls *', ...CHECK], web: 'denied' },
     },
+    { why: 'an unclosed rule allows nothing', lines: ['tools: Bash(git *'], worktree, is: { commands: [] } },
+    { why: 'an unclosed rule denies the whole tool', lines: ['disallowedTools: Bash(rm *'], is: { commands: [] } },
     { why: 'every command', lines: ['tools: Bash'], is: { edits: 'denied', commands: 'all', web: 'denied' } },
     {
       why: 'denied wins',
@@ -67,4 +70,8 @@ test.each([
   { lines: [], told: 'none' },
 ])('a program with unknown tools is not started with a restriction: $lines', ({ lines, told }) => {
   expect(unsupportedRestrictionError({ agent: agentWith(...lines) }, 'my-agent') ?? 'none').toContain(told);
+});
+
+test('an unclosed deny rule denies the whole tool in our own tools too', () => {
+  expect(new Permissions({ allowed: ['Bash'], denied: ['Bash(rm *'] }).grantOf('Bash')).toEqual({ kind: 'none' });
 });
