@@ -186,7 +186,7 @@ async function staysInTeam(name: string, input: HookInput, session: Session): Pr
  */
 function isInTeam(name: string, input: HookInput, { environment }: Session): boolean {
   const { CLAUDE_CONFIG_DIR: config, HOME = '' } = environment;
-  const file = join(config ?? join(HOME, '.claude'), 'teams', teamOf(input), 'config.json');
+  const file = join(config || join(HOME, '.claude'), 'teams', teamOf(input), 'config.json');
   // Without the file nothing is known, and the end of the session releases everything.
   if (!existsSync(file)) return true;
   const { members } = (parseJson(readFileSync(file, 'utf8')) ?? {}) as { readonly members?: unknown };

@@ -20,7 +20,7 @@ export const table = z.record(z.string(), z.unknown()).catch(() => ({}));
 
 /** The home directory of a client with this environment. */
 export function homeOf(environment: Environment): string {
-  return environment.HOME ?? homedir();
+  return environment.HOME || homedir();
 }
 
 /**

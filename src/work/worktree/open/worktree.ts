@@ -361,7 +361,7 @@ async function finishMove(path: string): Promise<void> {
 
 /** Writes `excludeFile`: the user's global ignore patterns, which it replaces, private instructions and `DEPENDENCY_PATTERNS`. */
 export async function writeExcludes(place: RunPlace, record: string): Promise<void> {
-  const { XDG_CONFIG_HOME: configuration = join(homedir(), '.config') } = process.env;
+  const configuration = process.env.XDG_CONFIG_HOME || join(homedir(), '.config');
   const file = (await gitPathSetting(place.repository, 'core.excludesfile')) ?? join(configuration, 'git', 'ignore');
   const own = await readFile(file, 'utf8').catch(ifMissing);
   await writeFile(

@@ -1,10 +1,12 @@
 /** Keeps the restrictions of a repository in force when Claude Code starts in a directory below its top. */
+
 import { join } from 'node:path';
 import { splitDenied } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
 import type { Environment } from '../client.ts';
 import { checkoutOf, directoriesUpTo, homeOf, readSettingsFile, realPathOf, table } from '../settings-files.ts';
 import { absolutePaths, anchored, restrictionsSchema } from './checkout-settings.ts';
+import { directoryOf } from './descriptor.ts';
 
 /** The content of a settings file. */
 export type Settings = Readonly<Record<string, unknown>>;
@@ -22,9 +24,7 @@ export async function withParentSettings(
   environment: Environment,
 ): Promise<string | undefined> {
   if (worktree?.root === undefined) return settings;
-  const user = await readSettingsFile(
-    join(environment.CLAUDE_CONFIG_DIR ?? join(homeOf(environment), '.claude'), 'settings.json'),
-  );
+  const user = await readSettingsFile(join(directoryOf(environment, homeOf(environment)), 'settings.json'));
   const { ask, deny } = restrictionsSchema.parse(user).permissions;
   const top = [realPathOf(worktree.root)];
   const fromTop = (rules: readonly string[]) => anchored(rules.filter(isRelative).map(fromProject), top);

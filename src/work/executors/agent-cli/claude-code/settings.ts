@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { managedFolder } from '#definitions/agents/places.ts';
 import type { Environment } from '../client.ts';
 import { filesIn, homeOf, projectDirectories, readSettingsFile, strings, table } from '../settings-files.ts';
+import { directoryOf } from './descriptor.ts';
 
 /** The parts of Claude Code's settings that our flags could override. */
 export interface ClaudeSettings {
@@ -46,7 +47,7 @@ export async function readSettingsLayers(cwd: string, environment: Environment):
         projects.map((one) => join(one, '.claude', name)),
       ),
     ),
-    ...read('user', [join(environment.CLAUDE_CONFIG_DIR ?? join(homeOf(environment), '.claude'), 'settings.json')]),
+    ...read('user', [join(directoryOf(environment, homeOf(environment)), 'settings.json')]),
   ]);
 }
 

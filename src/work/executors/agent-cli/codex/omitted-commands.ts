@@ -4,6 +4,7 @@
  *
  * Source: https://github.com/openai/codex/issues/47433; tried with 0.177.3.
  */
+
 import { constants } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -13,6 +14,7 @@ import { open } from '#base/shell/files.ts';
 import type { Environment } from '../client.ts';
 import { Lines } from '../lines.ts';
 import { filesIn, homeOf } from '../settings-files.ts';
+import { directoryOf } from './descriptor.ts';
 
 interface OmittedCommand {
   readonly id: string;
@@ -99,7 +101,7 @@ async function sessionFile(environment: Environment, threadId: string): Promise<
   const [, high, low] = /^(0[\da-f]{7})-([\da-f]{4})-7/.exec(threadId) ?? [];
   if (high === undefined) return undefined;
   const createdAt = Number.parseInt(`${high}${low}`, 16);
-  const sessions = join(environment.CODEX_HOME || join(homeOf(environment), '.codex'), 'sessions');
+  const sessions = join(directoryOf(environment, homeOf(environment)), 'sessions');
   for (const time of [createdAt, createdAt + CREATION_MS]) {
     const day = new Date(time).toISOString().slice(0, 10).split('-');
     const [path] = (await filesIn(join(sessions, ...day), `-${threadId}.jsonl`).catch(ifSwarmError)) ?? [];

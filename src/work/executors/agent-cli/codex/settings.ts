@@ -11,6 +11,7 @@ import {
   table,
 } from '../settings-files.ts';
 import { checkoutOverrides } from './checkout-settings.ts';
+import { directoryOf } from './descriptor.ts';
 import { type CodexLimits, limitsOf, limitsSchema } from './sandbox.ts';
 
 /** The parts of Codex's configuration that our flags could override. */
@@ -68,7 +69,7 @@ async function readLayer(path: string): Promise<Layer> {
  * @throws SwarmError BAD_INPUT when a file exists and cannot be read, or as `checkoutOverrides`.
  */
 export async function readCodexSettings(cwd: string, environment: Environment, root?: string): Promise<CodexSettings> {
-  const home = environment.CODEX_HOME ?? join(homeOf(environment), '.codex');
+  const home = directoryOf(environment, homeOf(environment));
   const directories = await projectDirectories(cwd);
   // The layers are ordered with the highest precedence first.
   const own = await Promise.all([home, '/etc/codex'].map((directory) => readLayer(join(directory, 'config.toml'))));

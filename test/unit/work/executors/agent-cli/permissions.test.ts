@@ -45,6 +45,12 @@ describe('Codex', () => {
   test.each<Given & { why: string; is: string | undefined }>([
     { why: 'no restrictions', is: 'workspace-write' },
     { why: 'read-only', files: user({ sandbox_mode: 'read-only' }), is: 'read-only' },
+    {
+      why: 'an empty CODEX_HOME',
+      variables: { CODEX_HOME: '' },
+      files: user({ sandbox_mode: 'read-only' }),
+      is: 'read-only',
+    },
     { why: 'the built-in read-only profile', files: user({ default_permissions: ':read-only' }), is: 'read-only' },
     { why: 'a custom profile', files: user({ default_permissions: 'mine' }), is: undefined },
     {
@@ -408,4 +414,10 @@ describe('restrictions of the main checkout', () => {
       expect(await carried(files)).toEqual({ disableSkillShellExecution: true });
     });
   });
+});
+
+test("an empty CLAUDE_CONFIG_DIR keeps the user's restrictions", async () => {
+  const files = () => ({ '.claude/settings.json': { permissions: { defaultMode: 'plan' } } });
+  const { args } = await commandOf(claudeCode, { files, variables: { CLAUDE_CONFIG_DIR: '' } });
+  expect(args.join(' ')).not.toContain('acceptEdits');
 });
