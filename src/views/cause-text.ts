@@ -10,7 +10,7 @@ type Explanation = Pick<FailureCause, 'problem' | 'remedy'>;
 
 /** The cause for which a task waits, in a log of any level. */
 export function failureCauseOf(task: TaskJson): FailureCause | undefined {
-  return task.cause ?? legacyCause(task, wordsOf(task));
+  return task.cause === undefined ? legacyCause(task, wordsOf(task)) : (task.cause ?? undefined);
 }
 
 /** The problem, the agent's `words` if they are given, and the remedy. */

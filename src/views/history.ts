@@ -78,8 +78,10 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
  * message may have outdated the first. After a message, only the last answer is therefore shown.
  */
 function answerOf(task: TaskJson): string {
-  const { isPrompt, messages, output, result } = task;
-  const answer = (messages && (result?.answer ?? legacyAnswer(task))) || result?.summary || output;
+  const { isPrompt, messages, notes, output, result } = task;
+  // After a note with a kind, the log is at a level at which a result without `answer` has only one in its summary.
+  const isLegacy = result?.answer === undefined && notes.every(({ kind }) => kind === undefined);
+  const answer = (messages && (isLegacy ? legacyAnswer(task) : result?.answer)) || result?.summary || output;
   return isPrompt ? withoutMarkers(answer) : answer;
 }
 

@@ -29,6 +29,17 @@ test.each([
     is: { summary: 'Did b.' },
   },
   {
+    why: 'from level 10, a single summary is not compared with the output',
+    task: {
+      isPrompt: true,
+      result: { status: 'done', summary: 'Did b.' },
+      messages,
+      notes: [{ at: 1, index: 1, agent: 'ann', text: 'Do b.', kind: 'message' }],
+      output: 'Did b.\n3 tokens',
+    },
+    is: { summary: 'Did b.' },
+  },
+  {
     why: "a program's log is no answer",
     task: { isPrompt: true, result, messages, output: 'loading\nDid b.' },
     is: { summary: 'Did a. After a follow-up: Did b.' },

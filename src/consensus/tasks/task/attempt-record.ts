@@ -21,7 +21,7 @@ export interface Attempt {
   readonly hooks: readonly HookRecord[];
   /** Machine-readable outcome. */
   readonly code?: string;
-  readonly cause?: FailureCause;
+  readonly cause?: FailureCause | null;
   readonly work?: WorktreeResult;
   readonly result?: AgentResult;
   /** The commands that its agent was not permitted to run. */

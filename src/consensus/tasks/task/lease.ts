@@ -11,7 +11,7 @@ import { demandOf, leavesToOthers, mayTake, withDecline, withoutDeclines } from 
 import { requestersOf } from '../queue/queue-lease.ts';
 import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
 import type { Attempt } from './attempt-record.ts';
-import type { FailureCause } from './cause.ts';
+import { CAUSE_LEVEL } from './cause.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { POST_HOOK_MISSED, postHookFate } from './post-hook.ts';
@@ -206,7 +206,9 @@ interface Failure extends Pick<CommandOf<'fail'>, 'cause' | 'code' | 'next' | 'r
 
 /** Counts a failed attempt, and queues the task again after a delay or ends it. */
 export function failLease(change: Change, held: Held, failure: Failure): 'queued' | 'failed' | 'parked' {
-  const { cause, code, result } = failure;
+  // A claimant may be of a release without `cause`, whatever the level of the log.
+  const statesCauses = change.state.level >= CAUSE_LEVEL && change.state.instances.has(held.lease.holder);
+  const { cause = statesCauses ? null : undefined, code, result } = failure;
   const ended = endLease(change, held, { outcome: 'failed', result, ...present({ code, cause }) });
   if (isDecided(ended.merge) && outlivesAttempt(change, ended)) return 'queued';
   // Without a reviewer, `pendingReview` comes from `withFinishedWork`, and this attempt has now checked that commit.
@@ -279,13 +281,7 @@ function dropQueueIfDone(change: Change, name: string): void {
 export function endLease(
   change: Change,
   { record, lease }: Held,
-  end: {
-    readonly outcome: Attempt['outcome'];
-    readonly result?: AttemptResult;
-    readonly usage?: Usage;
-    readonly code?: string;
-    readonly cause?: FailureCause;
-  },
+  end: Pick<Attempt, 'cause' | 'code' | 'outcome'> & { readonly result?: AttemptResult; readonly usage?: Usage },
 ): TaskRecord {
   const { fence } = lease;
   releaseUnder(change, { taskId: record.id, fence });

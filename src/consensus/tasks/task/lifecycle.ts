@@ -25,6 +25,7 @@ import { refuseMixed } from '../run/strict-results.ts';
 import type { Attempt } from './attempt-record.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
 import { declineLease, endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
+import { noteKind } from './legacy-text.ts';
 import { addMessage } from './messages.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { hasMessageAfter } from './note.ts';
@@ -52,7 +53,9 @@ export function note(change: Change, command: CommandOf<'note'>): TaskResult<'no
   if (!held.ok) return held;
   const { record, lease } = held;
   const renewedRecord = { ...record, phase: renewed(record.phase, change.index) };
-  addNote(change, renewedRecord, { agent: lease.holder, text: command.text, kind: command.isStop ? 'stop' : 'remark' });
+  // A claimant may be of a release without `isStop`, whatever the level of the log.
+  const unmarked = change.state.instances.has(lease.holder) ? 'remark' : noteKind({ text: command.text });
+  addNote(change, renewedRecord, { agent: lease.holder, text: command.text, kind: command.isStop ? 'stop' : unmarked });
   return accept(fenceOf(command));
 }
 

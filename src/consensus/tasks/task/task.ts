@@ -220,8 +220,8 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly history?: readonly AttemptJson[];
   /** Machine-readable outcome of the latest attempt. */
   readonly code: string | null;
-  /** Why the latest attempt has parked the task, for the failures that `FailureCause` lists. From log level 10. */
-  readonly cause?: FailureCause;
+  /** Why the latest attempt has parked the task; null for a worker's failure that `FailureCause` does not list. From log level 10. */
+  readonly cause?: FailureCause | null;
   /** Total of all attempts. */
   readonly usage: Usage | null;
   /** The part of `usage` that reviewers have used. Absent until one was called. */

@@ -12,10 +12,15 @@ const ROWS = [
 
 test('the removal of a budget queues only the tasks that are still parked for it', async () => {
   const project = await HostedProject.open();
-  const parkFor = (runId: string | undefined) =>
-    ({ failed: withoutPrice('m', { runId }).reason, next: 'park' }) as const;
-  project.otherwise = async () => parkFor((await project.services.runs())[0]?.record.id);
-  project.work.set('asks', ASKS).set('swarm', () => parkFor(undefined));
+  // A work function cannot return a cause, so it records the failure of an executor itself.
+  project.otherwise = async ({ fence, taskId }) => {
+    const runId = (await project.services.runs())[0]?.record.id ?? '';
+    const failure = withoutPrice('m', taskId === 'swarm' ? {} : { runId });
+    const own = await project.services.run(runId);
+    await own.execute({ kind: 'fail', taskId, fence, output: '', hooks: [], ...failure });
+    return { failed: failure.reason, next: 'park' };
+  };
+  project.work.set('asks', ASKS);
   const tasks = ['unpriced', 'dropped', 'asks', 'swarm'].map((id) => task(id));
   const run = await project.services.run((await project.run(project.writePlan({ tasks }))).run.id);
   await run.execute({ kind: 'cancel', taskId: 'dropped' });
