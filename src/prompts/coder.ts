@@ -9,33 +9,56 @@ import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, type SandboxFacts, sandboxLimits } from './passages.ts';
 
-/** The facts about a task and its attempt. `Execution` describes the fields that the two share. */
-export interface CoderBrief extends PlanContext {
+/** The facts about a task and its attempt that both a prompt and an executor need. */
+export interface TaskFacts extends PlanContext {
+  readonly taskId: BareId;
+  readonly title: string;
+  readonly prompt: string | undefined;
+  /**
+   * The next message for the session in the checkpoint. Without a session, the executor starts one with the task and
+   * this text. Set when the executor is called again in the same attempt, and after a user's comment. A model reads it
+   * as lines, so text that is neither ours nor the user's must be quoted with `asBlock` or `asData`.
+   */
+  readonly followUp?: string;
+  /**
+   * The fence of the attempt in which the session in the checkpoint ended with an answer; absent if it did not end with
+   * one. That session has all notes before this fence.
+   */
+  readonly answeredFence?: number;
+  /** The messages of users to earlier tasks that the saved conversation has not received yet. */
+  readonly newBaseMessages?: PlanContext['baseMessages'];
+  /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
+  readonly isRepeated?: true;
+  /** Shell commands that the user has allowed, exactly as written. Deny rules take precedence. */
+  readonly granted?: readonly string[];
+  readonly instanceId: string;
+  readonly fence: number;
+  /** The number of this attempt, counted from 1. */
+  readonly attempt: number;
+  /** The task's notes, oldest first, including those of earlier attempts. */
+  readonly notes: readonly Note[];
+  readonly cwd: string;
+  /** The git worktree that contains `cwd`, if one is dedicated to this task. Edits in it need no permission. */
+  readonly worktree?: {
+    /** The top of the worktree, if the task has a directory in it. Default: `cwd`. */
+    readonly root?: string;
+    /** The command that must pass afterwards. The agent may run it, too. */
+    readonly verify: string | undefined;
+    /** How long `verify` took when it last passed on this machine. Absent if that is unknown. */
+    readonly verifyMs?: Millis;
+    /** The latest commit subjects of the run's result, as examples for the message that the agent proposes. */
+    readonly recentSubjects?: readonly string[];
+  };
+}
+
+/** The facts from which a coder's prompts are written. */
+export interface CoderBrief extends TaskFacts {
   readonly agent: { readonly name: string; readonly body: string };
   readonly hasShell: boolean;
   readonly sandbox?: SandboxFacts;
   readonly answerSchema?: object;
-  readonly instanceId: string;
-  readonly taskId: BareId;
-  readonly title: string;
-  readonly prompt: string | undefined;
-  readonly attempt: number;
-  readonly fence: number;
-  readonly cwd: string;
   /** The branch that is checked out in the worktree, if any. */
   readonly branch: string | undefined;
-  readonly worktree?: {
-    readonly root?: string;
-    readonly verify: string | undefined;
-    readonly verifyMs?: Millis;
-    readonly recentSubjects?: readonly string[];
-  };
-  readonly granted?: readonly string[];
-  readonly notes: readonly Note[];
-  readonly followUp?: string;
-  readonly answeredFence?: number;
-  readonly newBaseMessages?: PlanContext['baseMessages'];
-  readonly isRepeated?: true;
 }
 
 /** The properties of a prompt's recipient that affect its wording. */

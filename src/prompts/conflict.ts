@@ -2,6 +2,23 @@
 
 import { quotedPath } from './blocks.ts';
 
+/** The kinds of merge conflicts. The record of a worktree stores these names. */
+export const CONFLICT_KINDS = [
+  'text',
+  'add/add',
+  'binary',
+  'delete/modify',
+  'rename/delete',
+  'rename/rename',
+  'file/directory',
+  'type',
+  'mode',
+  'symlink',
+  'submodule',
+  'location',
+  'undone',
+] as const;
+
 /** The version of a path on one side of a merge. */
 export interface ConflictSide {
   readonly type: 'regular file' | 'symbolic link' | 'submodule';
@@ -11,20 +28,7 @@ export interface ConflictSide {
 
 /** An unresolved conflict. `StoredConflict` and `OpenConflict` describe the fields that they share with it. */
 interface ConflictFacts extends Record<'ours' | 'theirs', ConflictSide | undefined> {
-  readonly kind:
-    | 'text'
-    | 'add/add'
-    | 'binary'
-    | 'delete/modify'
-    | 'rename/delete'
-    | 'rename/rename'
-    | 'file/directory'
-    | 'type'
-    | 'mode'
-    | 'symlink'
-    | 'submodule'
-    | 'location'
-    | 'undone';
+  readonly kind: (typeof CONFLICT_KINDS)[number];
   readonly why: 'markers' | 'untouched' | 'ours' | 'aside';
   /** Whether git left conflict markers in the file. */
   readonly wasMarked: boolean;

@@ -230,3 +230,7 @@ export function repliesMessage(replies: readonly UserReply[]): string {
     `The user's answers are now part of the goal; an empty one leaves the choice to you. Answer with the plan, and ask nothing more. ${ASSUME}`,
   ].join('\n\n');
 }
+
+/** The correction for a planner that asks questions although no user can answer them. */
+export const CANNOT_ASK =
+  'no one can answer questions now; plan with the likeliest answers, and list them in "assumptions"';

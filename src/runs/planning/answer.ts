@@ -5,6 +5,7 @@ import { MAX_ANSWER_CHARS, MAX_QUESTIONS } from '#base/limits/task-files.ts';
 import { present } from '#base/values/present.ts';
 import { areasOf } from '#consensus/tasks/goal/areas.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
+import { CANNOT_ASK } from '#prompts/planner.ts';
 import {
   ANSWER_VALUES,
   findAnswer,
@@ -23,7 +24,6 @@ const MAX_QUESTION_CHARS = 1_000;
 
 /** The keys that mark a JSON object in a message as the answer. One is enough. */
 const ANSWER_KEYS = ['tasks', 'questions', 'noPlanReason'];
-const CANNOT_ASK = 'no one can answer questions now; plan with the likeliest answers, and list them in "assumptions"';
 
 const STRING = { type: 'string' };
 const STRINGS = { type: 'array', items: STRING };

@@ -2,13 +2,10 @@
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 
-/** The usage that an executor reports. `cost` includes tokens, and `unknown` means that only its answers show it. */
-type UsageReport = 'cost' | 'tokens' | 'nothing' | 'unknown';
-
 /** The budgets, models and rules that an executor supports. */
 export interface ExecutorDescriptor {
-  /** The kind of usage that the executor reports, which determines the budgets that can be enforced. */
-  readonly reports: UsageReport;
+  /** The reported usage, which budgets need. `cost` includes tokens, and `unknown` means that only answers show it. */
+  readonly reports: 'cost' | 'tokens' | 'nothing' | 'unknown';
   /** Set if the executor reports no cost for a model whose price it does not know. */
   readonly lacksPrices?: true;
   /** Set if the executor limits the turns of a task that has no `maxTurns`. */

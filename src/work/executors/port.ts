@@ -1,14 +1,14 @@
-import type { BareId, Millis } from '#base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { FailureCause } from '#consensus/tasks/task/cause.ts';
 import type { Ungrantable } from '#consensus/tasks/task/denial.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
-import type { PlanContext } from '#consensus/tasks/task/planned.ts';
-import type { StateCounts, TaskDetail, TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { StateCounts, TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { Usage, UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import type { FinalMessage } from '#definitions/agents/final-message.ts';
+import type { TaskFacts } from '#prompts/coder.ts';
 import type { SandboxPolicy } from '../sandbox/policy.ts';
 import type { HookWatch } from '../worktree/commit/hook-files.ts';
 import type { TaskHistory } from './history.ts';
@@ -112,39 +112,13 @@ export type Wait = 'model' | 'commands';
 /** The abort reason of `Execution.signal` when the lease is still held and the conversation will be continued. */
 export const SUSPENDED = 'suspended';
 
-export interface Execution extends PlanContext {
-  readonly taskId: BareId;
-  readonly title: string;
+export interface Execution extends TaskFacts {
   readonly run: string | undefined;
-  readonly prompt: string | undefined;
-  /**
-   * The next message for the session in the checkpoint. Without a session, the executor starts one with the task and
-   * this text. Set when the executor is called again in the same attempt, and after a user's comment. A model reads it
-   * as lines, so text that is neither ours nor the user's must be quoted with `asBlock` or `asData`.
-   */
-  readonly followUp?: string;
-  /**
-   * The fence of the attempt in which the session in the checkpoint ended with an answer; absent if it did not end with
-   * one. That session has all notes before this fence.
-   */
-  readonly answeredFence?: number;
-  /** The messages of users to earlier tasks that the saved conversation has not received yet. */
-  readonly newBaseMessages?: PlanContext['baseMessages'];
-  /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
-  readonly isRepeated?: true;
   /** Turns off structured output, because an earlier call has ended with `hookFeedback`. */
   readonly isUnstructured?: true;
   /** The messages that users send during this call. Absent below log level 6, and for a consultation. */
   readonly inbox?: Inbox;
   readonly agent: AgentDefinition;
-  /** Shell commands that the user has allowed, exactly as written. Deny rules take precedence. */
-  readonly granted?: readonly string[];
-  readonly instanceId: string;
-  readonly fence: number;
-  /** The number of this attempt, counted from 1. */
-  readonly attempt: number;
-  /** The task's notes, oldest first, including those of earlier attempts. */
-  readonly notes: TaskRecord['notes'];
   /** The coordinator at the start of the attempt. */
   readonly coordinator: string | undefined;
   /** The model requested by the task, otherwise by the instance. If undefined, the agent file decides. */
@@ -166,7 +140,6 @@ export interface Execution extends PlanContext {
   readonly hookWatch?: Pick<HookWatch, 'begin' | 'onCall' | 'onProgress'>;
   readonly swarm: SwarmTools;
   readonly environment: Readonly<Record<string, string>>;
-  readonly cwd: string;
   /** The directory that corresponds to `cwd` in the user's checkout. Default: that in the main checkout. */
   readonly userDirectory?: string;
   /**
@@ -174,17 +147,6 @@ export interface Execution extends PlanContext {
    * a sandbox or for work that `auto` does not confine.
    */
   readonly sandbox?: SandboxPolicy;
-  /** The git worktree that contains `cwd`, if one is dedicated to this task. Edits in it need no permission. */
-  readonly worktree?: {
-    /** The top of the worktree, if the task has a directory in it. Default: `cwd`. */
-    readonly root?: string;
-    /** The command that must pass afterwards. The agent may run it, too. */
-    readonly verify: string | undefined;
-    /** How long `verify` took when it last passed on this machine. Absent if that is unknown. */
-    readonly verifyMs?: Millis;
-    /** The latest commit subjects of the run's result, as examples for the message that the agent proposes. */
-    readonly recentSubjects?: readonly string[];
-  };
   /**
    * Makes this a question to an agent instead of a task. The agent receives only these rules, its own instructions and
    * the message, and reports no task result.

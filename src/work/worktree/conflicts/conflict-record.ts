@@ -1,8 +1,10 @@
 /** Stores the conflicts that git has left in a worktree, because staging a file erases git's own record of them. */
+
 import { readdirSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import * as z from 'zod';
 import { rm, writeFile } from '#base/shell/files.ts';
+import { CONFLICT_KINDS } from '#prompts/conflict.ts';
 import { filtersOf } from '../../git/attributes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import {
@@ -44,21 +46,7 @@ const entrySchema = z.object({
 
 const conflictSchema = z.object({
   /** The type of the conflict. `undone` means that the agent has removed a change of theirs that had merged cleanly. */
-  kind: z.enum([
-    'text',
-    'add/add',
-    'binary',
-    'delete/modify',
-    'rename/delete',
-    'rename/rename',
-    'file/directory',
-    'type',
-    'mode',
-    'symlink',
-    'submodule',
-    'location',
-    'undone',
-  ]),
+  kind: z.enum(CONFLICT_KINDS),
   /** One path, or all names of a renamed file. The first one names the conflict. */
   entries: z.tuple([entrySchema], entrySchema),
   /** The former name of a file that one side has renamed and the other deleted. */
