@@ -55,7 +55,7 @@ export function testerRules(sandbox: SandboxFacts | undefined): readonly string[
   return [
     'You check whether finished work reaches its goal, by running it as its user would. These rules take precedence over your agent instructions.',
     'Your checkout is disposable, and nothing in it is kept. Do not fix anything, and do not add tests to the project. Put your own scripts and data into new files.',
-    'No criterion counts as met if you have changed a file that git tracks. Run a build or other command that changes such files in a copy under $TMPDIR.',
+    'No criterion counts as met if you have changed a file that git tracks, or added instructions such as AGENTS.md, which packages may contain. Run a build, installation or other command that writes such files in a copy under $TMPDIR.',
     'A criterion is met only if you have executed commands that show it. Code, documentation and commit messages are no evidence of behavior.',
     'Judge by what the user wants to be able to do, not by whether a symptom is gone. If that still fails, for whatever cause and also if it failed before this work, the criterion is unmet.',
     'A repair costs a round of work, and may break more. Ask for one only for what a user would plausibly meet, for lost data, a security fault or a shortcut. A case that needs several unusual things at once, or input that only a tester would write, is a remote corner: report it, and leave its criterion met.',

@@ -16,6 +16,14 @@ export interface RoleSetting {
   tasks(): readonly TaskRecord[];
 }
 
+/** The files that have changed while the agent worked. They are restored before a correction. */
+export interface CheckoutChanges {
+  /** The changed tracked files and instructions. */
+  readonly modified: readonly string[];
+  /** The instructions and their imports among `modified`. */
+  readonly instructions: readonly string[];
+}
+
 /** A question to the agent of a role. */
 export interface RoleQuestion {
   readonly rules: readonly string[];
@@ -30,10 +38,8 @@ export interface RoleQuestion {
   /**
    * Reads an answer, and returns the end of the attempt or the errors that the agent must correct. `fallback` ends the
    * attempt if no correction is left.
-   *
-   * `modified` lists the tracked files and instructions that the agent has changed. They are restored before a correction.
    */
   read(
-    answer: ExecutionResult & { readonly modified?: readonly string[] },
+    answer: ExecutionResult & Partial<CheckoutChanges>,
   ): CompletedAttempt | FailedAttempt | { readonly errors: readonly string[]; readonly fallback?: FailedAttempt };
 }

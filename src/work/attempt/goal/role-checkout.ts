@@ -22,6 +22,7 @@ import { untilOthersMayTry } from '../delivery/outages.ts';
 import { attemptEnvironment, checkedTaskOf, locateClone, type OpenedAttempt } from '../open-attempt.ts';
 import type { FailedAttempt } from '../outcome.ts';
 import { showDelay } from '../show-delay.ts';
+import type { CheckoutChanges } from './port.ts';
 
 interface Request extends Pick<OpenedAttempt, 'host' | 'lease' | 'task'> {
   readonly commit: string;
@@ -81,11 +82,12 @@ export class RoleCheckout {
   }
 
   /** The tracked files and the instructions that differ from what `prepare` has left. */
-  async modifiedFiles(): Promise<readonly string[]> {
+  async changes(): Promise<CheckoutChanges> {
     const now = await this.#differences();
     const paths = new Set([...now.keys(), ...(this.#prepared?.keys() ?? [])]);
     const tracked = [...paths].filter((path) => now.get(path) !== this.#prepared?.get(path));
-    return [...new Set([...tracked, ...(await this.#changedInstructions())])];
+    const instructions = await this.#changedInstructions();
+    return { instructions, modified: [...new Set([...instructions, ...tracked])] };
   }
 
   /** Ends the checkout's daemons, and releases it. The directory is removed with the run's other checkouts. */

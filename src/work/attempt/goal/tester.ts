@@ -28,6 +28,10 @@ interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> 
 /** The names of the shell in the supported clients. */
 const SHELL_TOOL = /^(?:bash|shell|run_shell_command)$/i;
 
+/** The advice after a change of instructions. The tester reads it in a correction, and the user in the last verdict. */
+const INSTRUCTIONS_REMEDY =
+  'A command that writes them must run in a copy under $TMPDIR. If a hook writes them, the user can make it do nothing when RAFT_REVIEW_ID is set, and retry the check. A committed hook changes only for later runs; in that case, the user can try the result and approve the check';
+
 /**
  * Builds the question for one attempt of a tester. A model's `met` counts only if a command ran on unchanged files; a
  * program is believed.
@@ -50,7 +54,7 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
       if (entry.type === 'tool-result' && commands.has(entry.id))
         commands.set(entry.id, entry.isError ? 'failed' : 'passed');
     },
-    read({ modified = [], ...answer }) {
+    read({ instructions = [], modified = [], ...answer }) {
       if (modified.length > 0) commands.clear();
       // Clients report a refusal like a failure, and an `acp:` agent does not name those that it decides itself.
       const mayBeRefused =
@@ -60,7 +64,8 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
         modified.length === 0
           ? 'no command was executed on the unchanged result'
           : `tracked files or instructions were changed during the check, which must be repeated on the restored files: ${asData(modified.slice(0, MAX_EVIDENCE_ITEMS))}`;
-      const whyUnproven = isModel && !hasExecuted ? cause : undefined;
+      const remedy = instructions.length === 0 ? '' : `. ${INSTRUCTIONS_REMEDY}`;
+      const whyUnproven = isModel && !hasExecuted ? cause + remedy : undefined;
       return readCheck(answer, { ...setting, ...share, inherited, whyUnproven });
     },
   };

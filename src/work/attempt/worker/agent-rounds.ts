@@ -69,6 +69,11 @@ export class AgentRounds {
     return { ...result, ...present({ result: resultWith(reported, this.#concerns) }) };
   }
 
+  /** Makes the next call start a new conversation. */
+  discardConversation(): void {
+    this.#execution = inNewConversation(this.#execution);
+  }
+
   /**
    * Replaces the summary of a round with the summaries of all rounds so far. Dependent tasks and the reviewer need to
    * know the whole change, and not only its last correction.

@@ -145,8 +145,8 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
     // A function reports a result of its own, which must not pass for that of the role.
     const { result: _result, ...answer } = await guardSharedState(worktree, 'client', call);
     if (answer.outcome !== 'completed') return outcomeOfRound(answer);
-    const [report, modified] = [reportOfRound(answer), await checkout.modifiedFiles()];
-    const reading = question.read({ ...answer, modified });
+    const [report, changes] = [reportOfRound(answer), await checkout.changes()];
+    const reading = question.read({ ...answer, ...changes });
     if (!('errors' in reading)) return { ...report, ...reading };
     if (answers === MAX_ANSWERS) {
       const reason = plain(`the ${role.name} gave no valid answer: ${reading.errors.join('; ')}`);
@@ -159,8 +159,10 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
         ...reading.fallback,
       };
     }
-    const failed = modified.length === 0 ? undefined : await checkout.prepare();
+    const failed = changes.modified.length === 0 ? undefined : await checkout.prepare();
     if (failed !== undefined) return { ...report, ...failed };
+    // Restoring the files does not remove their text from the conversation.
+    if (changes.instructions.length > 0) rounds.discardConversation();
     correction = correctionMessage(reading.errors);
   }
 }

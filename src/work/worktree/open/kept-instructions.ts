@@ -1,8 +1,10 @@
 /** Keeps a task from changing the instructions of its tester when `setup` or the tester runs the task's code. */
 import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { readdir } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { ifCode, orElse } from '#base/errors/errors.ts';
-import { mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
+import { grantAccess, mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
+import { ifInaccessible } from '#base/shell/restricted-paths.ts';
 import { CLIENTS } from '../../clients/catalog.ts';
 import { isBeyondLink } from '../../git/linked-paths.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -15,7 +17,6 @@ import {
   realPathIn,
   withImports,
 } from '../checkout/instruction-files.ts';
-import { grantWorktreeAccess } from '../files/access.ts';
 import { parentsOf } from '../files/dependency-folders.ts';
 import { FileState, scanFiles } from '../files/path-scan.ts';
 import { redirectImports } from './base-instructions.ts';
@@ -50,12 +51,12 @@ export async function saveInstructions(
   const missing = imported.filter((path) => !isFile(path));
   const kept = new Set([
     ...[...before].filter((path) => isGuarded(path) || trusted.includes(path)),
-    // `before` lacks the files of submodules and installed packages.
+    // `before` lacks most files of submodules and installed packages.
     ...imported.filter((path) => before.has(path) || (isFile(path) && !path.startsWith('../'))),
   ]);
   const saved = [...kept].flatMap((path) => saveFile(checkout, path) ?? []);
   return async () => {
-    const restoreModes = await grantWorktreeAccess(checkout);
+    const restoreModes = await grantAccess(top);
     for (const path of await listPaths(checkout)) {
       if (!kept.has(path) && isGuarded(path) && !isBeyondLink(top, path)) await remove(join(top, path));
     }
@@ -67,20 +68,18 @@ export async function saveInstructions(
 
 /**
  * Reads the instructions of a checkout with their imports. The returned function lists those whose text has changed since.
- * It ignores instructions in new directories, where testers put copies of the project, and builds put their dependencies.
+ * A new file with the text of an earlier one does not count, because testers make copies of the project.
  */
 export async function watchInstructions(checkout: Worktree): Promise<() => Promise<readonly string[]>> {
   const { isLoaded } = instructionNames(checkout.place.repository);
-  const paths = await listPaths(checkout);
-  const directories = new Set(['.', ...paths.flatMap(parentsOf)]);
-  const isWatched = (path: string): boolean =>
-    isLoaded(path) && directories.has(dirname(parentsOf(path).find((one) => CLIENT_DIRECTORY.test(one)) ?? path));
-  const instructionsIn = (all: readonly string[]) => [...withImports(checkout.path, all.filter(isWatched), () => true)];
-  const before = new Map(instructionsIn(paths).map((path) => [path, textOf(checkout, path)]));
-  return async () => {
-    const all = new Set([...before.keys(), ...instructionsIn(await listPaths(checkout))]);
-    return [...all].filter((path) => textOf(checkout, path) !== (before.get(path) ?? ''));
-  };
+  const list = async () => [...withImports(checkout.path, (await listPaths(checkout)).filter(isLoaded), () => true)];
+  const before = new Map((await list()).map((path) => [path, textOf(checkout, path)]));
+  const known = new Set(['', ...before.values()]);
+  return async () =>
+    [...new Set([...before.keys(), ...(await list())])].filter((path) => {
+      const text = textOf(checkout, path);
+      return before.has(path) ? text !== before.get(path) : !known.has(text);
+    });
 }
 
 /** Saves a file or a link; undefined for anything else. */
@@ -99,7 +98,26 @@ function saveFile(checkout: Worktree, path: string): Undo | undefined {
   };
 }
 
-const listPaths = async (checkout: Worktree) => Object.values(await scanFiles(checkout)).flat();
+/** The files of a checkout. Of submodules and installed packages, it lists only the instructions and skills. */
+async function listPaths(checkout: Worktree): Promise<readonly string[]> {
+  const { isSetup } = instructionNames(checkout.place.repository);
+  const instructions = (await markdownBelow(checkout, '.')).filter(isSetup);
+  return [...new Set([...Object.values(await scanFiles(checkout)).flat(), ...instructions])];
+}
+
+/** The Markdown files below `directory`, without the packages that a client installs in its own directory when it starts. */
+async function markdownBelow(checkout: Worktree, directory: string): Promise<readonly string[]> {
+  const skipped = CLIENT_DIRECTORY.test(directory) ? ['.git', 'node_modules'] : ['.git'];
+  const entries = await readdir(join(checkout.path, directory), { withFileTypes: true }).catch(ifInaccessible);
+  const found = (entries ?? [])
+    .filter((entry) => (entry.isDirectory() ? !skipped.includes(entry.name) : entry.name.endsWith('.md')))
+    .map((entry) => {
+      const path = join(directory, entry.name);
+      return entry.isDirectory() ? markdownBelow(checkout, path) : path;
+    });
+  return (await Promise.all(found)).flat();
+}
+
 const textOf = (checkout: Worktree, path: string): string => String(readSettings(join(checkout.path, path)) ?? '');
 const statsOf = (path: string) => orElse(() => lstatSync(path), ifCode('ENOENT', 'ENOTDIR'));
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });

@@ -64,15 +64,19 @@ test("the tester gets the result after setup, with the user's instructions and t
 });
 
 test('met needs a command on the files as setup has left them', async () => {
+  const resumed: unknown[] = [];
   const swarm = swarmWith({ setup: 'cp a.txt built' });
-  const task = await check(swarm, (call, round) => {
+  const task = await check(swarm, async (call, round) => {
+    resumed.push((await call.checkpoint.load())?.turn);
+    await call.checkpoint.save({ turn: round, usage: NO_USAGE, state: new Uint8Array(1) });
     for (const file of ['a.txt', 'built']) expect(readFileSync(join(call.cwd, file), 'utf8')).toBe('a\n');
     if (round !== 2) shell(call, round === 1 ? 'echo b | tee a.txt built AGENTS.md' : 'touch scratch');
     return { ...verdict('met'), usage: { ...NO_USAGE, turns: 1 } };
   });
   expect(task, task?.reason ?? '').toMatchObject({ state: 'completed', usage: { turns: 3 } });
+  expect(resumed, 'only changed instructions end a conversation').toEqual([undefined, undefined, 2]);
   expect(swarm.told.get('check')?.join()).toMatch(
-    /tracked files or instructions were changed.*a\.txt.*AGENTS\.md.*no command was executed/s,
+    /tracked files or instructions were changed.*AGENTS\.md.*a\.txt.*RAFT_REVIEW_ID.*no command was executed/s,
   );
 });
 

@@ -150,6 +150,10 @@ test.each([
   { why: 'new files', setup: 'echo task | tee d/AGENTS.md .mcp.json .claude/settings.local.json rules/b.md' },
   { why: 'links', setup: 'mv .claude e; ln -s e .claude; rm -r d; ln -s e d; ln -sf built CLAUDE.md' },
   { why: "a client's variables", setup: 'echo GEMINI_SYSTEM_MD=task >d/.env' },
+  {
+    why: 'a package',
+    setup: 'mkdir -p node_modules/a; cd node_modules/a; echo task >CLAUDE.md; chmod 500 .; cd ../..',
+  },
   { why: 'deletions', setup: 'rm -r .claude d CLAUDE.md' },
   { why: 'read-only directories', setup: 'mkdir .codex; echo task >.codex/config.toml; chmod 500 .codex' },
 ])('setup keeps its output, and cannot instruct the tester through $why', async ({ setup }) => {
@@ -169,13 +173,14 @@ test.each([
   });
 });
 
-test('setup cannot change an import from an installed package or another repository', async () => {
+test('setup cannot instruct the tester through an installed package or another repository', async () => {
   const { path, worktree } = await openTask(await startedRun({ 'CLAUDE.md': '@node_modules/a.md @sub/a.md' }));
   bash(path, 'git init -q sub; mkdir node_modules; echo user | tee node_modules/a.md sub/a.md');
   const restore = await saveInstructions(worktree, { base: 'HEAD', trusted: [] });
-  bash(path, 'echo task | tee node_modules/a.md sub/a.md');
+  bash(path, 'echo task | tee node_modules/a.md sub/a.md sub/AGENTS.md');
   await restore();
   expect(loaded(join(path, 'CLAUDE.md'))).toBe('user user');
+  expect(existsSync(join(path, 'sub/AGENTS.md'))).toBe(false);
 });
 
 test('changed instructions and imports are noticed, and other output of a check is not', async () => {
@@ -183,9 +188,17 @@ test('changed instructions and imports are noticed, and other output of a check 
   const { path, worktree } = await openTask(await startedRun(files));
   write(path, { 'AGENTS.md': 'user' });
   const changes = await watchInstructions(worktree);
-  const noticed = ['.claude/rules/a.md', '.env', 'node_modules/a.md', 'src/GEMINI.md'];
-  const others = ['copy/CLAUDE.md', 'node_modules/b/AGENTS.md', '.opencode/package.json', 'src/.env', 'notes.md'];
+  const noticed = [
+    '.claude/rules/a.md',
+    '.env',
+    'node_modules/a.md',
+    'src/GEMINI.md',
+    'new/CLAUDE.md',
+    'node_modules/b/AGENTS.md',
+    'sub/AGENTS.md',
+  ];
+  const others = ['.opencode/node_modules/b/AGENTS.md', '.opencode/package.json', 'src/.env', 'notes.md'];
   write(path, Object.fromEntries([...noticed, ...others].map((name) => [name, 'task'])));
-  bash(path, 'rm AGENTS.md; touch CLAUDE.md CLAUDE.local.md');
+  bash(path, 'git init -q sub; mkdir copy; cp CLAUDE.md copy; rm AGENTS.md; touch CLAUDE.md CLAUDE.local.md');
   expect((await changes()).toSorted()).toEqual([...noticed, 'AGENTS.md'].toSorted());
 });
