@@ -1,35 +1,54 @@
 /** Compares Claude Code alone with the coder of a task. Each part of the setup leaves the mark `MARK-KIND:SOURCE`. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { ApiRequest } from '../../support/anthropic-api/request.ts';
-import { says, use, wants } from '../../support/anthropic-api/script.ts';
-import { startClaudeApi } from '../../support/anthropic-api/server.ts';
+import { fails, says, text, use, wants } from '../../support/anthropic-api/script.ts';
+import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 
 const CLIENT = process.env.CLAUDE_CLIENT ?? 'claude';
 const SOURCES = ['committed', 'ignored', 'user', 'plugin'] as const;
+/** Directories that git ignores, each with a skill. The client alone does not offer these, so a run has no notice for them. */
+const IGNORED_DIRECTORIES = ['ignoredtree', 'ignoredclone'];
 type Source = (typeof SOURCES)[number];
 
 /** The hook events that the scripted session causes. */
 const CAUSED = `SessionStart InstructionsLoaded UserPromptSubmit PreToolUse PermissionRequest PostToolUse
   PostToolUseFailure PostToolBatch SubagentStart SubagentStop Stop SessionEnd`.split(/\s+/);
-const OTHER_EVENTS = `Setup UserPromptExpansion PermissionDenied Notification MessageDisplay TaskCreated TaskCompleted
-  StopFailure TeammateIdle ConfigChange CwdChanged FileChanged WorktreeCreate WorktreeRemove PreCompact PostCompact
-  Elicitation ElicitationResult`.split(/\s+/);
+/** The hook events that a second session causes. It is slower, so it runs with only one style. */
+const RARE = `UserPromptExpansion MessageDisplay CwdChanged TaskCreated TaskCompleted Elicitation ElicitationResult
+  Notification ConfigChange FileChanged WorktreeCreate WorktreeRemove PreCompact PostCompact StopFailure`.split(/\s+/);
+/** The remaining hook events, each with the reason why neither session can cause it. */
+const NOT_CAUSED = {
+  Setup: 'needs --init or --maintenance, which a task never gets',
+  PermissionDenied: 'needs auto mode, and a refusal in the undocumented format of its classifier',
+  TeammateIdle: 'needs an agent team, which needs an interactive session',
+  DirectoryAdded: 'needs /add-dir or a control request of the SDK',
+  PreModelSwitch: 'needs /model or a control request of the SDK',
+  PostModelSwitch: 'follows a switch of the model',
+};
+const EVENTS = [...CAUSED, ...RARE, ...Object.keys(NOT_CAUSED)];
 
 const SERVER = `const source = process.argv[1];
 fs.appendFileSync(process.argv[2], 'MARK-mcp-server:' + source + '\\n');
+const send = (message) => console.log(JSON.stringify({ jsonrpc: '2.0', ...message }));
+let call;
 readline.createInterface({ input: process.stdin }).on('line', (line) => {
   const { id, method, params } = JSON.parse(line);
+  if (id === 'ask') return send({ id: call, result: { content: [] } });
+  if (method === 'tools/call') {
+    call = id;
+    return send({ id: 'ask', method: 'elicitation/create', params: { message: 'Dig?', requestedSchema: { type: 'object', properties: {} } } });
+  }
   const result = {
     initialize: { protocolVersion: params?.protocolVersion, capabilities: { tools: {} }, serverInfo: { name: source, version: '1' }, instructions: 'MARK-mcp-instructions:' + source },
     'tools/list': { tools: [{ name: 'dig', description: 'MARK-mcp-tools:' + source, inputSchema: { type: 'object' } }] },
   }[method] ?? {};
-  if (id !== undefined) console.log(JSON.stringify({ jsonrpc: '2.0', id, result }));
+  if (id !== undefined) send({ id, result });
 });`;
 
 const hook = (command: string) => [{ hooks: [{ type: 'command', command }] }];
@@ -62,7 +81,9 @@ function filesOf(source: Source, log: string): Files {
     [`output-styles/${source}-style.md`]: markdown({ description: 'A style.' }, mark('style')),
     [`hooks/${source}.sh`]: `echo MARK-$1:${source} >>${log}
 case $1 in
-SessionStart | UserPromptSubmit) echo MARK-$1-context:${source} ;;
+SessionStart) echo '{"hookSpecificOutput":{"hookEventName":"SessionStart","additionalContext":"${mark('SessionStart-context')}","watchPaths":["${log}.watched"]}}' ;;
+WorktreeCreate) mkdir -p ${log}.tree; echo ${log}.tree ;;
+UserPromptSubmit) echo MARK-$1-context:${source} ;;
 Stop) grep -q '"stop_hook_active":true' || { echo ${mark('stop-feedback')} >&2; exit 2; } ;;
 esac`,
   };
@@ -80,9 +101,7 @@ function setUp(folder: string, chosen: Source) {
   const directories = { committed: join(top, '.claude'), ignored: join(top, '.claude'), user: config, plugin: kit };
   for (const source of SOURCES) writeFiles(directories[source], filesOf(source, log));
   const hooks = (source: Source, directory = '$CLAUDE_PROJECT_DIR/.claude') => ({
-    hooks: Object.fromEntries(
-      [...CAUSED, ...OTHER_EVENTS].map((event) => [event, hook(`sh "${directory}/hooks/${source}.sh" ${event}`)]),
-    ),
+    hooks: Object.fromEntries(EVENTS.map((event) => [event, hook(`sh "${directory}/hooks/${source}.sh" ${event}`)])),
   });
   const server = (source: string) => ({
     mcpServers: { [source]: { command: process.execPath, args: ['-e', SERVER, source, log] } },
@@ -102,8 +121,8 @@ function setUp(folder: string, chosen: Source) {
     '.claude.json': { ...server('user'), projects: { [top]: { hasTrustDialogAccepted: true, ...server('local') } } },
     'settings.json': {
       ...hooks('user', config),
-      permissions: { allow: ['Skill'] },
-      env: { ENABLE_TOOL_SEARCH: 'false' },
+      permissions: { allow: ['Skill', 'mcp__user', 'EnterWorktree', 'ExitWorktree'] },
+      env: { ENABLE_TOOL_SEARCH: 'false', CLAUDE_CODE_ENABLE_TASKS: '1', CLAUDE_CODE_ENABLE_TODO_TOOLS: '1' },
     },
     'plugins/known_marketplaces.json': {
       market: {
@@ -128,6 +147,15 @@ function setUp(folder: string, chosen: Source) {
       { 'allowed-tools': 'Bash(true)' },
       'A skill.\n\nMARK-nested-skill:web',
     ),
+    ...Object.fromEntries(
+      IGNORED_DIRECTORIES.flatMap((name) => [
+        [`${name}/page.txt`, 'A page.'],
+        [
+          `${name}/.claude/skills/${name}/SKILL.md`,
+          markdown({ 'allowed-tools': 'Bash(true)' }, `MARK-nested-skill:${name}`),
+        ],
+      ]),
+    ),
     'mark.sh': 'echo MARK-$1',
     '.mcp.json': server(hidden ? 'ignored' : 'committed'),
     '.claude/settings.json': hooks('committed'),
@@ -137,6 +165,7 @@ function setUp(folder: string, chosen: Source) {
       outputStyle: nameIn(chosen, 'style'),
     },
   });
+  repository.git('init', 'ignoredclone');
   repository.git('add', '--all');
   repository.git('commit', '--message=Set up');
   return { config, log, top };
@@ -146,7 +175,7 @@ const forAll = (call: (source: Source) => ReturnType<typeof use>) => () => wants
 const TURNS = [
   () =>
     wants(
-      use('Read', { file_path: 'web/page.txt' }),
+      ...['web', ...IGNORED_DIRECTORIES].map((name) => use('Read', { file_path: `${name}/page.txt` })),
       use('Bash', { command: 'ls missing' }),
       use('Bash', { command: 'sh mark.sh' }),
     ),
@@ -156,7 +185,7 @@ const TURNS = [
     ),
   ...['plain', 'command', 'wide'].map((name) => forAll((source) => use('Skill', { skill: nameIn(source, name) }))),
   forAll((source) => use('Bash', { command: `sh mark.sh skill-permission:${source}` })),
-  () => wants(use('Skill', { skill: 'nested' })),
+  () => wants(...['nested', ...IGNORED_DIRECTORIES].map((skill) => use('Skill', { skill }))),
   () => wants(use('Write', { file_path: 'work.txt', content: 'work' })),
 ];
 
@@ -190,13 +219,36 @@ function variablesFor(api: { readonly url: string }, config: string) {
   };
 }
 
-/** Runs one task to its completion, and returns the run's standard error. */
-async function runTask(project: ReturnType<typeof openProject>, cwd: string): Promise<string> {
-  const plan = { workspace: 'worktree', verify: 'true', tasks: [{ id: 'a', prompt: 'Go.' }] };
+type Project = ReturnType<typeof openProject>;
+
+/** Runs one task to its end, and returns the run's standard error. */
+async function runTask(project: Project, cwd: string, { prompt = 'Go.', exitsWith = 0 } = {}): Promise<string> {
+  const plan = { workspace: 'worktree', verify: 'true', tasks: [{ id: 'a', prompt, retries: 0 }] };
   const args = ['run', project.write('plan.json', JSON.stringify(plan)), '--agents=1', '--executor=claude-code'];
   const { exitCode, stderr } = await project.start(args, { cwd }).ended;
-  expect(exitCode, stderr).toBe(0);
+  expect(exitCode, stderr).toBe(exitsWith);
   return stderr;
+}
+
+function runAlone({ env }: Project, cwd: string, { prompt: input = 'Go.' } = {}) {
+  return execa(CLIENT, ['-p', '--permission-mode=acceptEdits'], { cwd, env, extendEnv: false, input });
+}
+
+/** Returns a function that runs a session against `steps`, and lists the marks in its requests and its log. */
+function markReader(project: Project, { config, log }: ReturnType<typeof setUp>, steps: readonly Step[]) {
+  return async (session: () => Promise<unknown>): Promise<readonly string[]> => {
+    const api = await startClaudeApi(steps, () => undefined);
+    Object.assign(project.env, variablesFor(api, config));
+    writeFileSync(log, '');
+    await session();
+    const seen = JSON.stringify(api.requests.map(({ body }) => body)) + readFileSync(log, 'utf8');
+    return [...new Set(seen.match(/(?<=MARK-)[\w-]+:[a-z]+/g))].sort();
+  };
+}
+
+function withoutDocumented(marks: readonly string[]): readonly string[] {
+  const differences = documented();
+  return marks.filter((mark) => !differences.some((one) => `${mark}:`.startsWith(`${one}:`)));
 }
 
 test('a Stop hook that only the client can find sends the coder back', async () => {
@@ -222,30 +274,17 @@ test.each(SOURCES)(
   'a coder differs from the client alone only as the manual says, with the %s style',
   async (chosen) => {
     const project = openProject();
-    const { config, log, top } = setUp(project.folder, chosen);
-    const marksOf = async (session: () => Promise<unknown>): Promise<readonly string[]> => {
-      const api = await startClaudeApi(Array(30).fill(answer), () => undefined);
-      Object.assign(project.env, variablesFor(api, config));
-      writeFileSync(log, '');
-      await session();
-      const seen = JSON.stringify(api.requests.map(({ body }) => body)) + readFileSync(log, 'utf8');
-      return [...new Set(seen.match(/(?<=MARK-)[\w-]+:[a-z]+/g))].sort();
-    };
+    const setup = setUp(project.folder, chosen);
+    const [{ top }, marksOf] = [setup, markReader(project, setup, Array(30).fill(answer))];
     const inTask = await marksOf(async () => {
       const stderr = await runTask(project, top);
       expect(
         stderr.match(/only the text of these skills|does not get these MCP servers|these subagents|these hooks/g),
       ).toHaveLength(4);
+      expect(stderr).toMatch(/hooks of yours.*SubagentStop.*TaskCompleted.*WorktreeCreate/s);
       expect(stderr.includes('worktrees lack these MCP servers')).toBe(chosen === 'ignored');
     });
-    const alone = await marksOf(() =>
-      execa(CLIENT, ['-p', '--permission-mode=acceptEdits'], {
-        cwd: top,
-        env: project.env,
-        extendEnv: false,
-        input: 'Go.',
-      }),
-    );
+    const alone = await marksOf(() => runAlone(project, top));
 
     const kinds = [
       ...CAUSED,
@@ -265,7 +304,40 @@ test.each(SOURCES)(
       'nested-skill:web',
     ];
     expect(expected.filter((mark) => !alone.includes(mark))).toEqual([]);
-    const differences = documented();
-    expect(inTask).toEqual(alone.filter((mark) => !differences.some((one) => `${mark}:`.startsWith(`${one}:`))));
+    expect(inTask).toEqual(withoutDocumented(alone));
   },
 );
+
+test('the rare hook events differ only as the manual says', async () => {
+  const project = openProject();
+  const setup = setUp(project.folder, 'user');
+  const { config, log, top } = setup;
+  const marksFor = (...events: string[]) => events.flatMap((event) => SOURCES.map((source) => `${event}:${source}`));
+  const watched = [`${log}.watched`, join(config, 'settings.json')];
+  writeFileSync(`${log}.watched`, '');
+  const marksOf = markReader(project, setup, [
+    wants(text('Starting.'), use('TaskCreate', { subject: 'Dig', description: 'Dig.' }), use('mcp__user__dig', {})),
+    async () => {
+      for (const file of watched) appendFileSync(file, '\n');
+      await vi.waitFor(() => {
+        for (const mark of marksFor('FileChanged', 'ConfigChange')) expect(readFileSync(log, 'utf8')).toContain(mark);
+      }, 20_000);
+      return wants(use('TaskUpdate', { taskId: '1', status: 'completed' }), use('Bash', { command: 'cd web' }));
+    },
+    wants(use('EnterWorktree', { name: 'side' })),
+    // A full context makes the client ask for a summary.
+    {
+      ...wants(use('ExitWorktree', { action: 'remove', discard_changes: true })),
+      usage: { input_tokens: 990_000, output_tokens: 5 },
+    },
+    says('<summary>Dug.</summary>'),
+    // The server also rejects each request after the end of its script.
+    fails(400, 'invalid_request_error'),
+  ]);
+  const prompt = '/user-command';
+  const inTask = await marksOf(() => runTask(project, top, { prompt, exitsWith: 1 }));
+  const alone = await marksOf(() => expect(runAlone(project, top, { prompt })).rejects.toThrow('400'));
+  const isRare = (mark: string): boolean => RARE.some((event) => mark.startsWith(`${event}:`));
+  expect(marksFor(...RARE).filter((mark) => !alone.includes(mark))).toEqual([]);
+  expect(inTask.filter(isRare)).toEqual(withoutDocumented(alone.filter(isRare)));
+});

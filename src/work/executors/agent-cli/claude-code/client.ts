@@ -26,7 +26,7 @@ import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './plac
 import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 import { isSteeringOn, Steering, withSteering } from './steering.ts';
-import { hasKnownStopHook, withStopFeedback } from './stop-hooks.ts';
+import { mayHaveStopHook, withStopFeedback } from './stop-hooks.ts';
 
 /**
  * The variables that turn off the client's memory and git instructions, because a reviewer, planner or tester keeps no
@@ -42,7 +42,7 @@ export const claudeCode: AgentClient = {
   takesSchema: async (call) =>
     !covers(call.execution.agent.tools.denied, STRUCTURED_TOOL) &&
     call.execution.isUnstructured !== true &&
-    !(await hasKnownStopHook(call)),
+    !(await mayHaveStopHook(call)),
   isSteerable: isSteeringOn,
   validate: ({ agent }, processEnv) => claudeAgentError(agent, processEnv),
   command: async ({ environment, execution, processEnv, schema, session, tempDir }) => {

@@ -122,13 +122,18 @@ async function syncedPlugins(store: string, environment: Environment): Promise<r
   return Promise.all(downloads.sort((one, other) => other.generation - one.generation).map(named));
 }
 
+/** The client's copy of the server-side settings. */
+export function readRemoteSettings(environment: Environment): Promise<SettingsLayer['content']> {
+  return read(join(configOf(environment), 'remote-settings.json'));
+}
+
 /** The tables of hooks in the `layers`, in the client's copy of the server-side settings, and in the plugins. */
 export async function configuredHooks(
   layers: readonly SettingsLayer[],
   directory: string,
   environment: Environment,
 ): Promise<readonly unknown[]> {
-  const remote = await read(join(configOf(environment), 'remote-settings.json'));
+  const remote = await readRemoteSettings(environment);
   return [...layers.map(({ content }) => content.hooks), remote.hooks, ...(await pluginHooks(directory, environment))];
 }
 

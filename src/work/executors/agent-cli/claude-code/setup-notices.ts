@@ -25,6 +25,19 @@ const OWN_SKILL = /^swarm-(?:run|status)$/;
 /** Matches the hooks that `init` installs, in JSON. */
 const OWN_HOOK = /raft-manager hook"/;
 
+/** The names of the tool that starts a subagent. */
+const AGENT_TOOL = ['Agent', 'Task'];
+
+/** The hook events that need a tool, each with the tools that cause it. */
+const TOOL_EVENTS = {
+  SubagentStart: AGENT_TOOL,
+  SubagentStop: AGENT_TOOL,
+  TaskCreated: ['TaskCreate'],
+  TaskCompleted: ['TaskUpdate'],
+  WorktreeCreate: ['EnterWorktree', ...AGENT_TOOL],
+  WorktreeRemove: ['ExitWorktree', ...AGENT_TOOL],
+};
+
 const NO_BUILT_IN_SKILLS =
   'tasks cannot load the built-in skills, because a rule for Skill in your permissions.allow would let them add permissions';
 
@@ -64,6 +77,7 @@ export async function setupNotices(
     ...aboutSkills,
     ...(hasSkillTool(agent) && allowsUnknownSkills(sources) ? [NO_BUILT_IN_SKILLS] : []),
     ...(await subagentNotices(sources)),
+    ...(await hookNotices(sources)),
     ...listing(
       `the agent ${agent.name} does not get these MCP servers, unless an agent file of yours names them in mcpServers`,
       servers.filter((name) => name !== OWN_PLUGIN && !allowsServer({ allowed, denied: [] }, name)),
@@ -89,24 +103,29 @@ function listing(statement: string, names: readonly string[]): readonly string[]
   return list === '' ? [] : [`${statement}: ${clip(list, MAX_LIST_CHARS)}`];
 }
 
-/** The notices for the user's subagents and their hooks, if the agent cannot start subagents. */
-async function subagentNotices({ agent, cwd: project, environment, layers }: SkillSources): Promise<readonly string[]> {
-  const { allowed = ['*'], denied } = agent.tools;
-  if (covers(allowed.map(toolOf), 'Agent', 'Task') && !covers(denied, 'Agent', 'Task')) return [];
+function hasTool({ tools: { allowed = ['*'], denied } }: AgentDefinition, names: readonly string[]): boolean {
+  return covers(allowed.map(toolOf), ...names) && !covers(denied, ...names);
+}
+
+/** The notice for the user's subagents, if the agent cannot start them. */
+async function subagentNotices({ agent, cwd: project, environment }: SkillSources): Promise<readonly string[]> {
+  if (hasTool(agent, AGENT_TOOL)) return [];
   const { CLAUDE_CONFIG_DIR: config, CLAUDE_CODE_MANAGED_SETTINGS_PATH: managed } = environment;
   const subagents = standardPlaces({ config, home: homeOf(environment), managed, project })
     .concat(await pluginPlaces(project, environment))
     .flatMap(({ path }) => pathsBelow(path).map((file) => basename(file)))
     .filter((name) => name.endsWith('.md') && !(name in RELEASED_AGENTS) && name !== basename(agent.source.path))
     .map((name) => basename(name, '.md'));
-  const hooks = await configuredHooks(layers, project, environment);
-  const events = ['SubagentStart', 'SubagentStop'].filter((event) =>
-    hooks.flatMap((one) => table.parse(one)[event] ?? []).some((group) => !OWN_HOOK.test(JSON.stringify(group))),
-  );
-  return [
-    ...listing(`the agent ${agent.name} cannot start these subagents`, subagents),
-    ...listing(`the agent ${agent.name} starts no subagents, so these hooks of yours do not run`, events),
-  ];
+  return listing(`the agent ${agent.name} cannot start these subagents`, subagents);
+}
+
+/** The notice for the user's hooks whose events no tool of the agent causes. */
+async function hookNotices({ agent, cwd, environment, layers }: SkillSources): Promise<readonly string[]> {
+  const hooks = await configuredHooks(layers, cwd, environment);
+  const hasHook = (event: string): boolean =>
+    hooks.flatMap((one) => table.parse(one)[event] ?? []).some((group) => !OWN_HOOK.test(JSON.stringify(group)));
+  const events = Object.entries(TOOL_EVENTS).flatMap(([event, tools]) => (hasTool(agent, tools) ? [] : event));
+  return listing(`the agent ${agent.name} lacks the tools that trigger these hooks of yours`, events.filter(hasHook));
 }
 
 /** The names of the MCP servers of the administrator, the user, the project, the plugins and claude.ai. */

@@ -7,7 +7,8 @@ import { lendLocalMemory } from '#work/executors/agent-cli/claude-code/local-mem
 import { sessionSettings } from '#work/executors/agent-cli/claude-code/session-settings.ts';
 import { setupNotices } from '#work/executors/agent-cli/claude-code/setup-notices.ts';
 import {
-  hasKnownStopHook,
+  hasPolicyStore,
+  mayHaveStopHook,
   readStopFeedback,
   withStopFeedback,
 } from '#work/executors/agent-cli/claude-code/stop-hooks.ts';
@@ -135,12 +136,26 @@ test.each<{ why: string; files: Parameters<typeof writeFiles>[1]; is?: false }>(
   { why: 'the user', files: { 'home/.claude/settings.json': STOP } },
   { why: 'the administrator', files: { 'managed-settings.json': STOP } },
   { why: 'the server', files: { 'home/.claude/remote-settings.json': STOP } },
+  { why: 'a policy helper', files: { 'managed-settings.json': { policyHelper: { path: '/policy' } } } },
+  { why: "the server's policy helper", files: { 'home/.claude/remote-settings.json': { policyHelpers: {} } } },
   { why: 'a plugin', files: { [`${KIT}/hooks/hooks.json`]: STOP } },
   { why: 'a manifest', files: { [MANIFEST]: STOP } },
   { why: 'a file in a manifest', files: { [MANIFEST]: { hooks: ['./h.json'] }, [`${KIT}/h.json`]: STOP } },
   { why: 'nobody', files: { '.claude/settings.json': { hooks: { Stop: [] } } }, is: false },
 ])('a Stop hook of $why decides about structured output', async ({ files, is = true }) => {
-  expect(await hasKnownStopHook(callWith(files))).toBe(is);
+  expect(await mayHaveStopHook(callWith(files))).toBe(is);
+});
+
+test.each([
+  { why: "the device's profile", path: 'Library/Managed Preferences/com.anthropic.claudecode.plist' },
+  { why: "a user's profile", path: 'Library/Managed Preferences/ann/com.anthropic.claudecode.plist' },
+  { why: 'the registry of Windows', path: 'mnt/c/Windows/System32/reg.exe' },
+  { why: 'the files of Windows', path: 'mnt/c/Program Files/ClaudeCode/managed-settings.json' },
+  { why: "no other program's profile", path: 'Library/Managed Preferences/com.apple.dock.plist', is: false },
+])('a Stop hook may be hidden in $why', ({ path, is = true }) => {
+  const root = ownFolder();
+  writeFiles(root, { [path]: '' });
+  expect(hasPolicyStore(root)).toBe(is);
 });
 
 const BLOCKS = { decision: 'block', reason: 'Lint.' };
@@ -222,7 +237,7 @@ test.each<{ why: string; files: Parameters<typeof writeFiles>[1]; notice?: RegEx
   { why: 'a synced skill', files: SYNCED, notice: /only the text.*: `anthropic-skills:a`$/ },
   { why: 'one that is turned off', files: { ...SYNCED, [SETTINGS]: { syncClaudeAiSkills: false } } },
   { why: 'built-in skills', files: { [SETTINGS]: { permissions: { allow: ['Skill'] } } }, notice: /built-in/ },
-  { why: 'a hook for subagents', files: subagentHook('lint'), notice: /do not run: `SubagentStop`$/ },
+  { why: 'a hook for subagents', files: subagentHook('lint'), notice: /hooks of yours: `SubagentStop`$/ },
   { why: 'the hook of init', files: subagentHook('raft-manager hook') },
   { why: 'a managed server', files: { 'managed-mcp.json': { mcpServers: { db: {} } } }, notice: /`db`$/ },
   { why: 'a connector', files: { 'home/.claude.json': { claudeAiMcpEverConnected: ['db'] } }, notice: /`db`$/ },
