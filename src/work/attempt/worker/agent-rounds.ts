@@ -41,7 +41,7 @@ export class AgentRounds {
   #concerns: readonly string[] | undefined;
   readonly #summaries: string[] = [];
   #hasRun = false;
-  /** The base messages at the previous call. */
+  /** The value of `Execution.baseMessages` in the previous call of the executor. */
   #baseMessages: readonly ResultMessage[] | undefined;
   /** The highest turn number saved so far. */
   #turn = 0;
@@ -130,14 +130,14 @@ export class AgentRounds {
     return this.#execute(inNewConversation(execution), joinedMessage(followUp, NEW_CONVERSATION));
   }
 
-  /** The base messages for the next call. Other tasks are merged between two calls, and a conflict brings their work here. */
+  /** Users' messages to the tasks that this one builds on. Read for each call, as a conflict brings in more work. */
   #readBaseMessages(): Pick<Execution, 'baseMessages' | 'newBaseMessages'> {
     const { answeredFence = 0, prompt } = this.#execution;
     if (prompt === undefined || this.#inputs.baseMessages === undefined) return {};
     const known = this.#baseMessages ?? this.#inputs.baseMessages(answeredFence);
     const baseMessages = this.#inputs.baseMessages();
     this.#baseMessages = baseMessages;
-    // A message that joins late is followed by the later ones again, because the last one counts.
+    // All messages from the first new one on are sent, even known ones, because later messages override earlier ones.
     const firstNew = baseMessages.findIndex((one, at) => !isDeepStrictEqual(one, known[at]));
     return baseMessages.length === 0
       ? {}
@@ -190,8 +190,8 @@ export class AgentRounds {
 const MAX_QUOTED_CHARS = 300;
 
 /**
- * One result for an answer and the reply to a request for it. A question or block that still has no result counts, and
- * a silent or unmarked reply is a failure.
+ * Combines an agent's first answer with its reply when asked for its result. If the reply has no result, a question or
+ * `BLOCKED` in either message is the result; without one, a silent or unmarked reply is a failure.
  */
 function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResult {
   const { denied, ungrantable } = first;
