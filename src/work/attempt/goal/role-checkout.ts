@@ -115,7 +115,7 @@ export class RoleCheckout {
       commit: this.restored.length === 0 ? commit : undefined,
       confinement: host.confinement,
       environment: this.environment,
-      // Reused output could make a criterion fail, and what an agent has used must not be reused.
+      // No reuse of `setup` output: old output could fail a criterion, and the tester may modify the new output.
       inputs: false as const,
       onOutput,
       onSetupOutput: onOutput,

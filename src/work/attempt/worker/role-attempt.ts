@@ -142,7 +142,7 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
   );
   for (let correction: string | undefined; ; answers += 1) {
     const call = () => guardSubmodules(worktree, host.confinement, () => rounds.run(correction));
-    // A function reports a result of its own, which must not pass for that of the role.
+    // Drops the `result` that a worker function reports: the role's result must come from its validated answer.
     const { result: _result, ...answer } = await guardSharedState(worktree, 'client', call);
     if (answer.outcome !== 'completed') return outcomeOfRound(answer);
     const [report, changes] = [reportOfRound(answer), await checkout.changes()];
