@@ -12,6 +12,7 @@ import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import { forSandbox } from '../../sandbox/variables.ts';
 import { AccountPauses } from '../calls/account-pauses.ts';
+import { unsupportedRuleError } from '../permissions/grants.ts';
 import { maxTurnsOf } from '../permissions/restrictions.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import { answerSchemaOf } from '../results/agent-result.ts';
@@ -82,7 +83,8 @@ class Attempt {
   async run(): Promise<AttemptEnd> {
     const { budget, timeoutMs } = this.#execution;
     const { environment } = this.#options;
-    const validationError = this.#client.validate?.(this.#execution, environment);
+    const ruleError = this.#client.hasCoarseRules && unsupportedRuleError(this.#execution, this.#client.title);
+    const validationError = ruleError ?? this.#client.validate?.(this.#execution, environment);
     if (validationError !== undefined) return refused({ reason: validationError, next: 'park' });
     const unenforced = this.#budgets.errorBefore(this.#execution);
     if (unenforced !== undefined) return refused({ ...unenforced, next: 'park' });

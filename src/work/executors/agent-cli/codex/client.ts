@@ -4,7 +4,7 @@ import { NO_USAGE, type Usage, usageSince, withUnpriced } from '#consensus/tasks
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
 import { commandIn } from '../../permissions/exact-command.ts';
-import { grantsOf, unsupportedRuleError } from '../../permissions/grants.ts';
+import { grantsOf } from '../../permissions/grants.ts';
 import type { Wait } from '../../port.ts';
 import { reportText } from '../../results/agent-result.ts';
 import { callLine } from '../../results/call-line.ts';
@@ -45,7 +45,6 @@ export const codex: AgentClient = {
   access: codexAccess,
   nest: nestCodex,
   takesSchema: async () => true,
-  validate: (execution) => unsupportedRuleError(execution, 'Codex'),
   command: async ({ environment, execution, schema, session, tempDir }) => {
     const model = modelOf(execution);
     const root = execution.worktree?.root;

@@ -7,7 +7,7 @@ import { NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.
 import { textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
 import { commandIn } from '../../permissions/exact-command.ts';
-import { grantsOf, unsupportedRuleError } from '../../permissions/grants.ts';
+import { grantsOf } from '../../permissions/grants.ts';
 import type { Wait } from '../../port.ts';
 import { callLine } from '../../results/call-line.ts';
 import { classifyFinish, type FailureReport } from '../../results/failure-table.ts';
@@ -39,7 +39,6 @@ import { geminiShell } from './shell.ts';
 export const gemini: AgentClient = {
   ...GEMINI,
   access: geminiAccess,
-  validate: (execution) => unsupportedRuleError(execution, 'Gemini CLI'),
   command: async (call) => {
     const { environment, execution, tempDir, processEnv, session } = call;
     const model = modelOf(execution);

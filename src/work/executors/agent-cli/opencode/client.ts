@@ -4,7 +4,7 @@ import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '#consens
 import { textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
 import { commandIn } from '../../permissions/exact-command.ts';
-import { grantsOf, unsupportedRuleError } from '../../permissions/grants.ts';
+import { grantsOf } from '../../permissions/grants.ts';
 import { callLine } from '../../results/call-line.ts';
 import { classifyFinish } from '../../results/failure-table.ts';
 import {
@@ -37,7 +37,6 @@ const LOG_FLAGS = ['--print-logs', '--log-level=ERROR'];
 export const openCode: AgentClient = {
   ...OPENCODE,
   access: openCodeAccess,
-  validate: (execution) => unsupportedRuleError(execution, 'OpenCode'),
   command: async (call) => {
     const { execution, session } = call;
     const model = modelOf(execution);
