@@ -1,10 +1,22 @@
 /** The passages that several roles are told. */
 
 import { asData } from '#base/values/text.ts';
-import type { Defect } from '#consensus/tasks/goal/goal.ts';
+import type { Defect, RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { ReviewComment } from '#consensus/tasks/task/evidence.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { asBlock } from './blocks.ts';
+
+/** The facts that the tester and the planner of a running run both get. */
+export interface RoleFacts {
+  readonly goal: RunGoal;
+  /** The task of the tester or planner itself. */
+  readonly record: TaskRecord;
+  /** All tasks of the run, in order of submission. */
+  readonly tasks: readonly TaskRecord[];
+  /** The top of the disposable checkout of the result. */
+  readonly checkout: string;
+}
 
 /** The sentence between the method of a role and the instructions of a user's own agent file. */
 export const EXPERTISE_NOTICE =

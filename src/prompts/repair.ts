@@ -2,7 +2,6 @@
 
 import { asPath, shortened } from '#base/values/text.ts';
 import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
@@ -19,6 +18,7 @@ import {
   commentText,
   defectText,
   OUTDATED_TESTS,
+  type RoleFacts,
   type RuntimeVersions,
   resultComments,
   runtimeParagraphs,
@@ -26,13 +26,7 @@ import {
   specialistParagraphs,
 } from './passages.ts';
 
-interface RepairBrief {
-  readonly goal: RunGoal;
-  /** The planner's own task. */
-  readonly record: TaskRecord;
-  /** All tasks of the run, in order of submission. */
-  readonly tasks: readonly TaskRecord[];
-  readonly checkout: string;
+interface RepairBrief extends RoleFacts {
   readonly agents: readonly Specialist[];
   readonly runtimes: RuntimeVersions;
 }

@@ -3,7 +3,7 @@
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath, shortened } from '#base/values/text.ts';
 import type { Concern } from '#consensus/tasks/goal/concerns.ts';
-import type { Criterion, GoalCheck, RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { Criterion, GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
@@ -11,7 +11,14 @@ import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { messagesTo, resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
-import { ASSUMPTIONS_NOTICE, defectText, resultComments, type SandboxFacts, sandboxLimits } from './passages.ts';
+import {
+  ASSUMPTIONS_NOTICE,
+  defectText,
+  type RoleFacts,
+  resultComments,
+  type SandboxFacts,
+  sandboxLimits,
+} from './passages.ts';
 
 /** The part of a goal check that one tester does. */
 export interface TesterShare {
@@ -27,13 +34,7 @@ export interface TesterShare {
   readonly sharedConcerns: readonly string[];
 }
 
-interface TesterBrief extends TesterShare {
-  readonly goal: RunGoal;
-  /** The tester's own task. */
-  readonly record: TaskRecord;
-  /** All tasks of the run, in order of submission. */
-  readonly tasks: readonly TaskRecord[];
-  readonly checkout: string;
+interface TesterBrief extends RoleFacts, TesterShare {
   readonly commit: string;
   /** The paths that are as in the base, although the commit has changed them. */
   readonly restored: readonly string[];

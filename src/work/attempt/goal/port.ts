@@ -1,17 +1,12 @@
 /** What distinguishes the attempts of a tester and of a planner. */
 
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { RoleFacts } from '#prompts/passages.ts';
 import type { WorkEntry } from '../../executors/history.ts';
 import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
 import type { CompletedAttempt, FailedAttempt } from '../outcome.ts';
 
-export interface RoleSetting {
-  readonly goal: RunGoal;
-  /** The task of this attempt. */
-  readonly record: TaskRecord;
-  /** The top of the disposable checkout of the result. */
-  readonly checkout: string;
+export interface RoleSetting extends Omit<RoleFacts, 'tasks'> {
   /** The tasks of the run as they are now, in order of submission. */
   tasks(): readonly TaskRecord[];
 }

@@ -1,4 +1,5 @@
 /** Finds the plugins that are enabled in Claude Code, and their parts. Source: https://code.claude.com/docs/en/plugins/loading */
+
 import { basename, delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { ifBadInput } from '#base/errors/errors.ts';
@@ -6,6 +7,7 @@ import { isWithin } from '#base/shell/files.ts';
 import type { AgentPlace } from '#definitions/agents/places.ts';
 import type { Environment } from '../client.ts';
 import { filesIn, homeOf, isFile, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
+import { directoryOf } from './descriptor.ts';
 import { readSettingsLayers, type SettingsLayer } from './settings.ts';
 
 /** The plugin of this package. Its agents are the packaged ones. */
@@ -55,7 +57,7 @@ export async function pluginPlaces(directory: string, environment: Environment):
 
 /** The directory of the user's settings. */
 export function configOf(environment: Environment): string {
-  return environment.CLAUDE_CONFIG_DIR || join(homeOf(environment), '.claude');
+  return directoryOf(environment, homeOf(environment));
 }
 
 /** The directory in which the client keeps plugins and their data. */
