@@ -3,20 +3,18 @@
  * Source: https://code.claude.com/docs/en/hooks#stop
  */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import * as z from 'zod';
 import { ifBadInput } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
-import { entriesIn } from '../../../sandbox/paths.ts';
 import { endingOf } from '../../results/agent-result.ts';
 import type { ClientCall, ClientEnd } from '../client.ts';
 import { MAX_HOOK_CHARS } from '../outcome.ts';
 import { table } from '../settings-files.ts';
 import { hasStopHook } from './agent-hooks.ts';
 import { configuredHooks, readRemoteSettings } from './plugins.ts';
+import { hasPolicyStore } from './policy-store.ts';
 import { readSettingsLayers } from './settings.ts';
 
 /** The text with which a `Stop` hook answers the agent's last message. */
@@ -47,19 +45,6 @@ export function readStopFeedback(event: object): StopFeedback | undefined {
 }
 
 /**
- * Whether the system has a store of managed settings that only the client reads: an MDM profile of macOS, or in WSL the
- * registry and files of Windows. Source: https://code.claude.com/docs/en/managed-settings
- */
-export function hasPolicyStore(root = '/'): boolean {
-  const profiles = join(root, 'Library/Managed Preferences');
-  const users = entriesIn(profiles).map(({ name }) => name);
-  return [
-    ...['.', ...users].map((user) => join(profiles, user, 'com.anthropic.claudecode.plist')),
-    ...['Windows/System32/reg.exe', 'Program Files/ClaudeCode'].map((path) => join(root, 'mnt/c', path)),
-  ].some(existsSync);
-}
-
-/**
  * Whether this call has a `Stop` hook, or managed settings that may hide one. Those of the settings and plugins ask for
  * work that only a coder can do. `withStopFeedback` cannot replace this search: after structured output, the client does
  * not report the answer of a hook of the type `prompt`.
@@ -74,7 +59,7 @@ export async function mayHaveStopHook({
   const layers = (await readSettingsLayers(cwd, environment).catch(ifBadInput)) ?? [];
   const settings = [...layers.map(({ content }) => content), await readRemoteSettings(environment)];
   // A policy helper is a program that computes managed settings when the client starts.
-  if (hasPolicyStore() || settings.some((one) => one.policyHelper ?? one.policyHelpers)) return true;
+  if ((await hasPolicyStore()) || settings.some((one) => one.policyHelper ?? one.policyHelpers)) return true;
   const hooks = await configuredHooks(layers, userDirectory, environment);
   return hooks.some((events) => [table.parse(events).Stop ?? []].flat().length > 0);
 }

@@ -1,13 +1,13 @@
 import { execSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { agentKeys } from '#work/executors/agent-cli/claude-code/agent-keys.ts';
 import { lendLocalMemory } from '#work/executors/agent-cli/claude-code/local-memory.ts';
+import { hasPolicyStore } from '#work/executors/agent-cli/claude-code/policy-store.ts';
 import { sessionSettings } from '#work/executors/agent-cli/claude-code/session-settings.ts';
 import { setupNotices } from '#work/executors/agent-cli/claude-code/setup-notices.ts';
 import {
-  hasPolicyStore,
   mayHaveStopHook,
   readStopFeedback,
   withStopFeedback,
@@ -150,12 +150,15 @@ test.each([
   { why: "the device's profile", path: 'Library/Managed Preferences/com.anthropic.claudecode.plist' },
   { why: "a user's profile", path: 'Library/Managed Preferences/ann/com.anthropic.claudecode.plist' },
   { why: 'the registry of Windows', path: 'mnt/c/Windows/System32/reg.exe' },
+  { why: 'a registry that does not answer', path: 'mnt/c/Windows/System32/reg.exe', script: 'kill $$' },
+  { why: 'no registry without the key', path: 'mnt/c/Windows/System32/reg.exe', script: 'exit 1', is: false },
   { why: 'the files of Windows', path: 'mnt/c/Program Files/ClaudeCode/managed-settings.json' },
   { why: "no other program's profile", path: 'Library/Managed Preferences/com.apple.dock.plist', is: false },
-])('a Stop hook may be hidden in $why', ({ path, is = true }) => {
+])('a Stop hook may be hidden in $why', async ({ path, is = true, script = '' }) => {
   const root = ownFolder();
-  writeFiles(root, { [path]: '' });
-  expect(hasPolicyStore(root)).toBe(is);
+  writeFiles(root, { [path]: `#!/bin/sh\n${script}\n` });
+  chmodSync(join(root, path), 0o755);
+  expect(await hasPolicyStore(root)).toBe(is);
 });
 
 const BLOCKS = { decision: 'block', reason: 'Lint.' };
