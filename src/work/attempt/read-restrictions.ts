@@ -10,7 +10,7 @@ import { CLIENTS } from '../clients/catalog.ts';
 import { homeOf, projectDirectories, readSettingsText } from '../executors/agent-cli/settings-files.ts';
 import { findOwnAgents } from '../executors/agent-files/agent-search.ts';
 import { holderOfRole } from '../executors/agent-files/role-trust.ts';
-import { matchesDenyPattern } from '../executors/permissions/path-rules.ts';
+import { matchesDenyPattern } from '../executors/permissions/tool-access.ts';
 import { userSetupOf } from '../executors/registry.ts';
 import { credentialPaths } from '../sandbox/credentials.ts';
 import { canonical } from '../sandbox/paths.ts';

@@ -12,7 +12,7 @@ import { filesOf } from '#definitions/agents/definition.ts';
 import { stateSecrets } from '../../sandbox/policy.ts';
 import type { Execution, HeldAround, HeldPaths, SwarmTools } from '../port.ts';
 import { type Autorun, autorunByChange, autorunByName, autorunByNewName, foldPath, isGitHead } from './autorun.ts';
-import { Permissions, rulesFor } from './path-rules.ts';
+import { Permissions, rulesFor } from './tool-access.ts';
 import { ifMissing, ifUnreadable, Workspace, type WorkspacePath } from './workspace.ts';
 
 /** The state that determines whether a tool may use a file. */

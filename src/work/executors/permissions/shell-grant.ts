@@ -4,7 +4,7 @@ import { matchesWords } from '#base/values/wildcard.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import type { Denials } from './denials.ts';
 import { mayBeDenied, patternWords, whyScriptDenied } from './denied-commands.ts';
-import type { Permissions } from './path-rules.ts';
+import type { Permissions } from './tool-access.ts';
 
 /** The state that determines whether a command may run, besides the rules of the agent file. */
 export interface CommandAccess {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { grantsOf, unsupportedRestrictionError, unsupportedRuleError } from '#work/executors/permissions/grants.ts';
-import { Permissions } from '#work/executors/permissions/path-rules.ts';
+import { Permissions } from '#work/executors/permissions/tool-access.ts';
 import { agentWith } from '../../../../support/executors/execution.ts';
 
 const worktree = { verify: 'npm test' };
