@@ -138,7 +138,7 @@ function sandboxRules(sandbox: SandboxFacts): readonly string[] {
 /** Tells a coder what to report, in the one format that its client uses. Feedback refers to these rules. */
 function resultRules({ isStructured, needsMarker }: Reader, worktree: CoderBrief['worktree']): readonly string[] {
   const how = FORMATS[isStructured ? 'fields' : 'markers'];
-  // In a shared directory, the final message is often the answer that the user asked for.
+  // Without a worktree, `DONE` is only needed on request, because the final message is often an answer for the user.
   const when = worktree === undefined && !isStructured && !needsMarker ? 'Only if a follow-up asks you to' : 'To';
   const rules = [
     `${how.result} state what you did and the outcome. ${when} report the task as done, ${how.done}.`,

@@ -79,7 +79,7 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
  */
 function answerOf(task: TaskJson): string {
   const { isPrompt, messages, notes, output, result } = task;
-  // After a note with a kind, the log is at a level at which a result without `answer` has only one in its summary.
+  // Records below `CAUSE_LEVEL` have neither `answer` nor note kinds, so their answer is parsed from the output.
   const isLegacy = result?.answer === undefined && notes.every(({ kind }) => kind === undefined);
   const answer = (messages && (isLegacy ? legacyAnswer(task) : result?.answer)) || result?.summary || output;
   return isPrompt ? withoutMarkers(answer) : answer;

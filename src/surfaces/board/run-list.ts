@@ -95,7 +95,7 @@ function actionsOf(run: RunJson): readonly RunAction[] {
   if (follow !== undefined)
     return follow.state === 'following' ? ['stop'] : follow.state === 'merged' ? [] : ['follow'];
   if (remainingBranch(run) === null || counts.completed === 0) return [];
-  // A later run has the result with its reverts.
+  // A run with reverted tasks is not offered for landing, because a later run has its result with the reverts.
   if (run.reverted !== undefined) return isFollowable(run) ? ['follow'] : [];
   return isFollowable(run) ? ['land', 'follow'] : ['land'];
 }

@@ -15,7 +15,7 @@ export interface ServeOptions extends Caller {
   /** Capabilities of the session, besides prompts. */
   readonly capabilities: readonly string[];
   readonly version: string;
-  /** Default: all. */
+  /** The tools that the server offers. Default: all. */
   readonly tools?: ToolSet;
   /** The client's project. @throws SwarmError DATA_FOREIGN if its state folder belongs to another user */
   open(): ProjectFolder;

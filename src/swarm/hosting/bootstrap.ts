@@ -96,7 +96,7 @@ export async function planFromOptions(
   // A file takes a role only if its hooks may run.
   const unchecked = definitions.filter((one) => !Object.hasOwn(staffed.roleFiles ?? {}, one.name));
   await checkHooks(unchecked, staffed, warn);
-  // A run names these keys together with those of its other agents.
+  // A run, which sets `role`, warns about unused keys of these agent files together with those of its other agents.
   if (named && role === undefined) await (await import('../data-dir/node-agents.ts')).warnAboutKeys(staffed, warn);
   return staffed;
 }

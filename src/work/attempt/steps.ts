@@ -121,7 +121,7 @@ export interface AttemptSteps {
   /** Saves the ignored files of finished work, and adds the archive to it. */
   archive(order: { readonly work: WorktreeResult }): Promise<WorktreeResult>;
 
-  /** Returns whether rejected work was tried together with work that its worktree lacks. */
+  /** Returns whether the head on which the queue rejected the work has commits that the work lacks. */
   findOtherWork(order: { readonly rejection: Rejection; readonly work: WorktreeResult }): Promise<boolean>;
   /** Stores that the files of `commit` lose tests. `wasAsked`: the agent has been told about such a loss before. */
   recordLostTests(order: {

@@ -63,7 +63,7 @@ export const REJECTION_CODES = [
 /** Why the queue returned work to its task. */
 export interface Rejection {
   readonly code: (typeof REJECTION_CODES)[number];
-  /** One line. */
+  /** Why the work was rejected, in one line. */
   readonly reason: string;
   /** The end of the output of the command that failed. */
   readonly output: string;

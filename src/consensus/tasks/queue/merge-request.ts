@@ -66,7 +66,7 @@ export function withdraw(change: Change, { fence, taskId }: CommandOf<'withdraw'
   return accept({ taskId, fence });
 }
 
-/** Also renews the lease. */
+/** Records the stage of an attempt and what it waits for, and renews the lease. */
 export function reportPhase(change: Change, command: CommandOf<'report-phase'>): TaskResult<'report-phase'> {
   const held = findHeld(change.state, command);
   if (!held.ok) return held;

@@ -32,7 +32,7 @@ export function resume(facts: AttemptFacts): Transition {
 function withFinishedWork(state: AttemptState): AttemptState | undefined {
   const { facts, round } = state;
   const { earlier, isAsSubmitted, record, task, tip } = facts;
-  // An approval or a review covers a commit, but not what an agent has begun since.
+  // An agent that has stopped or has unfinished changes must run again, even if its commit is approved or in review.
   const hasStopped = task.prompt !== undefined && (isStop(resultIn(round)) || record.isUnfinished || record.isRevising);
   if (tip !== undefined && !hasStopped) {
     if (task.approvedCommit === tip) return state;

@@ -120,7 +120,7 @@ export class SessionRun {
       environment: { ...call.environment, ...extraEnv, ...mark },
       signal: dialogue === undefined ? stop : afterInterrupting(dialogue, stop),
       onStdout: (text) => this.#onStdout(text),
-      // Any output of a custom agent is progress. Some clients report their retries only on standard error.
+      // Any output of an `exec:` program is progress. For other clients, standard error is only searched for retries.
       ...(isPlainProgram(client.name)
         ? { onOutput: () => this.#onActivity({ type: 'progress' }) }
         : { onStderr: (text) => this.#onActivity(retryIn(text, client.retryNoticeIn)) }),

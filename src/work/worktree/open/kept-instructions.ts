@@ -51,7 +51,7 @@ export async function saveInstructions(
   const missing = imported.filter((path) => !isFile(path));
   const kept = new Set([
     ...[...before].filter((path) => isGuarded(path) || trusted.includes(path)),
-    // `before` lacks most files of submodules and installed packages.
+    // Imported files are saved too, even those in submodules and installed packages, which `listPaths` may omit.
     ...imported.filter((path) => before.has(path) || (isFile(path) && !path.startsWith('../'))),
   ]);
   const saved = [...kept].flatMap((path) => saveFile(checkout, path) ?? []);

@@ -146,7 +146,7 @@ const user = z
     isReminder: message.content.some(({ text }) => text.startsWith(REMINDER)),
     /** The reasons of `Stop` hooks that block. A hook of the type `prompt` has no other event. */
     stopBlocks: message.content.flatMap(({ text }) => /^Stop hook feedback:\n(.*)/s.exec(text)?.[1] ?? []),
-    /** The calls that a decision of the user denied, each with its `refused_by`. */
+    /** The calls that a hook or a permission rule has denied. `by` says which of the two. */
     refused: tool_result_meta.flatMap(({ id, refused_by: by }) => (by === undefined ? [] : { id, by })),
   }));
 

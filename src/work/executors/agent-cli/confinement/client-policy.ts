@@ -42,7 +42,8 @@ export function clientPolicy(
   const others = real(
     CLIENTS.flatMap((other) => [user, { HOME: user.HOME }].flatMap((one) => other.statePaths(one, homeOf(one)))),
   ).filter((path) => ![realPathOf(homeOf(user)), ...own].some((needed) => isWithin(path, needed)));
-  // The copied login is hidden only through its directory: a link to the copy could not replace a hidden file.
+  // A copied login is left out of `secrets` if the client's hidden directory covers it. Hiding the file itself would
+  // keep the sandbox from creating the link to the copy at that path.
   const copied = real(access?.copied && [access.copied.path]).filter((path) => own.some((one) => isWithin(one, path)));
   const secrets = [...base.unreadable, ...others].filter((path) => ![...login, ...copied].includes(path));
   const isAllowed = (path: string): boolean =>
