@@ -126,6 +126,8 @@ export interface Execution extends TaskFacts {
   readonly maxTurns: number | undefined;
   /** Budget of the task, and how much of it earlier attempts and earlier calls in this attempt have used. */
   readonly budget: UsageLimits & { readonly spent: Usage };
+  /** The usage that `budget.spent` omits because a retry has renewed the budget. A session's totals still include it. */
+  readonly spentBeforeRetry?: Usage;
   /** The cost, including `budget.spent`, at which this task alone would exhaust a hard budget of its run or swarm. */
   readonly hardCostMicros?: number;
   /** Budget for all tasks of the swarm. The coordinator enforces it if the executor can report usage. */

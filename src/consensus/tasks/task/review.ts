@@ -117,7 +117,12 @@ function spentBy({ usage = NO_USAGE, usageBefore = NO_USAGE }: TaskRecord): Usag
   return usageSince(usageBefore, usage);
 }
 
-/** What the task's own agent has used since the last `retry`. Clients compare it with the totals of their sessions. */
+/** What the task's own agent had used at the last `retry`, which renewed its budget. */
+export function spentBeforeRetry({ reviewSpending, usageBefore = NO_USAGE }: TaskRecord): Usage {
+  return usageSince(reviewSpending?.before ?? NO_USAGE, usageBefore);
+}
+
+/** What the task's own agent has used since the last `retry`. */
 export function spentByAgent(record: TaskRecord): Usage {
   const { before = NO_USAGE, total } = record.reviewSpending ?? {};
   return total === undefined ? spentBy(record) : usageSince(usageSince(before, total), spentBy(record));

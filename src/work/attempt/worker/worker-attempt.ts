@@ -13,7 +13,7 @@ import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
-import { spentByAgent } from '#consensus/tasks/task/review.ts';
+import { spentBeforeRetry, spentByAgent } from '#consensus/tasks/task/review.ts';
 import { isPrompt, type TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { toDetail } from '#consensus/tasks/task/task-json.ts';
@@ -412,6 +412,7 @@ class WorkerAttempt {
         maxCostMicros: spec.maxCostMicros ?? null,
         spent: spentByAgent(record),
       },
+      spentBeforeRetry: spentBeforeRetry(record),
       swarmBudget: this.#host.swarmBudget(),
       checkpoint: new TaskCheckpoint(this.#options, lease.claim),
       swarm: lease.tools,

@@ -7,7 +7,7 @@ import { failureOf, runProgram } from '#base/shell/program.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
 import { shortName } from '#consensus/tasks/machine/sites.ts';
-import { addUsage, NO_USAGE, usageSince } from '#consensus/tasks/task/usage.ts';
+import { addUsage, NO_USAGE, type Usage, usageSince } from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import { forSandbox } from '../../sandbox/variables.ts';
@@ -80,8 +80,14 @@ class Attempt {
     this.#options = options;
   }
 
+  /** The task's usage before this call, over all retries. */
+  get #spent(): Usage {
+    const { budget, spentBeforeRetry = NO_USAGE } = this.#execution;
+    return addUsage(spentBeforeRetry, budget.spent);
+  }
+
   async run(): Promise<AttemptEnd> {
-    const { budget, timeoutMs } = this.#execution;
+    const { timeoutMs } = this.#execution;
     const { environment } = this.#options;
     const ruleError = this.#client.hasCoarseRules && unsupportedRuleError(this.#execution, this.#client.title);
     const validationError = ruleError ?? this.#client.validate?.(this.#execution, environment);
@@ -92,7 +98,7 @@ class Attempt {
     // Another machine may have the client.
     if (program === undefined) return refused({ reason: missingClientError(this.#client, environment), next: 'retry' });
     const startNew = (remainingMs: number): Promise<SessionEnd> =>
-      this.#session(program, { kind: 'new', id: randomUUID(), turns: 0, spent: budget.spent }, remainingMs);
+      this.#session(program, { kind: 'new', id: randomUUID(), turns: 0, spent: this.#spent }, remainingMs);
     const earlier = (await this.#earlierSession()) ?? this.#followUpSession();
     if (earlier === undefined) return startNew(timeoutMs);
     const startedAt = systemClock.now();
@@ -121,13 +127,13 @@ class Attempt {
 
   /** The session of the task that this one follows up. A fork leaves it unchanged for other follow-ups. */
   #followUpSession(): ClientSession | undefined {
-    const { budget, history } = this.#execution;
+    const { history } = this.#execution;
     const { forks } = this.#client;
     const state = history?.earlier();
     const scope = forks === 'anywhere' ? { ...this.#scope(), cwd: undefined } : this.#scope();
     const found = state && decodeSession(state, scope);
     if (found === undefined) return undefined;
-    return { ...found, ...this.#forkOf(found), kind: 'follow-up', turns: 0, spent: budget.spent };
+    return { ...found, ...this.#forkOf(found), kind: 'follow-up', turns: 0, spent: this.#spent };
   }
 
   #scope(): SessionScope {
@@ -170,7 +176,7 @@ class Attempt {
       const call: ClientCall = {
         ...base,
         ...present({ schema: isStructured ? answerSchemaOf(execution) : undefined }),
-        earlier: addUsage(session.inherited ?? NO_USAGE, usageSince(session.spent, execution.budget.spent)),
+        earlier: addUsage(session.inherited ?? NO_USAGE, usageSince(session.spent, this.#spent)),
         query: async (args, environment = {}) =>
           this.#query(await sandbox.launch(program, { args, environment }), args, { tempDir, timeoutMs }),
         confineShell: (rules) => sandbox.shell(rules),

@@ -136,7 +136,7 @@ describe('the executor of a task', () => {
     await settled(client, 'b');
     expect(seen).toMatchObject({ taskId: 'b', model: 'haiku', maxTurns: 2, attempt: 1, title: 'b' });
     expect(seen.agent?.name).toBe('raft-manager');
-    expect(seen.budget?.spent).toEqual(NO_USAGE);
+    expect([seen.budget?.spent, seen.spentBeforeRetry]).toEqual([NO_USAGE, NO_USAGE]);
   });
 
   test('submits, looks, notes and reserves in the name of its instance', async () => {

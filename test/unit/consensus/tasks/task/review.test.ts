@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { spendingOf } from '#consensus/tasks/run/spending.ts';
-import { PLAIN_REVERT_LEVEL, spentByAgent } from '#consensus/tasks/task/review.ts';
+import { freshBudget } from '#consensus/tasks/task/lifecycle.ts';
+import { PLAIN_REVERT_LEVEL, spentBeforeRetry, spentByAgent } from '#consensus/tasks/task/review.ts';
 import { toDetail, toJson } from '#consensus/tasks/task/task-json.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
@@ -128,6 +129,7 @@ test("the usage of a review that dies counts for the task and the run, apart fro
   log.loseLease('a');
   const record = log.task('r/a');
   expect([record.usage, log.machine.runs.get('r')?.usage]).toEqual([costing(135), costing(135)]);
+  expect(spentBeforeRetry({ ...record, ...freshBudget(record) })).toEqual(costing(100));
   expect(spentByAgent(record)).toEqual(costing(100));
   expect(spendingOf(toJson(record)).map(({ agent, usage }) => [agent, usage.costMicros])).toEqual([
     ['claimant', 100],

@@ -52,6 +52,14 @@ describe('a session', () => {
     });
   });
 
+  test('counts that cost once after a retry has renewed the budget', async () => {
+    const garden = openGarden();
+    const retriedAt = (costMicros: number) => ({ spentBeforeRetry: { ...NO_USAGE, costMicros } });
+    await garden.execute({ begun: interrupted }, retriedAt(1_000_000));
+    const end = await garden.execute({ resumed: [line.result({ total_cost_usd: 0.4 })] }, retriedAt(1_250_000));
+    expect(end.usage?.costMicros).toBe(150_000);
+  });
+
   test('leaves out the estimated cost of a model without a price', async () => {
     const model = { costBasis: 'unknown', costUSD: 0.3, inputTokens: 5, outputTokens: 2 };
     const modelUsage = { made: { ...model, cacheReadInputTokens: 0, cacheCreationInputTokens: 0 } };
