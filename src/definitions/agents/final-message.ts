@@ -94,6 +94,16 @@ export function hasExplicitResult(message: string): boolean {
   return openFence === undefined && counted.some(({ marker }) => marker in STATUSES || marker === 'COMMIT');
 }
 
+/**
+ * Two messages of an agent as one text. The later one comes first if it would otherwise extend the body of the earlier
+ * one's `COMMIT:`, unless it has a block or question.
+ */
+export function joinedAnswers({ earlier, later }: Record<'earlier' | 'later', string>): string {
+  const inOrder = `${earlier}\n\n${later}`.trim();
+  const commit = readFinalMessage(later).commit ?? readFinalMessage(earlier).commit;
+  return readFinalMessage(inOrder).commit === commit || unclosedStop(later) ? inOrder : `${later}\n\n${earlier}`;
+}
+
 /** The sections that no ordinary text follows. */
 function closingSections(sections: readonly Section[]): readonly Section[] {
   return sections.slice(sections.findLastIndex((one) => proseIn(one).length > 0) + 1);

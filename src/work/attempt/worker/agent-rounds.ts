@@ -5,6 +5,7 @@ import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import {
   concernsIn,
+  joinedAnswers,
   joinedConcerns,
   lastParagraph,
   readFinalMessage,
@@ -198,7 +199,7 @@ function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResu
   const second = { ...present({ commitMessage, denied, ungrantable }), ...reply };
   const { result } = second;
   const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);
-  const both = keptMessage(`${first.output}\n\n${second.output}`.trim());
+  const both = keptMessage(joinedAnswers({ earlier: first.output, later: second.output }));
   const output = addsNothing ? first.output : both;
   if (result !== undefined) {
     const summary = result.summary || first.result?.summary || lastParagraph(first.output);

@@ -10,6 +10,7 @@ import {
   hasExplicitResult,
   isMarkerLine,
   isStop,
+  joinedAnswers,
   joinedConcerns,
   lastParagraph,
   readFinalMessage,
@@ -153,7 +154,8 @@ function withEarlierReport(later: Ending, report: string): Ending {
   if (later.result === undefined || later.output.includes(report)) return kept;
   const summaries = [first.status === later.result.status ? first.summary : '', later.result.summary];
   const summary = shortened([...new Set(summaries)].join('\n\n').trim(), MAX_NOTE_CHARS);
-  return { ...kept, output: `${report}\n\n${later.output}`, result: { ...first, ...later.result, summary } };
+  const output = joinedAnswers({ earlier: report, later: later.output });
+  return { ...kept, output, result: { ...first, ...later.result, summary } };
 }
 
 function commitOf({ commitMessage, output }: Ending): string | undefined {

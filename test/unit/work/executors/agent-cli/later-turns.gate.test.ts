@@ -7,6 +7,7 @@ import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
 import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { endingOf } from '#work/executors/results/agent-result.ts';
 import { EarlierMessages } from '#work/executors/results/earlier-messages.ts';
+import { proposedMessage } from '#work/worktree/commit/commit-message.ts';
 import { text as said, says, use, wants } from '../../../../support/anthropic-api/script.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 import { openGarden } from '../anthropic-api/garden.ts';
@@ -37,6 +38,8 @@ test.each([
   { why: 'the hook cannot be satisfied', first: [DONE, 'Lint still fails.'], reply: [BLOCKED], is: STOPPED },
   { why: 'a block follows the result', first: [DONE, BLOCKED], is: STOPPED },
   { why: 'a remark stays out of the commit', first: [DONE, REMARK], reply: ['DONE', REMARK], is: WHOLE },
+  { why: 'a repeated remark stays out of the commit', first: [DONE, REMARK], reply: [REMARK], is: WHOLE },
+  { why: 'a remark with a marker stays out of the commit', first: [DONE, `${REMARK}\nDONE`], is: WHOLE },
   { why: 'a bare marker follows the details', first: [DONE, TOOL, 'DONE'], is: WHOLE },
   { why: 'the reply has a new subject', first: [DONE, REMARK], reply: ['COMMIT: Cut'], is: { commitMessage: 'Cut' } },
   { why: 'two turns are one text', first: [`${BLOCKED}\nDONE`], reply: [`${BLOCKED}\nDONE`], is: STOPPED },
@@ -70,7 +73,8 @@ test.each([
   const nothing = () => undefined;
   const lease = { inbox: { take: nothing, confirm: nothing, notes: () => [] }, takeComments: nothing } as never;
   const execution = executionOf({ prompt: 'Prune.', worktree: { verify: undefined } });
-  expect(await new AgentRounds({ execute }, execution, { lease, isSteerable: () => false }).run()).toMatchObject(is);
+  const end = await new AgentRounds({ execute }, execution, { lease, isSteerable: () => false }).run();
+  expect({ ...end, commitMessage: proposedMessage(end.output, end.commitMessage) }).toMatchObject(is);
   expect(count).toBe(calls.length);
 });
 
