@@ -3,6 +3,7 @@ import { Denials, hasShell } from '../../permissions/denials.ts';
 import { covers } from '../../permissions/restrictions.ts';
 import type { Wait } from '../../port.ts';
 import { systemPrompt } from '../../prompt.ts';
+import { EarlierMessages } from '../../results/earlier-messages.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -116,6 +117,7 @@ class ClaudeReport implements Report {
   readonly #remedy: string;
   readonly #sandboxDenials: SandboxDenials;
   readonly #rejections = new Rejections();
+  readonly #messages = new EarlierMessages();
   readonly denials: Denials;
   readonly openInput: Steering | undefined;
   #end: ClientEnd | undefined;
@@ -176,6 +178,8 @@ class ClaudeReport implements Report {
       this.#end = undefined;
     }
     const text = this.#transcript.add(event);
+    const entries = entriesOf(event, text);
+    for (const entry of entries) this.#messages.add(entry);
     this.#sandboxDenials.add(event);
     if (this.#call.execution.hookWatch) reportActivity(this.#call.execution.hookWatch, event);
     if (this.#end === undefined) this.#rejections.add(event);
@@ -186,13 +190,7 @@ class ClaudeReport implements Report {
     // An interrupt can come before the first response.
     const isTurn = (hasToolResult || isSteered) && this.turns > 0;
     const isProgress = ['assistant', 'echo', 'streaming', 'tool-result'].includes(event.type);
-    return {
-      text,
-      isTurn,
-      isProgress,
-      entries: entriesOf(event, text),
-      isFatal: this.#rejections.failure !== undefined,
-    };
+    return { text, isTurn, isProgress, entries, isFatal: this.#rejections.failure !== undefined };
   }
 
   #onResult(result: ResultEvent): void {
@@ -207,6 +205,10 @@ class ClaudeReport implements Report {
     const end = endOf({ ...result, text }, transcript, { ...this.#call.execution, remedy: this.#remedy });
     const isSilent = result.text.trim() === '' && transcript.closingText === '';
     const feedback = this.#call.execution.consultation ? [] : transcript.stopFeedback;
-    this.#end = withStopFeedback(end.kind === 'done' && isSilent ? { ...end, isSilent } : end, feedback);
+    this.#end = withStopFeedback(
+      end.kind === 'done' && isSilent ? { ...end, isSilent } : end,
+      feedback,
+      this.#messages,
+    );
   }
 }

@@ -9,6 +9,7 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import { endingOf } from '../../results/agent-result.ts';
+import type { EarlierMessages } from '../../results/earlier-messages.ts';
 import type { ClientCall, ClientEnd } from '../client.ts';
 import { MAX_HOOK_CHARS } from '../outcome.ts';
 import { table } from '../settings-files.ts';
@@ -68,12 +69,20 @@ export async function mayHaveStopHook({
  * Applies the `feedback` that the agent has not answered. After structured output it is returned for a further call.
  * Otherwise the client has overruled a hook that keeps blocking, and the task is parked.
  */
-export function withStopFeedback(end: ClientEnd, feedback: readonly StopFeedback[]): ClientEnd {
+export function withStopFeedback(
+  end: ClientEnd,
+  feedback: readonly StopFeedback[],
+  messages: EarlierMessages,
+): ClientEnd {
   if (end.kind !== 'done' || feedback.length === 0) return end;
-  if (isStop(endingOf({ ...end, text: end.answer, hasSchema: true }, {}).result)) return end;
+  const answer = { ...end, text: end.answer, hasSchema: true };
+  if (isStop(endingOf(answer, {}).result)) return end;
   if (end.structured !== undefined) return { ...end, hookFeedback: feedback.map((one) => one.text).join('\n\n') };
   const block = feedback.find(({ isBlocking }) => isBlocking);
   if (block === undefined) return end;
+  const { result } = endingOf({ ...answer, earlier: messages.before(answer) }, {});
+  // An earlier question or block becomes the final result, because asking the agent again would meet the same hook.
+  if (result && isStop(result)) return { ...end, structured: { status: result.status, reason: result.summary } };
   const reason = `a Stop hook does not let the agent finish (${clip(oneLine(block.text), MAX_HOOK_CHARS)}); fix what it reports or change the hook, then retry the task`;
   return { kind: 'failed', reason, code: 'PERMISSION_DENIED', next: 'park' };
 }

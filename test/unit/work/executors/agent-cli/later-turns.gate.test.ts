@@ -143,3 +143,13 @@ test('a task is parked if Claude Code overrules a Stop hook of the type prompt',
   const { execute } = setUpClient(claudeCode, [{ lines }], { RAFT_MANAGER_STEERING: 'off' });
   expect(await execute()).toMatchObject({ next: 'park', reason: expect.stringContaining('tidy') });
 });
+
+test('an earlier question is the final result if Claude Code overrules a Stop hook', async () => {
+  const turns = ['QUESTION: Which key?', REMARK].flatMap((text) => [
+    { type: 'assistant', message: { content: [{ type: 'text', text }] } },
+    { type: 'user', message: { content: [{ type: 'text', text: 'Stop hook feedback:\nNo.' }] } },
+  ]);
+  const lines = [...turns, { type: 'result', subtype: 'success', result: REMARK }];
+  const { doubt, result } = await setUpClient(claudeCode, [{ lines }], { RAFT_MANAGER_STEERING: 'off' }).execute();
+  expect({ doubt, result }).toEqual({ doubt: undefined, result: { status: 'question', summary: 'Which key?' } });
+});

@@ -12,6 +12,7 @@ import {
   readStopFeedback,
   withStopFeedback,
 } from '#work/executors/agent-cli/claude-code/stop-hooks.ts';
+import { EarlierMessages } from '#work/executors/results/earlier-messages.ts';
 import { writeFiles } from '../../../../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../../../../support/executors/execution.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';
@@ -172,7 +173,11 @@ test.each([
   { why: 'keeps adding context', output: ADDS, is: undefined },
 ])('the end of a call whose Stop hook $why', ({ is, output, status }) => {
   const feedback = readStopFeedback({ hook_event: 'Stop', stdout: JSON.stringify(output) });
-  const end = withStopFeedback({ kind: 'done', answer: '', structured: status && { status } }, [feedback ?? []].flat());
+  const end = withStopFeedback(
+    { kind: 'done', answer: '', structured: status && { status } },
+    [feedback ?? []].flat(),
+    new EarlierMessages(),
+  );
   expect(end.kind === 'done' ? end.hookFeedback : end.next).toBe(is);
 });
 
