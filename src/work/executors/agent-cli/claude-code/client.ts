@@ -195,7 +195,7 @@ class ClaudeReport implements Report {
 
   #onResult(result: ResultEvent): void {
     const transcript = this.#transcript;
-    addDenials(this.denials, result, transcript);
+    addDenials(this.denials, result, transcript, this.#call.execution);
     // An interrupt is no failure. If the client exits now, its next call has the message.
     if (this.openInput?.onResult(result) === 'interrupted') {
       this.#end = { kind: 'done', answer: '' };

@@ -11,18 +11,25 @@ import { exactCommands } from './sandbox.ts';
 export const STILL_DENIED =
   'it was granted, but Claude Code still denies it; check your settings for an ask rule or disabled hooks';
 
+/** The remedy for a setting that denies a command. A retry keeps the worktree, and so its version of a committed file. */
+const CHANGE_BOTH =
+  "; if that is in .claude/settings.json, change it in both your checkout and the task's worktree, then retry the task";
+
 /** Adds the denied shell commands in the client's result to `denials`, each with its cause if that is known. */
 export function addDenials(
   denials: Denials,
   { denied }: ResultEvent,
   { asked, refused }: Pick<Transcript, 'asked' | 'refused'>,
+  { consultation, worktree }: Pick<Execution, 'consultation' | 'worktree'>,
 ): void {
+  const remedy = worktree !== undefined && consultation === undefined ? CHANGE_BOTH : '';
   for (const { command, id, leavesSandbox, tool } of denied) {
     if (tool !== 'Bash' || command === undefined) continue;
     const causes = [
-      refused.get(id) === 'hook' && 'a hook in your Claude Code settings or the agent file blocks it',
-      refused.has(id) && 'a deny rule or permission mode in your Claude Code settings or the agent file forbids it',
-      asked.has(id) && 'an ask rule in your Claude Code settings requires a prompt for it',
+      refused.get(id) === 'hook' && `a hook in your Claude Code settings or the agent file blocks it${remedy}`,
+      refused.has(id) &&
+        `a deny rule or permission mode in your Claude Code settings or the agent file forbids it${remedy}`,
+      asked.has(id) && `an ask rule in your Claude Code settings requires a prompt for it${remedy}`,
       leavesSandbox && 'the agent asked to run it outside the sandbox of Claude Code',
     ];
     denials.add(
