@@ -47,7 +47,9 @@ describe.each(RELEASES)('programs and scripts written for release %s', (release)
 
   test('find every environment variable', () => {
     const now = variablesIn(join(ROOT, 'src'));
-    expect(then.variables.filter((name) => !now.includes(name))).toEqual([]);
+    // The recordings match names in the source, and so include these two private constants.
+    const constants = ['CLAUDE_CODE_VARIABLES', 'CLAUDE_MODEL_NAMES'];
+    expect(then.variables.filter((name) => !now.includes(name) && !constants.includes(name))).toEqual([]);
   });
 
   test('compile: every export accepts and returns what it did', () => {
