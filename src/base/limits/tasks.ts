@@ -119,7 +119,7 @@ export const MAX_RUN_SETTINGS_CHARS = 768 * KIB;
 
 /** Checks, and comments, that the status of a followed pull request lists. The others are only counted. */
 export const MAX_FOLLOW_ITEMS = 50;
-/** Checks, and comments, of a pull request that can be followed. The journal then fits into one command. */
+/** The largest number of checks, and of comments, on a followed pull request. Its journal must fit into one command. */
 export const MAX_PULL_REQUEST_ITEMS = 2_000;
 export const MAX_FOLLOW_JOURNAL_CHARS = 512 * KIB;
 

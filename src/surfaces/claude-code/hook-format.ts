@@ -14,7 +14,7 @@ export interface HookInput {
   readonly toolUseId: string;
   readonly toolInput: Fields;
   readonly toolResponse: Fields;
-  /** All fields, for those of one event only. */
+  /** The hook's whole JSON input, from which a handler reads the fields that only its event has. */
   readonly fields: Fields;
 }
 

@@ -73,7 +73,10 @@ export interface Rejection {
   readonly ignored?: readonly string[];
   /** The head fails without this work too. If the task parks, its work is tried together with later work. */
   readonly isBaseRed?: true;
-  /** No verdict on the work: the attempt must run its earlier tests, and submit it without `addedTests`. From level 7. */
+  /**
+   * Set if the earlier tests of the batch have not clearly passed, which may be the fault of any of its tasks. The attempt
+   * must run its earlier tests alone, and submit its work again without `addedTests`. From level 7.
+   */
   readonly isUnchecked?: true;
 }
 

@@ -85,7 +85,7 @@ export class MergePolicy {
   #lastBatched = 0;
   /** The first request of the next batch, and when that batch could have started. */
   #ready: { readonly index: number; readonly since: Millis } | undefined;
-  /** The groups whose base was verified after the latest failure of their work. */
+  /** The groups whose base was verified since their work last failed. Rejecting that work needs no new run of the base. */
   readonly #recentBases = new Set<string>();
   /** The head that the next three fields are about. */
   #head: string | undefined;

@@ -46,9 +46,9 @@ export function readStopFeedback(event: object): StopFeedback | undefined {
 }
 
 /**
- * Whether this call has a `Stop` hook, or managed settings that may hide one. Those of the settings and plugins ask for
- * work that only a coder can do. `withStopFeedback` cannot replace this search: after structured output, the client does
- * not report the answer of a hook of the type `prompt`.
+ * Whether this call has a `Stop` hook, or managed settings that may hide one. For a consultation only the agent file
+ * counts, because the hooks of settings and plugins ask for a coder's work. `withStopFeedback` cannot replace this
+ * search: after structured output, the client does not report the answer of a hook of the type `prompt`.
  */
 export async function mayHaveStopHook({
   environment,
