@@ -13,7 +13,7 @@ export const STILL_DENIED =
 
 /** The remedy for a setting that denies a command. A retry keeps the worktree, and so its version of a committed file. */
 const CHANGE_BOTH =
-  "; if that is in .claude/settings.json, change it in both your checkout and the task's worktree, then retry the task";
+  "; if that is in .claude/settings.json, change it in your checkout and in the task's worktree (or on its branch), then retry";
 
 /** Adds the denied shell commands in the client's result to `denials`, each with its cause if that is known. */
 export function addDenials(
