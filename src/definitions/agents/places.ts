@@ -111,7 +111,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '84bc91e5b696bf9109f9ad212e7a212bdeb192258b32c76c43eaf86fd809a68e',
     '41bd4a32ff70b4aa3038c08f6c516e54a50b7eee0c47a129b908a12eb7e031ee',
     '93a26ec21c1a4138eda2c31e930d4d790d4b0a62f9b0fa461dd83eb92307e59e',
-    '2c6bb4f453b05a6cada7dee5001995ac50eb15c41215e640a269a830304a881f',
+    'a05aa8ba63232dc98ed31e3bc0c35d084f092369c9f11d394134a760c8577e8c',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',
