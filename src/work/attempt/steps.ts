@@ -18,6 +18,8 @@ import type { ReviewOrder, ReviewOutcome } from './reviewer/port.ts';
 /** What an agent or a command has reported at the end of a round of work. */
 export interface RoundReport extends Partial<ExecutionResult> {
   readonly output: string;
+  /** The summary of this round alone, if that of `result` covers earlier rounds too. */
+  readonly ownSummary?: string;
 }
 
 /** The change of a task: the difference between `start` and `commit`. */

@@ -66,7 +66,7 @@ export function decideGate(
   const askUser = (...added: readonly Hold[]): RoundVerdict => {
     const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
     const lacksReviewer = spec.review === undefined && held === undefined;
-    const said = state.result?.testChanges ?? (state.round.result?.answer || state.result?.summary);
+    const said = state.result?.testChanges ?? (state.round.ownSummary || state.result?.summary);
     const reason = holdReason(pending, { said, lacksReviewer });
     return parked({ code: 'NEEDS_APPROVAL', reason, work: { ...work, checks: checksWith([...added, ...holds]) } });
   };

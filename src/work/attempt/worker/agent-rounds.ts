@@ -17,6 +17,7 @@ import { afterSpending, inNewConversation } from '../../executors/calls/further-
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { FAILED, mayHelp } from '../../executors/results/failures.ts';
 import { resultIn, resultWith } from '../endings/worktree-ending.ts';
+import type { RoundReport } from '../steps.ts';
 import type { LocalLease } from './local-lease.ts';
 import { joinedSummary } from './summaries.ts';
 
@@ -56,7 +57,7 @@ export class AgentRounds {
    * Sends `message` to the agent's session, and calls the executor again while new user comments arrive. The result has
    * the total usage of all calls.
    */
-  async run(message?: string): Promise<ExecutionResult> {
+  async run(message?: string): Promise<ExecutionResult & RoundReport> {
     let result = this.#withSummaries(await this.#round(message));
     while (result.outcome === 'completed') {
       const comments = await this.#inputs.lease.takeComments();
@@ -78,7 +79,7 @@ export class AgentRounds {
    * Replaces the summary of a round with the summaries of all rounds so far. Dependent tasks and the reviewer need to
    * know the whole change, and not only its last correction.
    */
-  #withSummaries(end: ExecutionResult): ExecutionResult {
+  #withSummaries(end: ExecutionResult): ExecutionResult & RoundReport {
     const { prompt, worktree } = this.#execution;
     if (end.outcome !== 'completed' || prompt === undefined) return end;
     const result = worktree === undefined ? end.result : resultIn(end);
@@ -86,7 +87,7 @@ export class AgentRounds {
     this.#summaries.push(result.summary);
     const summary = joinedSummary(this.#summaries.filter(Boolean));
     if (summary === result.summary) return end;
-    return { ...end, result: { ...result, summary, answer: result.summary } };
+    return { ...end, result: { ...result, summary, answer: result.summary }, ownSummary: result.summary };
   }
 
   /** Runs one round. An agent that may be waiting for a user, or may not have finished, is asked once for its result. */
