@@ -9,7 +9,7 @@ import type { Worktree } from '../../git/place.ts';
 export interface UserSetup {
   /** The tool rules that the settings allow, in addition to those of an agent file. */
   allowedRules(where: AgentSearch): Promise<readonly string[]>;
-  /** For each settings file, its rules that deny a tool or require approval, and the paths that it hides from commands. */
+  /** The restrictions of each settings file: its deny and ask rules, and the paths that it hides from commands. */
   restrictions(
     where: AgentSearch,
   ): Promise<readonly ({ readonly path: string } & Record<'rules' | 'hidden', readonly string[]>)[]>;
