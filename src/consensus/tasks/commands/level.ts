@@ -1,6 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
+import { FINDING_LEVEL } from '../findings/finding.ts';
 import { areasOf } from '../goal/areas.ts';
 import {
   type AgentChoice,
@@ -102,11 +103,11 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 9 are released, and therefore closed. Level 10 is open:
+ * The highest level that this release understands. Levels up to 10 are released, and therefore closed. Level 11 is open:
  * add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
  * `session.ts` does.
  */
-export const LATEST_LEVEL = AREA_LEVEL;
+export const LATEST_LEVEL = FINDING_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
@@ -118,6 +119,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (usesLevel11Fields(command)) return FINDING_LEVEL;
   if (usesLevel10Fields(command)) return AREA_LEVEL;
   if (usesLevel9Fields(command)) return COVERAGE_LEVEL;
   if (LEVELS[command.kind] === NAMED_AGENT_LEVEL || usesLevel8Fields(command)) return NAMED_AGENT_LEVEL;
@@ -125,6 +127,11 @@ export function levelOf(command: TaskCommand): number {
   if (LEVELS[command.kind] === QUEUE_LEVEL) return QUEUE_LEVEL;
   if ('interrupt' in command || 'steering' in command || 'commentsUpTo' in command) return STEERING_LEVEL;
   return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
+}
+
+function usesLevel11Fields(command: TaskCommand): boolean {
+  if ('result' in command && 'findings' in (command.result ?? {})) return true;
+  return command.kind === 'record-review' && 'findings' in (command.review ?? {});
 }
 
 function usesLevel10Fields(command: TaskCommand): boolean {

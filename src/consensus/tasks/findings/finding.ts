@@ -1,0 +1,110 @@
+/** The record of a problem or a change of behavior that an agent has noticed. */
+
+/** First level at which the log keeps what agents say about findings, and gives each finding its id. */
+export const FINDING_LEVEL = 11;
+
+export const FINDING_KINDS = ['regression', 'defect', 'older-fault', 'behavior-change', 'unclassified'] as const;
+
+/**
+ * - `regression`: it worked in the run's base, and the work has broken it.
+ * - `defect`: the requested work is wrong.
+ * - `older-fault`: the base has it too, and the goal does not ask to fix it.
+ * - `behavior-change`: an intended change that can affect existing users.
+ * - `unclassified`: no agent has given a kind.
+ */
+export type FindingKind = (typeof FINDING_KINDS)[number];
+
+export const SEVERITIES = ['high', 'medium', 'low'] as const;
+
+/** `high`: lost data, a security fault, or a common use that fails. `medium`: another plausible use. `low`: a remote corner. */
+export type Severity = (typeof SEVERITIES)[number];
+
+export const FINDING_STATES = [
+  'suspected',
+  'reproduced',
+  'repaired',
+  'absent',
+  'duplicate',
+  'not-reported-again',
+] as const;
+
+/** The agent that has said something about a finding, and the code that it saw. */
+export interface Witness {
+  /** The bare id of the agent's task. */
+  readonly task: string;
+  readonly role: 'coder' | 'second-pass' | 'reviewer' | 'tester';
+  /** Absent if the task had no commit. */
+  readonly commit?: string;
+}
+
+/** What is known of a finding, and who has established that. */
+export interface FindingState extends Witness {
+  /**
+   * - `suspected`: no one has shown it by running the code.
+   * - `reproduced`: it occurs.
+   * - `repaired`: it occurred, and no longer does.
+   * - `absent`: the suspicion was wrong.
+   * - `duplicate`: the finding `of` describes the same problem.
+   * - `not-reported-again`: an answer in the format of release 0.7.0 or earlier has left it out.
+   */
+  readonly is: (typeof FINDING_STATES)[number];
+  /** The id of the original of a duplicate. */
+  readonly of?: string;
+}
+
+/** A problem or a change of behavior, with all that agents have said about it. */
+export interface Finding {
+  /** The task that has raised it and a number, such as `parser#2`. */
+  readonly id: string;
+  readonly kind: FindingKind;
+  readonly severity: Severity | 'unrated';
+  /** The words of the agent that has raised it. */
+  readonly summary: string;
+  /** The latest command that has reproduced it, with what was seen and expected. */
+  readonly evidence?: string;
+  /** Present if a reviewer or tester has required its repair, whatever its severity. */
+  readonly isChangeRequest?: true;
+  readonly raisedBy: Witness;
+  readonly state: FindingState;
+}
+
+/** What one answer of an agent says about one finding. It changes only the fields that it has. */
+export interface FindingReport
+  extends Pick<FindingState, 'is' | 'of'>,
+    Partial<Pick<Finding, 'evidence' | 'isChangeRequest' | 'kind' | 'summary'>> {
+  /** Absent for a new finding, which has a `summary` instead. */
+  readonly id?: string;
+  readonly severity?: Severity;
+  /** The ids of other findings that describe the same problem, and become duplicates of this one. */
+  readonly duplicates?: readonly string[];
+}
+
+/** A report as the record of its agent's task keeps it. */
+export interface LoggedReport extends FindingReport, Omit<Witness, 'task'> {
+  readonly id: string;
+  /** The log index, which orders the reports of different tasks. */
+  readonly index: number;
+}
+
+/** Whether the work may still have the finding. */
+export function isOpenFinding({ state }: Finding): boolean {
+  return state.is === 'suspected' || state.is === 'reproduced';
+}
+
+/** Whether the finding is worth a round of repairs when it occurs. A remote corner of new code is not. */
+export function deservesRepair({ isChangeRequest, kind, severity }: Finding): boolean {
+  return kind === 'regression' || (kind === 'defect' && (severity !== 'low' || isChangeRequest === true));
+}
+
+/** Whether a goal check sends the finding to the planner. */
+export function needsRepair(finding: Finding): boolean {
+  return finding.state.is === 'reproduced' && deservesRepair(finding);
+}
+
+/** Sorts the most severe items first, and otherwise keeps their order. An unrated item counts as `medium`. */
+export function bySeverity<Item extends { readonly severity?: Finding['severity'] | undefined }>(
+  items: readonly Item[],
+): readonly Item[] {
+  const rank = ({ severity }: Item): number => Number(severity === 'low') - Number(severity === 'high');
+  return items.toSorted((one, other) => rank(one) - rank(other));
+}
