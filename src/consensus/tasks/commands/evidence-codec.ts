@@ -5,7 +5,14 @@ import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
 import { type FindingSeverity, SEVERITIES } from '../goal/severity.ts';
 import { CAUSE_KINDS, type FailureCause, LIMIT_KINDS, type SharedLimit } from '../task/cause.ts';
 import type * as evidence from '../task/evidence.ts';
-import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
+import {
+  EARLIER_OUTCOMES,
+  HOLD_KINDS,
+  RESULT_STATUSES,
+  REVIEW_CONDITIONS,
+  REVIEW_COVERAGES,
+  REVIEW_VERDICTS,
+} from '../task/evidence.ts';
 import { list, natural, oneOf, positive, record, text, truth } from './shape.ts';
 
 const texts = list(text);
@@ -102,5 +109,5 @@ export const review = record<Omit<evidence.Review, 'index'>>(
     executor: text,
     holds,
   },
-  { model: text, concerns: texts, restatesConcerns: (value) => value === true },
+  { model: text, concerns: texts, restatesConcerns: (value) => value === true, coverage: oneOf(...REVIEW_COVERAGES) },
 );

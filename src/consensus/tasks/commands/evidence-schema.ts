@@ -23,7 +23,14 @@ import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
 import { SEVERITIES } from '../goal/severity.ts';
 import { normalisePattern } from '../machine/glob.ts';
 import { CAUSE_KINDS, LIMIT_KINDS } from '../task/cause.ts';
-import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
+import {
+  EARLIER_OUTCOMES,
+  HOLD_KINDS,
+  RESULT_STATUSES,
+  REVIEW_CONDITIONS,
+  REVIEW_COVERAGES,
+  REVIEW_VERDICTS,
+} from '../task/evidence.ts';
 
 export const objectId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'expected a full commit id');
 
@@ -180,6 +187,7 @@ export const review = z.strictObject({
   comments: firstOf(comment),
   concerns: firstOf(statement).exactOptional(),
   restatesConcerns: z.literal(true).exactOptional(),
+  coverage: z.enum(REVIEW_COVERAGES).exactOptional(),
   agent: line,
   executor: line,
   model: line.exactOptional(),

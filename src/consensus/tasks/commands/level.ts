@@ -131,7 +131,7 @@ export function levelOf(command: TaskCommand): number {
 
 function usesLevel11Fields(command: TaskCommand): boolean {
   if ('result' in command && 'findings' in (command.result ?? {})) return true;
-  return command.kind === 'record-review' && 'findings' in (command.review ?? {});
+  return command.kind === 'record-review' && ['coverage', 'findings'].some((field) => field in (command.review ?? {}));
 }
 
 function usesLevel10Fields(command: TaskCommand): boolean {

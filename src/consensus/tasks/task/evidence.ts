@@ -129,6 +129,8 @@ export interface ReviewComment {
 /** First level at which a review has `restatesConcerns`. */
 export const RESTATED_CONCERNS_LEVEL = 9;
 
+export const REVIEW_COVERAGES = ['partial', 'unknown'] as const;
+
 /** The verdict of a reviewer agent. */
 export interface Review {
   /** Identifies the change that was reviewed, independently of the commit on which it is stacked. */
@@ -145,6 +147,11 @@ export interface Review {
   readonly concerns?: readonly string[];
   /** The reviewer was given the concerns of the previous review, and was asked to repeat those that still apply. */
   readonly restatesConcerns?: true;
+  /**
+   * How much the reviewer has read of a diff that was too long for its message. `partial`: it has left some unread.
+   * `unknown`: its client does not show that. Absent if it has seen the whole diff, and below log level 11.
+   */
+  readonly coverage?: (typeof REVIEW_COVERAGES)[number];
   readonly agent: string;
   readonly executor: string;
   readonly model?: string;

@@ -104,6 +104,11 @@ test('members of an earlier level do not know restated concerns', () => {
   expect(levelOf(parseCommand({ ...command, review: { ...command.review, restatesConcerns: true } }))).toBe(9);
 });
 
+test('members of an earlier level do not know the coverage of a review', () => {
+  const command = new ReviewLog().verdict('approve');
+  expect(levelOf(parseCommand({ ...command, review: { ...command.review, coverage: 'partial' } }))).toBe(11);
+});
+
 test('a verdict needs the lease and a started review, and is recorded once', () => {
   const log = new ReviewLog();
   expect(log.code(log.verdict('approve'))).toBe('WRONG_STATE');
