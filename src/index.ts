@@ -36,6 +36,7 @@ export type {
   TestCounts,
   Verification,
 } from '#consensus/tasks/task/evidence.ts';
+export type { SecondPass } from '#consensus/tasks/task/second-pass-record.ts';
 export type { TaskDetail, TaskJson, TaskState, WorkPhase } from '#consensus/tasks/task/task.ts';
 export type { Usage } from '#consensus/tasks/task/usage.ts';
 export type { AgentDefinition } from '#definitions/agents/definition.ts';

@@ -321,6 +321,15 @@ export const SHARED = {
     surfaces: ['api', 'board', 'mcpRun', 'mcpTask', 'plan'],
     hint: 'reviewer agent',
   },
+  secondPass: {
+    type: types.BOOLEAN,
+    default: '`false`',
+    description:
+      "Whether a new conversation of the task's coder runs the change beside its start and repairs it, before any check.",
+    page: 'reference/second-pass.md',
+    worktree: 'check',
+    surfaces: ['api', 'mcpRun', 'mcpTask'],
+  },
   maxFileSize: {
     type: types.FILE_SIZE,
     default: `\`${DEFAULT_MAX_FILE_BYTES / 2 ** 20}MiB\``,

@@ -19,6 +19,7 @@ import { isLarge, keyOf } from '#swarm/client/large-submission.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { checkTasksWithin } from '../config/restrictions.ts';
+import { withSecondPassFallback } from '../record/second-pass-fallback.ts';
 import {
   checkLevelForChecks,
   checkNotLoosened,
@@ -116,13 +117,16 @@ export async function addTasks(target: SubmitTarget, request: AddRequest, contex
   const command = commandOf(await withKnownHints(target, specs), request.key);
   const notes = await checkPlacement(target, context, command.tasks);
   const aboutAgents = await checkAgents(target, context, command.tasks);
-  const { repeated, taskIds } = await target.client.execute(command);
+  const aboutLevel: string[] = [];
+  const client = withSecondPassFallback(target.client, (text) => aboutLevel.push(text));
+  const { repeated, taskIds } = await client.execute(command);
   const warnings = [
     ...admitted.warnings,
     ...unusedKeyWarnings(projectKeys, specs),
     ...(branches?.notes ?? []),
     ...notes,
     ...aboutAgents,
+    ...aboutLevel,
     ...ignoredKeyWarnings(admitted, target),
     ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
   ];

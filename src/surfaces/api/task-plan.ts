@@ -34,6 +34,8 @@ interface WorkspaceKeys extends SandboxSpec {
   readonly checkChanges?: 'allow' | 'hold';
   /** Whether a reviewer agent must approve the changes before they are merged, which one, and when. Default: `false`. */
   readonly review?: boolean | ReviewSpec;
+  /** Whether a new conversation of the coder runs and repairs the changes before they are checked. Default: `false`. */
+  readonly secondPass?: boolean;
   /**
    * An agent without progress for this long is interrupted, and continues: seconds, a duration such as `5m`, or `off`.
    * Default: `10m`; `off` for `exec:`, functions and scripts.

@@ -108,6 +108,7 @@ const taskSpec = record<command.TaskSpec>(
         checkChanges: oneOf('allow'),
         testReport: text,
         review: reviewSpec,
+        secondPass: (value) => value === true,
       },
     ),
   },

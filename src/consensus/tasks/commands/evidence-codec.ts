@@ -109,5 +109,11 @@ export const review = record<Omit<evidence.Review, 'index'>>(
     executor: text,
     holds,
   },
-  { model: text, concerns: texts, restatesConcerns: (value) => value === true, coverage: oneOf(...REVIEW_COVERAGES) },
+  {
+    model: text,
+    concerns: texts,
+    restatesConcerns: (value) => value === true,
+    scope: oneOf('holds'),
+    coverage: oneOf(...REVIEW_COVERAGES),
+  },
 );

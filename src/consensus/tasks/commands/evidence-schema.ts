@@ -187,6 +187,7 @@ export const review = z.strictObject({
   comments: firstOf(comment),
   concerns: firstOf(statement).exactOptional(),
   restatesConcerns: z.literal(true).exactOptional(),
+  scope: z.literal('holds').exactOptional(),
   coverage: z.enum(REVIEW_COVERAGES).exactOptional(),
   agent: line,
   executor: line,

@@ -129,7 +129,15 @@ export function levelOf(command: TaskCommand): number {
   return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
 }
 
+/** Whether the command submits or revises a task with the key `secondPass`. */
+export function asksForSecondPass(command: TaskCommand): boolean {
+  if (command.kind === 'submit') return command.tasks.some(({ worktree }) => worktree?.secondPass);
+  return command.kind === 'revise' && command.task.worktree?.secondPass === true;
+}
+
 function usesLevel11Fields(command: TaskCommand): boolean {
+  if (asksForSecondPass(command)) return true;
+  if (command.kind === 'record-review' && command.review?.scope !== undefined) return true;
   if ('result' in command && 'findings' in (command.result ?? {})) return true;
   return command.kind === 'record-review' && ['coverage', 'findings'].some((field) => field in (command.review ?? {}));
 }

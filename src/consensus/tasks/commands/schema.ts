@@ -127,6 +127,7 @@ const taskSpec = z
         checkChanges: z.literal('allow').exactOptional(),
         testReport: line.min(1).exactOptional(),
         review: reviewSpec.exactOptional(),
+        secondPass: z.literal(true).exactOptional(),
       })
       .exactOptional(),
   })

@@ -147,6 +147,8 @@ export interface Review {
   readonly concerns?: readonly string[];
   /** The reviewer was given the concerns of the previous review, and was asked to repeat those that still apply. */
   readonly restatesConcerns?: true;
+  /** `holds`: the reviewer has judged only the holds and earlier objections. Absent for a full review. From log level 11. */
+  readonly scope?: 'holds';
   /**
    * How much the reviewer has read of a diff that was too long for its message. `partial`: it has left some unread.
    * `unknown`: its client does not show that. Absent if it has seen the whole diff, and below log level 11.

@@ -67,7 +67,7 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
     code: last?.code ?? null,
     ...causeOf(record),
     ...workOf(record, last),
-    ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted }),
+    ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted, secondPass: record.secondPass }),
     ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
   };
 }

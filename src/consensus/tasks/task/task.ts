@@ -17,6 +17,7 @@ import type { AgentResult, Approval, Evidence, Review, UnresolvedReview } from '
 import type { MessageJson, Note } from './note.ts';
 import type { PlanContext } from './planned.ts';
 import type { PendingReview, ReviewSpending } from './review-record.ts';
+import type { SecondPass } from './second-pass-record.ts';
 import type { Usage } from './usage.ts';
 import type { ArchivedFiles, Diffstat, WorktreeSpec } from './worktree.ts';
 
@@ -127,6 +128,7 @@ export interface TaskRecord extends GoalMarks {
   readonly reviewDropped?: true;
   readonly pendingReview?: PendingReview;
   readonly reviewSpending?: ReviewSpending;
+  readonly secondPass?: SecondPass;
   /** The commands that a user has granted for this task. */
   readonly granted?: readonly string[];
   /** The run to which the task belongs, if any. */
@@ -252,6 +254,8 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly grantedCommands?: readonly string[];
   /** How its work was checked. Absent for a task without a worktree, and until there is something to report. */
   readonly evidence?: Evidence;
+  /** Absent without the key `secondPass`, and until the task's author has committed a change. */
+  readonly secondPass?: SecondPass;
 }
 
 /** A conversation of a coding agent, which exists on one machine. */

@@ -33,6 +33,8 @@ export interface WorktreeSpec {
   readonly testReport?: string;
   /** An agent must approve the task's change before it is merged. */
   readonly review?: ReviewSpec;
+  /** A new conversation of the task's coder runs and repairs its change before any check. Requires log level 11. */
+  readonly secondPass?: true;
 }
 
 /** What became of the work in a worktree. */

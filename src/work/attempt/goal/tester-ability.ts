@@ -1,11 +1,11 @@
-/** Tells before a run starts whether its tester can run the result. */
+/** Tells before a run starts whether its tester and its coders can run commands of their own choice. */
 
 import { join } from 'node:path';
 import { present } from '#base/values/present.ts';
 import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { isPlainProgram } from '#definitions/agents/executor-name.ts';
+import { isExecutorName, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { descriptorOf } from '../../clients/catalog.ts';
 import { loadCoders } from '../../executors/agent-files/role-trust.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
@@ -31,14 +31,42 @@ interface TesterSetting extends AgentSource {
  * @throws SwarmError BAD_INPUT if an agent file is missing or invalid.
  */
 export async function whyTesterCannotExecute(choice: AgentChoice, setting: TesterSetting): Promise<string | undefined> {
-  const { agentFiles, directory = '', environment, repository } = setting;
   const executor = choice.executor ?? setting.executor;
   if (executor === 'command') return 'executor "command" runs no agent';
   if (isPlainProgram(executor)) return undefined;
-  const coders =
-    setting.coders ?? (await loadCoders(agentFiles, { directory: join(repository, directory), environment }));
+  const coders = await codersOf(setting);
   const agent = await loadRoleAgent({ ...choice, name: 'tester', executor }, { ...setting, coders });
-  const files = `${agent.source.path} or the workers' agent file`;
+  return whyNoOwnCommands(agent, `${agent.source.path} or the workers' agent file`, { ...setting, executor });
+}
+
+/**
+ * Why a new plan must not rely on a second pass by the run's coders, as a clause; undefined if it can.
+ *
+ * @throws SwarmError BAD_INPUT if an agent file is missing or invalid.
+ */
+export async function whyCodersCannotPass(setting: TesterSetting): Promise<string | undefined> {
+  const { executor } = setting;
+  if (!isExecutorName(executor) || executor === 'command' || isPlainProgram(executor))
+    return 'the coder is a program or a function';
+  for (const coder of await codersOf(setting)) {
+    const reason = await whyNoOwnCommands(coder, coder.source.path, setting);
+    if (reason !== undefined) return reason;
+  }
+  return undefined;
+}
+
+async function codersOf(setting: TesterSetting): Promise<readonly AgentDefinition[]> {
+  const { agentFiles, coders, directory = '', environment, repository } = setting;
+  return coders ?? loadCoders(agentFiles, { directory: join(repository, directory), environment });
+}
+
+/** Why the agent can run no command of its own choice. `files` names the source of its rules. */
+async function whyNoOwnCommands(
+  agent: AgentDefinition,
+  files: string,
+  setting: TesterSetting,
+): Promise<string | undefined> {
+  const { executor } = setting;
   if (!hasShell({ agent })) return `${files} gives it no shell`;
   const { confinesCommands, hasCoarseRules } = descriptorOf(executor);
   if (hasCoarseRules && unsupportedRuleError({ agent }, executor) !== undefined)
@@ -49,7 +77,7 @@ export async function whyTesterCannotExecute(choice: AgentChoice, setting: Teste
   return whyNoSandbox(agent, setting);
 }
 
-/** Why the tester has no sandbox in which it may run any command; undefined if it has one. */
+/** Why the agent has no sandbox in which it may run any command; undefined if it has one. */
 async function whyNoSandbox(agent: AgentDefinition, setting: TesterSetting): Promise<string | undefined> {
   const { environment, repository, sandbox } = setting;
   const { notice, unasked } = decideUnasked(agent, repository);
