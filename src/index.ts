@@ -11,7 +11,7 @@ export { listRuns, openRun, runPlan } from '#surfaces/api/run-plan.ts';
 export { type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
 export type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 export type { ResultValues } from '#consensus/tasks/commands/result.ts';
-export type { Concern, OpenConcern } from '#consensus/tasks/goal/concerns.ts';
+export type { Concern, OpenConcern } from '#consensus/tasks/findings/released.ts';
 export type {
   AgentChoice,
   CriterionVerdict,

@@ -1,7 +1,7 @@
 /** What the planner of a running run is told when it must repair a failed task or a goal check. */
 
 import { asPath, shortened } from '#base/values/text.ts';
-import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';

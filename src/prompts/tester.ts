@@ -2,7 +2,7 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath, shortened } from '#base/values/text.ts';
-import type { Concern } from '#consensus/tasks/goal/concerns.ts';
+import type { Concern } from '#consensus/tasks/findings/released.ts';
 import type { Criterion, GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';

@@ -5,7 +5,7 @@
 
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, listText } from '#base/values/text.ts';
-import { concernsOf } from '#consensus/tasks/goal/concerns.ts';
+import { concernsOf } from '#consensus/tasks/findings/released.ts';
 import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
 import type { EarlierTests, Hold, Review, TestCounts, Verification } from '#consensus/tasks/task/evidence.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';

@@ -1,15 +1,11 @@
 /** What the surfaces say about the goal of a run. Users and agents wrote the texts, so each surface escapes them. */
 
 import { counted, keptItems, oneLine, shortened } from '#base/values/text.ts';
-import {
-  type Concern,
-  concernsOf,
-  concernsOfRun,
-  openConcerns,
-  type ReportingTask,
-} from '#consensus/tasks/goal/concerns.ts';
+import type { ReportingTask } from '#consensus/tasks/findings/collect.ts';
+import { bySeverity, type Severity } from '#consensus/tasks/findings/finding.ts';
+import { type Concern, concernsOf, concernsOfRun, openConcerns } from '#consensus/tasks/findings/released.ts';
 import type { GoalCheck, GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { bySeverity, findingName, type Severity, severityOf } from '#consensus/tasks/goal/severity.ts';
+import { findingName, severityOf } from '#consensus/tasks/goal/severity.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';

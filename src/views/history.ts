@@ -3,7 +3,7 @@
 import { plainLines } from '#base/shell/plain-text.ts';
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, oneLine, shortened } from '#base/values/text.ts';
-import { type OpenConcern, openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import { type OpenConcern, openConcerns } from '#consensus/tasks/findings/released.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { legacyAnswer } from '#consensus/tasks/task/legacy-text.ts';

@@ -1,9 +1,10 @@
 /** The problems that reviewers and testers have caught in a run, and that its result no longer has. */
 
 import { oneLine, shortened } from '#base/values/text.ts';
-import type { ReportingTask } from '#consensus/tasks/goal/concerns.ts';
+import type { ReportingTask } from '#consensus/tasks/findings/collect.ts';
+import type { Severity } from '#consensus/tasks/findings/finding.ts';
 import { type GoalJson, LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import { findingName, type Severity, severityOf } from '#consensus/tasks/goal/severity.ts';
+import { findingName, severityOf } from '#consensus/tasks/goal/severity.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 

@@ -62,6 +62,12 @@ export const MAX_UNDELIVERED_CHARS = 16 * KIB;
 export const MAX_EVIDENCE_ITEMS = 20;
 export const MAX_REVIEW_COMMENT_CHARS = 2 * KIB;
 
+/** New findings in one answer of an agent; the most severe are kept. */
+export const MAX_NEW_FINDINGS = 60;
+
+/** What the agents of one task say about findings, in all its attempts; further reports are dropped. */
+export const MAX_FINDING_REPORTS = 2_000;
+
 /** Attempts of one task before its latest; the oldest are dropped first. */
 export const MAX_EARLIER_ATTEMPTS = 50;
 

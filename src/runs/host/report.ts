@@ -2,7 +2,7 @@
 
 import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
-import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import { isActive } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#consensus/tasks/task/task.ts';

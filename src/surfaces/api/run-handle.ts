@@ -1,6 +1,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';

@@ -1,7 +1,7 @@
 /** The public types of runs. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { OpenConcern } from '#consensus/tasks/goal/concerns.ts';
+import type { OpenConcern } from '#consensus/tasks/findings/released.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import type { Evidence, Hold, Review } from '#consensus/tasks/task/evidence.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { runArchivesLines } from '#views/archived-files.ts';

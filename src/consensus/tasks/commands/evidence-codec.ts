@@ -1,8 +1,9 @@
 /** The type checks of `codec.ts` for the types of `evidence.ts`, `cause.ts` and `goal.ts`. */
 
+import { FINDING_KINDS, FINDING_STATES, type FindingReport, SEVERITIES } from '../findings/finding.ts';
 import type * as goal from '../goal/goal.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
-import { type FindingSeverity, SEVERITIES } from '../goal/severity.ts';
+import type { FindingSeverity } from '../goal/severity.ts';
 import { CAUSE_KINDS, type FailureCause, LIMIT_KINDS, type SharedLimit } from '../task/cause.ts';
 import type * as evidence from '../task/evidence.ts';
 import {
@@ -30,6 +31,23 @@ export const runGoal = record<goal.RunGoal>(
 export const taskRole = record<goal.TaskRole>(
   { name: oneOf(...ROLES) },
   { ...choice, subject: text, area: text, round: positive },
+);
+
+const findings = list(
+  record<FindingReport>(
+    { is: oneOf(...FINDING_STATES) },
+    {
+      id: text,
+      of: text,
+      duplicates: texts,
+      kind: oneOf(...FINDING_KINDS),
+      severity: oneOf(...SEVERITIES),
+      summary: text,
+      evidence: text,
+      isChangeRequest: (value) => value === true,
+      isFromRepair: (value) => value === true,
+    },
+  ),
 );
 
 const check = record<goal.GoalCheck>(
@@ -63,7 +81,7 @@ export const reviewSpec = record<evidence.ReviewSpec>({}, { ...choice, when: one
 
 export const agentResult = record<evidence.AgentResult>(
   { status: oneOf(...RESULT_STATUSES), summary: text },
-  { answer: text, testChanges: text, concerns: texts, check, proposed },
+  { answer: text, testChanges: text, concerns: texts, findings, check, proposed },
 );
 
 export const failureCause = record<FailureCause>(
@@ -112,6 +130,7 @@ export const review = record<Omit<evidence.Review, 'index'>>(
   {
     model: text,
     concerns: texts,
+    findings,
     restatesConcerns: (value) => value === true,
     scope: oneOf('holds'),
     coverage: oneOf(...REVIEW_COVERAGES),

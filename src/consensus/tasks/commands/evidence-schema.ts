@@ -8,6 +8,7 @@ import {
   MAX_CRITERIA,
   MAX_DEPENDENCIES,
   MAX_EVIDENCE_ITEMS,
+  MAX_FINDING_REPORTS,
   MAX_GOAL_CHARS,
   MAX_LINE_CHARS,
   MAX_NOTE_CHARS,
@@ -19,8 +20,8 @@ import {
   MAX_WORK_CHARS,
 } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
+import { FINDING_KINDS, FINDING_STATES, SEVERITIES } from '../findings/finding.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
-import { SEVERITIES } from '../goal/severity.ts';
 import { normalisePattern } from '../machine/glob.ts';
 import { CAUSE_KINDS, LIMIT_KINDS } from '../task/cause.ts';
 import {
@@ -75,6 +76,23 @@ export const runGoal = z.strictObject({
   planner: agentChoice.exactOptional(),
 });
 
+const findingReport = z
+  .strictObject({
+    id: name.exactOptional(),
+    is: z.enum(FINDING_STATES),
+    of: name.exactOptional(),
+    duplicates: z.array(name).exactOptional(),
+    kind: z.enum(FINDING_KINDS).exactOptional(),
+    severity: z.enum(SEVERITIES).exactOptional(),
+    summary: statement.exactOptional(),
+    evidence: statement.exactOptional(),
+    isChangeRequest: z.literal(true).exactOptional(),
+    isFromRepair: z.literal(true).exactOptional(),
+  })
+  .refine(({ id, summary }) => (id === undefined) !== (summary === undefined), 'expected either an id or a summary');
+
+const findings = z.array(findingReport).transform((reports) => reports.slice(0, MAX_FINDING_REPORTS));
+
 const check = z.strictObject({
   commit: objectId,
   tree: objectId,
@@ -124,6 +142,7 @@ export const agentResult = z.strictObject({
   answer: paragraph.exactOptional(),
   testChanges: paragraph.exactOptional(),
   concerns: firstOf(statement).exactOptional(),
+  findings: findings.exactOptional(),
   check: check.exactOptional(),
   proposed: z.array(proposedTask).exactOptional(),
 });
@@ -186,6 +205,7 @@ export const review = z.strictObject({
   summary: paragraph,
   comments: firstOf(comment),
   concerns: firstOf(statement).exactOptional(),
+  findings: findings.exactOptional(),
   restatesConcerns: z.literal(true).exactOptional(),
   scope: z.literal('holds').exactOptional(),
   coverage: z.enum(REVIEW_COVERAGES).exactOptional(),

@@ -295,9 +295,16 @@ function withoutCause<T extends Report>({ cause: _cause, ...report }: T): T {
   return (answer === undefined ? report : { ...report, result }) as T;
 }
 
+/** The report without the fields of `FINDING_LEVEL`. */
+function withoutFindings<T extends Report>(report: T): T {
+  const { findings, ...result } = report.result ?? {};
+  return findings === undefined ? report : { ...report, result };
+}
+
 /** The result as all members at `level` understand it. */
 export function resultAt<T extends Report>(level: number, whole: T): T {
-  const reported = level >= CAUSE_LEVEL ? whole : withoutCause(whole);
+  if (level >= FINDING_LEVEL) return whole;
+  const reported = withoutFindings(level >= CAUSE_LEVEL ? whole : withoutCause(whole));
   if (level >= UNATTENDED_LEVEL) {
     const check = reported.result?.check;
     return check === undefined

@@ -1,4 +1,6 @@
 /** The record of a problem or a change of behavior that an agent has noticed. */
+import type { TaskId } from '#base/values/ids.ts';
+import { bareId } from '../task/task-id.ts';
 
 /** First level at which the log keeps what agents say about findings, and gives each finding its id. */
 export const FINDING_LEVEL = 11;
@@ -64,6 +66,8 @@ export interface Finding {
   readonly evidence?: string;
   /** Present if a reviewer or tester has required its repair, whatever its severity. */
   readonly isChangeRequest?: true;
+  /** Present if a repair that a goal check asked for has caused it, or has brought it back. */
+  readonly isFromRepair?: true;
   readonly raisedBy: Witness;
   readonly state: FindingState;
 }
@@ -71,7 +75,7 @@ export interface Finding {
 /** What one answer of an agent says about one finding. It changes only the fields that it has. */
 export interface FindingReport
   extends Pick<FindingState, 'is' | 'of'>,
-    Partial<Pick<Finding, 'evidence' | 'isChangeRequest' | 'kind' | 'summary'>> {
+    Partial<Pick<Finding, 'evidence' | 'isChangeRequest' | 'isFromRepair' | 'kind' | 'summary'>> {
   /** Absent for a new finding, which has a `summary` instead. */
   readonly id?: string;
   readonly severity?: Severity;
@@ -84,6 +88,24 @@ export interface LoggedReport extends FindingReport, Omit<Witness, 'task'> {
   readonly id: string;
   /** The log index, which orders the reports of different tasks. */
   readonly index: number;
+}
+
+/** The id of the finding that `task` raises as its `number`th. */
+export function formatFindingId(task: TaskId, number: number): string {
+  return `${bareId(task)}#${number}`;
+}
+
+/** The reports with ids for the new findings, if these are the first of `task`. Equal summaries share an id. */
+export function withFindingIds(
+  task: TaskId,
+  reports: readonly FindingReport[],
+): readonly (FindingReport & Pick<Finding, 'id'>)[] {
+  const ids = new Map<string | undefined, string>();
+  return reports.map((report) => {
+    const id = report.id ?? ids.get(report.summary) ?? formatFindingId(task, ids.size + 1);
+    if (report.id === undefined) ids.set(report.summary, id);
+    return { ...report, id };
+  });
 }
 
 /** Whether the work may still have the finding. */

@@ -1,6 +1,7 @@
 /** Divides a goal among the testers of a round. The first area owns whatever no other area has. */
+
+import type { Witness } from '../findings/finding.ts';
 import type { TaskRecord } from '../task/task.ts';
-import type { Concern } from './concerns.ts';
 import type { PlannedCriterion, RunGoal } from './goal.ts';
 import type { CheckRound } from './round.ts';
 
@@ -19,8 +20,8 @@ export function shareOf(tester: TaskRecord, round: CheckRound, goal: RunGoal): R
   return { ...goal, criteria: goal.criteria.filter(({ area }) => ownerOf(area, round).id === tester.id) };
 }
 
-/** The testers that receive a concern: those with a criterion that its task covers, or else the first. */
-export function recipientsOf({ task }: Concern, round: CheckRound, goal: RunGoal): readonly TaskRecord[] {
+/** The testers that receive the findings of a task: those with a criterion that it covers, or else the first. */
+export function recipientsOf({ task }: Pick<Witness, 'task'>, round: CheckRound, goal: RunGoal): readonly TaskRecord[] {
   const covered = goal.criteria.filter(({ coveredBy }) => coveredBy?.includes(task));
   return covered.length === 0 ? [round[0]] : [...new Set(covered.map(({ area }) => ownerOf(area, round)))];
 }

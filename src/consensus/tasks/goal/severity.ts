@@ -1,12 +1,8 @@
-/** How much the problems that a tester has found matter to the user. */
+/** The list `severities` of a check, which names findings by their text. */
+import { SEVERITIES, type Severity } from '../findings/finding.ts';
 
 /** First level at which a check has `severities`. */
 export const SEVERITY_LEVEL = 10;
-
-export const SEVERITIES = ['high', 'medium', 'low'] as const;
-
-/** `high`: lost data, a security fault, or a common use that fails. `medium`: another plausible use. `low`: a remote corner. */
-export type Severity = (typeof SEVERITIES)[number];
 
 /** The severity that a tester has given to one finding. */
 export interface FindingSeverity {
@@ -29,12 +25,4 @@ export function severityOf(
   return SEVERITIES.find((severity) =>
     severities.some((one) => one.severity === severity && names.includes(one.finding)),
   );
-}
-
-/** Sorts the most severe items first, and otherwise keeps their order. An item without a severity counts as `medium`. */
-export function bySeverity<Item extends { readonly severity?: Severity | undefined }>(
-  items: readonly Item[],
-): readonly Item[] {
-  const rank = ({ severity = 'medium' }: Item): number => SEVERITIES.indexOf(severity);
-  return items.toSorted((one, other) => rank(one) - rank(other));
 }

@@ -190,6 +190,7 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.granted !== after.granted) hash.value({ granted: after.granted });
   if (before?.reviewDropped !== after.reviewDropped) hash.value({ reviewDropped: after.reviewDropped });
   if (before?.unresolvedReview !== after.unresolvedReview) hash.value({ unresolvedReview: after.unresolvedReview });
+  if (before?.findingReports !== after.findingReports) hash.value({ findingReports: after.findingReports });
   if (before?.capacity !== after.capacity) hash.value({ capacity: after.capacity });
   for (const mark of ['abandoned', 'acceptedBy', 'declinedBy', 'failedOn', 'referral', 'replannedFor'] as const) {
     if (before?.[mark] !== after[mark]) hash.value({ [mark]: after[mark] });

@@ -3,7 +3,8 @@
 import { withoutMarkers } from '#base/values/markers.ts';
 import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
-import { concernsOf } from '../goal/concerns.ts';
+import { findingsOfTask } from '../findings/collect.ts';
+import { isOpenFinding } from '../findings/finding.ts';
 import { LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
 import { unresolvedTasks } from '../goal/unresolved-review.ts';
 import type { PlanContext, ResultMessage } from '../task/planned.ts';
@@ -35,8 +36,11 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
   const limit = Math.min(MAX_SUMMARY_CHARS, Math.floor(MAX_TOTAL_CHARS / completed.length));
   const dependencies = completed.map((record) => {
     const { id, last, spec: theirs } = record;
-    const current = concernsOf(toJson(record)).filter(({ isSuperseded }) => !isSuperseded);
-    const concerns = within(limit, current.map(textOf));
+    const open = findingsOfTask(toJson(record)).filter(isOpenFinding);
+    const concerns = within(
+      limit,
+      open.map(({ kind, summary: text }) => (kind === 'unclassified' ? text : `[${kind}] ${text}`)),
+    );
     const summary = last?.result?.summary || (isPrompt(theirs) ? last?.output : undefined) || '';
     return {
       id: bareId(id),

@@ -324,6 +324,7 @@ function charsOf(record: TaskRecord): number {
   const notes = record.notes.reduce((sum, note) => sum + note.text.length, 0);
   const { goal = '', prompt = '', run = '' } = record.spec;
   const reviews = record.reviews === undefined ? 0 : JSON.stringify(record.reviews).length;
+  const findings = record.findingReports === undefined ? 0 : JSON.stringify(record.findingReports).length;
   const commands = [...(record.last?.denied ?? []), ...(record.granted ?? [])].join('').length;
   const work = goal.length + prompt.length + run.length;
   const { cause, output, result } = record.last ?? {};
@@ -331,7 +332,7 @@ function charsOf(record: TaskRecord): number {
     (sum, text = '') => sum + text.length,
     0,
   );
-  return report + hooks + notes + reviews + commands + work;
+  return report + hooks + notes + reviews + findings + commands + work;
 }
 
 function insert(sets: Map<string, Set<string>>, key: string, member: string): void {

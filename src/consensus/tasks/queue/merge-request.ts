@@ -1,10 +1,12 @@
 /** The commands with which an attempt enters and leaves the merge queue, and the return of rejected work. */
+
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf } from '../commands/command.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
+import { withResultFindings } from '../findings/log.ts';
 import { accept, type Change, findHeld, putTask, refuse } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { renewed } from '../task/lease.ts';
@@ -45,7 +47,7 @@ export function enqueue(change: Change, command: CommandOf<'enqueue'>): TaskResu
   const { capacity: _freed, ...counted } =
     usage === undefined ? held.record : countUsage(change, held.record, { fence, usage });
   const record = {
-    ...withoutPendingReview(counted),
+    ...withResultFindings(change, withoutPendingReview(counted), { commit: requested.commit, result: command.result }),
     phase: renewed(phase, index),
     stage: 'working' as const,
     merge,

@@ -1,4 +1,5 @@
 /** What the log records about how the work of a task was checked. It belongs to log level 6, unless noted. */
+import type { FindingReport } from '../findings/finding.ts';
 import type { AgentChoice, GoalCheck, ProposedTask } from '../goal/goal.ts';
 
 export const REVIEW_CONDITIONS = ['always', 'findings'] as const;
@@ -22,6 +23,8 @@ export interface AgentResult {
   readonly testChanges?: string;
   /** Problems that the agent has noticed, and that do not block its task. From level 7, like `check` and `proposed`. */
   readonly concerns?: readonly string[];
+  /** What a tester or a second pass says about new and known findings. From level 11. */
+  readonly findings?: readonly FindingReport[];
   /** The report of a tester. */
   readonly check?: GoalCheck;
   /** The answer of a planner. */
@@ -147,6 +150,8 @@ export interface Review {
   readonly concerns?: readonly string[];
   /** The reviewer was given the concerns of the previous review, and was asked to repeat those that still apply. */
   readonly restatesConcerns?: true;
+  /** Its answers about earlier findings. From log level 11. */
+  readonly findings?: readonly FindingReport[];
   /** `holds`: the reviewer has judged only the holds and earlier objections. Absent for a full review. From log level 11. */
   readonly scope?: 'holds';
   /**

@@ -3,6 +3,7 @@ import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { AccountHold, AttemptResult, CommandOf } from '../commands/command.ts';
 import type { TaskResult } from '../commands/result.ts';
+import { withResultFindings } from '../findings/log.ts';
 import { accept, addNote, type Change, dropQueue, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { releaseUnder, renewReservation } from '../machine/reservation.ts';
@@ -298,11 +299,12 @@ export function endLease(
     ...present({ code, work: result?.work, result: result?.result, denied: result?.denied }),
     ...present({ ungrantable: result?.ungrantable, machine: lease.machine, cause: end.cause }),
   };
+  const reported = withResultFindings(change, record, { commit: result?.work?.commit, result: result?.result });
   const {
     stage: _ended,
     capacity: _unused,
     ...counted
-  } = usage === undefined ? record : countUsage(change, record, { fence, usage });
+  } = usage === undefined ? reported : countUsage(change, reported, { fence, usage });
   if (counted.merge?.status !== 'revising') return { ...counted, last };
   const { slot: _freed, ...merge } = counted.merge;
   return { ...counted, last, merge: { ...merge, status: 'returned' } };

@@ -1,10 +1,12 @@
 /** Records reviews, and keeps work that needs one out of the merge queue until it is approved. */
+
 import { MAX_EVIDENCE_ITEMS, MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import type { RequestedWork } from '../commands/queue-command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
+import { withResultFindings, withReviewFindings } from '../findings/log.ts';
 import { accept, type Change, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
 import { addToTotals, countUsage } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';
@@ -27,7 +29,13 @@ export function startReview(change: Change, command: CommandOf<'start-review'>):
   const { index } = change;
   const pendingReview = { index, commit, output: clip(output, MAX_OUTPUT_CHARS), commentsUpTo, ...present({ result }) };
   const phase = renewed(counted.phase, index);
-  putTask(change, { ...counted, pendingReview, phase, stage: 'review', reason: '' });
+  putTask(change, {
+    ...withResultFindings(change, counted, command),
+    pendingReview,
+    phase,
+    stage: 'review',
+    reason: '',
+  });
   return accept({ spent: spentBy(counted) });
 }
 
@@ -53,7 +61,7 @@ export function recordReview(change: Change, command: CommandOf<'record-review'>
   if (review === undefined) putTask(change, record);
   else {
     putTask(change, {
-      ...(review.verdict === 'approve' ? record : withoutPendingReview(record)),
+      ...withReviewFindings(change, review.verdict === 'approve' ? record : withoutPendingReview(record), review),
       reviews: [...reviews, { ...review, index: pendingReview.index }].slice(-MAX_EVIDENCE_ITEMS),
       stage: 'working',
     });

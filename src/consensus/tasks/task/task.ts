@@ -2,6 +2,7 @@ import { MAX_EARLIER_ATTEMPTS } from '#base/limits/tasks.ts';
 import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
+import type { LoggedReport } from '../findings/finding.ts';
 import type { GoalMarks, TaskRole } from '../goal/goal.ts';
 import {
   type CapacityRecord,
@@ -122,6 +123,8 @@ export interface TaskRecord extends GoalMarks {
   /** Oldest first; the latest `MAX_EVIDENCE_ITEMS`, as are `reviews`. */
   readonly approvals?: readonly Approval[];
   readonly reviews?: readonly Review[];
+  /** What its agents have said about findings, oldest first; at most `MAX_FINDING_REPORTS`. */
+  readonly findingReports?: readonly LoggedReport[];
   /** The last request for changes to its work, with the log index at which it went to the planner. */
   readonly unresolvedReview?: UnresolvedReview & { readonly index: number };
   /** It required a review until `revise` removed its reviewer. */
@@ -246,6 +249,8 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly archived?: ArchivedFiles;
   /** What the agent of the latest attempt reported. Absent if it reported no result. */
   readonly result?: AgentResult;
+  /** What the agents of all its attempts have said about findings, oldest first. From log level 11. */
+  readonly findingReports?: readonly LoggedReport[];
   /** The commands that the agent of the latest attempt was not permitted to run. Absent if there are none. */
   readonly deniedCommands?: readonly string[];
   /** The commands in `deniedCommands` that cannot be granted, with the cause. Absent if there are none. */

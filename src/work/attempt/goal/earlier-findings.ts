@@ -1,6 +1,8 @@
 /** The findings of an earlier check that were only reported. A later tester does not search again, so its check inherits them. */
+
+import type { Severity } from '#consensus/tasks/findings/finding.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
-import { findingName, type Severity, severityOf } from '#consensus/tasks/goal/severity.ts';
+import { findingName, severityOf } from '#consensus/tasks/goal/severity.ts';
 
 export interface EarlierFinding {
   readonly status: 'outside-goal';

@@ -4,7 +4,8 @@ import * as z from 'zod';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { isTruncated } from '#base/shell/output.ts';
 import { asData, counted, firstItems, keptItems, shortened } from '#base/values/text.ts';
-import type { Concern } from '#consensus/tasks/goal/concerns.ts';
+import { bySeverity, SEVERITIES } from '#consensus/tasks/findings/finding.ts';
+import type { Concern } from '#consensus/tasks/findings/released.ts';
 import {
   CRITERION_STATUSES,
   type Criterion,
@@ -12,7 +13,7 @@ import {
   type Defect,
   type GoalCheck,
 } from '#consensus/tasks/goal/goal.ts';
-import { bySeverity, findingName, SEVERITIES } from '#consensus/tasks/goal/severity.ts';
+import { findingName } from '#consensus/tasks/goal/severity.ts';
 import { SPECIFICATION_LEVEL } from '#consensus/tasks/goal/specification.ts';
 import { defectText } from '#prompts/passages.ts';
 import type { ExecutionResult } from '../../executors/port.ts';

@@ -1,7 +1,7 @@
 /** Divides the criteria and concerns of a goal check among its testers. */
 
+import { concernsOfRun } from '#consensus/tasks/findings/released.ts';
 import { ownerOf, recipientsOf, shareOf } from '#consensus/tasks/goal/areas.ts';
-import { concernsOfRun } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
 import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';

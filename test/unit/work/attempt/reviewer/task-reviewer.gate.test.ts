@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';

@@ -1,8 +1,9 @@
-/** Problems that coders and reviewers have noticed, and that did not block their task. */
-import type { TaskJson } from '../task/task.ts';
-import { bareId } from '../task/task-id.ts';
-import { type GoalCheck, LANDING_SOURCE } from './goal.ts';
+/** Writes `concerns`, the field in which the JSON of a run had findings up to release 0.7.0. */
+import { type GoalCheck, LANDING_SOURCE } from '../goal/goal.ts';
+import { findingsOfTask, type ReportingTask } from './collect.ts';
+import { type Finding, isOpenFinding } from './finding.ts';
 
+/** A problem that a coder or reviewer has noticed, and that did not block its task. */
 export interface Concern {
   /** Such as `parser#2`. Stable once its task is completed. */
   readonly id: string;
@@ -10,34 +11,26 @@ export interface Concern {
   readonly task: string;
   readonly by: 'coder' | 'reviewer';
   readonly text: string;
-  /** Present if the reviewer of revised work was given it, and has not repeated it. */
+  /** Present if a later agent of its task has closed it, or has not repeated it. */
   readonly isSuperseded?: true;
 }
 
-export type ReportingTask = Pick<
-  TaskJson,
-  'abandoned' | 'evidence' | 'id' | 'merged' | 'result' | 'revertedBy' | 'source' | 'submittedIndex'
->;
+/** Whether the released fields list the finding as a concern. */
+export function isConcern({ isChangeRequest, raisedBy: { role } }: Finding): boolean {
+  return role !== 'tester' && !(role === 'reviewer' && isChangeRequest);
+}
 
-/**
- * The concerns of the task's latest result, followed by those of its reviews. Each text appears once. Superseded ones keep
- * their place, because checks refer to concerns by number.
- */
-export function concernsOf({ evidence, id, result }: ReportingTask): readonly Concern[] {
-  const own = result?.concerns ?? [];
-  const reviews = evidence?.reviews ?? [];
-  const textsOf = (some: typeof reviews) => new Set([...own, ...some.flatMap(({ concerns = [] }) => concerns)]);
-  // A reviewer who has not seen a concern, such as one of an earlier release, says nothing about it by leaving it out.
-  const isReplaced = (at: number) => reviews[at + 1]?.restatesConcerns && reviews[at + 1]?.diff !== reviews[at]?.diff;
-  const current = textsOf(reviews.filter((_, at) => !isReplaced(at)));
-  const task = bareId(id);
-  return [...textsOf(reviews)].map((text, at) => ({
-    id: `${task}#${at + 1}`,
-    task,
-    by: own.includes(text) ? 'coder' : 'reviewer',
-    text,
-    ...(!current.has(text) && { isSuperseded: true }),
-  }));
+/** The concerns that a task has raised. */
+export function concernsOf(task: ReportingTask): readonly Concern[] {
+  return findingsOfTask(task)
+    .filter(isConcern)
+    .map((finding) => ({
+      id: finding.id,
+      task: finding.raisedBy.task,
+      by: finding.raisedBy.role === 'reviewer' ? 'reviewer' : 'coder',
+      text: finding.summary,
+      ...(!isOpenFinding(finding) && { isSuperseded: true }),
+    }));
 }
 
 /** The concerns of the tasks whose work is still part of the run: neither abandoned nor reverted. */

@@ -1,0 +1,77 @@
+/** Derives the findings of a run or a task from the reports in the log. Prompts and views read nothing else. */
+import { present } from '#base/values/present.ts';
+import type { TaskJson } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
+import { type Finding, isOpenFinding, type LoggedReport } from './finding.ts';
+import { FindingSet } from './finding-set.ts';
+import { readOldReports } from './old-logs.ts';
+
+/** The fields of a task that findings are derived from. */
+export type ReportingTask = Pick<
+  TaskJson,
+  | 'abandoned'
+  | 'area'
+  | 'commit'
+  | 'evidence'
+  | 'findingReports'
+  | 'id'
+  | 'merged'
+  | 'result'
+  | 'revertedBy'
+  | 'source'
+  | 'state'
+  | 'submittedIndex'
+>;
+
+/** The findings of a run, in the order in which they were raised, except those about work that has left its result. */
+export function collectFindings(tasks: readonly ReportingTask[]): readonly Finding[] {
+  const byId = new Map(tasks.map((task) => [bareId(task.id), task]));
+  const findings = replay(tasks.map((task) => (task.abandoned ? withoutRepair(task) : task)));
+  const originals = new Set(findings.map(({ state }) => state.of));
+  return findings.filter(({ id, kind, state }) => {
+    const task = byId.get(state.task);
+    if (state.role === 'tester' || originals.has(id) || kind === 'older-fault') return true;
+    return task?.revertedBy === undefined && (task?.state !== 'cancelled' || kind === 'unclassified');
+  });
+}
+
+/** The findings that one task has raised, without what other tasks have said about them. */
+export function findingsOfTask(task: ReportingTask): readonly Finding[] {
+  return replay([task]);
+}
+
+/** What remains of a task of an abandoned repair: the new findings of a tester that may be in the earlier result too. */
+function withoutRepair(task: ReportingTask): ReportingTask {
+  const findingReports = (task.findingReports ?? [])
+    .filter(({ role, summary }) => role === 'tester' && summary !== undefined)
+    .filter(({ isFromRepair, kind }) => !isFromRepair && kind !== 'behavior-change')
+    .map(({ duplicates: _duplicates, ...report }): LoggedReport => ({ ...report, is: 'suspected' }));
+  return { ...task, findingReports };
+}
+
+function replay(tasks: readonly ReportingTask[]): readonly Finding[] {
+  const findings = new FindingSet();
+  const areas = new Map(tasks.map(({ area, id }) => [bareId(id), area]));
+  const steps = tasks.flatMap((task): { index: number; task: ReportingTask; report?: LoggedReport }[] => [
+    ...(task.findingReports === undefined && task.result?.check ? [{ index: task.submittedIndex, task }] : []),
+    ...(task.findingReports ?? readOldReports(task)).map((report) => ({ index: report.index, task, report })),
+  ]);
+  for (const { report, task } of steps.sort((one, other) => one.index - other.index)) {
+    const commit = report?.commit ?? task.result?.check?.commit;
+    const witness = { task: bareId(task.id), role: report?.role ?? 'tester', ...present({ commit }) };
+    for (const one of report ? [report] : omissions(task, findings, areas)) findings.apply(one, witness);
+  }
+  return findings.all;
+}
+
+/** A check of an old log lists all that is still open in its area. These reports precede its own, and close the rest. */
+function omissions(
+  { area }: ReportingTask,
+  findings: FindingSet,
+  areas: ReadonlyMap<string, string | undefined>,
+): readonly Pick<LoggedReport, 'id' | 'is'>[] {
+  return findings.all
+    .filter((finding) => isOpenFinding(finding) && finding.state.role === 'tester')
+    .filter(({ state }) => area === undefined || (areas.get(state.task) ?? area) === area)
+    .map(({ id }) => ({ id, is: 'not-reported-again' }));
+}

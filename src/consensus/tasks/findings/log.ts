@@ -1,0 +1,70 @@
+/** Adds what agents say about findings to the records of their tasks, where it outlasts retries. */
+import { MAX_FINDING_REPORTS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import type { Change } from '../machine/change.ts';
+import type { AgentResult, Review } from '../task/evidence.ts';
+import type { TaskRecord } from '../task/task.ts';
+import { FINDING_LEVEL, type FindingReport, formatFindingId, type LoggedReport, type Witness } from './finding.ts';
+import { readOldReports } from './old-logs.ts';
+import { reportOfComment, reportOfConcern, reportsOfResult } from './reports.ts';
+
+/** One answer of an agent, and the commit that it is about. */
+interface Statement extends Pick<Witness, 'role'> {
+  readonly commit: string | undefined;
+  readonly reports: readonly FindingReport[];
+}
+
+/**
+ * The record with further reports. A new finding gets the task's next id, or that of an earlier one with the same summary.
+ * Below `FINDING_LEVEL`, the record is unchanged.
+ */
+export function withFindings({ index, state }: Change, record: TaskRecord, statement: Statement): TaskRecord {
+  const { commit, reports, role } = statement;
+  // Even an empty list tells a tester's report from one in an old log.
+  if (state.level < FINDING_LEVEL || (reports.length === 0 && role !== 'tester')) return record;
+  const logged = [...loggedReports(record)];
+  const ids = new Map(logged.flatMap(({ id, summary }) => (summary === undefined ? [] : [[summary, id] as const])));
+  for (const report of reports) {
+    const { summary = '' } = report;
+    const known = report.id ?? ids.get(summary);
+    const id = known ?? formatFindingId(record.id, ids.size + 1);
+    if (known === undefined) ids.set(summary, id);
+    const entry = { ...report, id, role, ...present({ commit }), index };
+    if (known === undefined || !isRepeated(entry, logged)) logged.push(entry);
+  }
+  return { ...record, findingReports: logged.slice(0, MAX_FINDING_REPORTS) };
+}
+
+/** The reports so far. A task that began below `FINDING_LEVEL` keeps the findings and ids that it had. */
+function loggedReports(record: TaskRecord): readonly LoggedReport[] {
+  const { findingReports, last, reviews = [] } = record;
+  const commit = last?.work?.commit ?? null;
+  return findingReports ?? readOldReports({ ...record, commit, evidence: { reviews }, result: last?.result });
+}
+
+/** Whether a report on a known finding says nothing new. A coder's result repeats its concerns, also answered ones. */
+function isRepeated(report: LoggedReport, logged: readonly LoggedReport[]): boolean {
+  const previous = logged.findLast(({ id }) => id === report.id);
+  const fields = ['commit', 'evidence', 'is', 'isFromRepair', 'kind', 'of', 'role', 'severity'] as const;
+  return (
+    report.role === 'coder' || (!report.duplicates && fields.every((field) => report[field] === previous?.[field]))
+  );
+}
+
+/** The record with the findings in its agent's result. A coder can raise findings, but close none. */
+export function withResultFindings(
+  change: Change,
+  record: TaskRecord,
+  { commit, result }: { readonly commit: string | undefined; readonly result?: AgentResult | undefined },
+): TaskRecord {
+  const { check, concerns = [], findings } = result ?? {};
+  return record.spec.role?.name === 'tester' && findings !== undefined
+    ? withFindings(change, record, { role: 'tester', commit: check?.commit, reports: findings })
+    : withFindings(change, record, { role: 'coder', commit, reports: concerns.map(reportOfConcern) });
+}
+
+/** The record with the answers, concerns and comments of a review that it does not have yet. */
+export function withReviewFindings(change: Change, record: TaskRecord, review: Omit<Review, 'index'>): TaskRecord {
+  const reports = [...reportsOfResult(review), ...review.comments.map(reportOfComment)];
+  return withFindings(change, record, { role: 'reviewer', commit: review.commit, reports });
+}

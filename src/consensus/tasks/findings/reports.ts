@@ -1,0 +1,26 @@
+/** Reads the concerns and comments of coders and reviewers as reports of findings. */
+import { present } from '#base/values/present.ts';
+import type { AgentResult, ReviewComment } from '../task/evidence.ts';
+import { FINDING_KINDS, type FindingReport, SEVERITIES } from './finding.ts';
+
+/** The optional start of a concern, such as `[regression, high] `. */
+const LABEL = /^\[([a-z -]{1,20})(?:, ?([a-z]{1,10}))?\]:? *(?=\S)/i;
+
+/** A concern as a new finding. A label with an unknown kind remains part of the summary. */
+export function reportOfConcern(text: string): FindingReport {
+  const [label = '', kindName = '', severityName = ''] = LABEL.exec(text) ?? [];
+  const kind = FINDING_KINDS.find((one) => one === kindName.toLowerCase().replace(' ', '-'));
+  if (kind === undefined) return { is: 'suspected', summary: text };
+  const severity = SEVERITIES.find((one) => one === severityName.toLowerCase());
+  return { is: 'suspected', summary: text.slice(label.length), kind, ...present({ severity }) };
+}
+
+/** A required change as a new finding. Its summary lacks the line, which the next revision may move. */
+export function reportOfComment({ file, text }: ReviewComment): FindingReport {
+  return { is: 'suspected', summary: `${file}: ${text}`, kind: 'defect', isChangeRequest: true };
+}
+
+/** All that a result says about findings. */
+export function reportsOfResult(result: Pick<AgentResult, 'concerns' | 'findings'> = {}): readonly FindingReport[] {
+  return [...(result.findings ?? []), ...(result.concerns ?? []).map(reportOfConcern)];
+}

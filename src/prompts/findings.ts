@@ -1,0 +1,46 @@
+/** How findings are explained and listed to a model. */
+import { shortened } from '#base/values/text.ts';
+import type { Finding } from '#consensus/tasks/findings/finding.ts';
+import { asBlock } from './blocks.ts';
+
+/** The longest list of findings in a message: about 16,000 tokens. */
+const MAX_LIST_CHARS = 64 * 1024;
+
+/** The least that is shown of a finding in a long list. */
+const MIN_ITEM_CHARS = 120;
+
+/** Defines the kinds and severities. */
+export const FINDING_TERMS =
+  'The kind is "regression" (it worked before this work), "defect" (the requested work is wrong), "older-fault" (it failed before too, and no one asked to fix it) or "behavior-change" (an intended change that can affect existing users). The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner).';
+
+/** Tells a coder or reviewer how to classify a concern. */
+export const CONCERN_LABEL = `Begin each concern with its kind and severity, as in "[older-fault, low] ". ${FINDING_TERMS}`;
+
+/** Explains the field `findings` to an agent that can run the code. */
+export const FINDINGS_FIELD = `- "findings": what you have found that is not listed above, one entry for each cause. Each has a "summary" of at most 100 characters that the user understands by itself, as "evidence" the shortest command that shows it in any checkout, with what you saw and expected, a "kind" and a "severity". ${FINDING_TERMS}`;
+
+/** Explains the field `answers` to an agent that can run the code. */
+export const ANSWERS_FIELD =
+  '- "answers": what you have established about listed findings; always give this list, even if it is empty. Each has the "id" and a "state": "reproduced" (it occurs now; add "evidence", "kind" and "severity" where those listed are missing or wrong), "repaired" (it occurred, and no longer does), "absent" (the suspicion was wrong) or "duplicate" (with "of", the id of a finding with the same cause). A finding without an answer stays as it is.';
+
+/** Quotes findings, each as `- ID: SUMMARY` with its details below. A long list has shorter items, so that none is left out. */
+export function findingsBlock(label: string, findings: readonly Finding[]): string {
+  const items = findings.map(findingText);
+  const share = Math.max(MIN_ITEM_CHARS, Math.floor(MAX_LIST_CHARS / items.length));
+  const isLong = items.join('').length > MAX_LIST_CHARS;
+  return asBlock(label, items.map((item) => (isLong ? shortened(item, share) : item)).join('\n'));
+}
+
+function findingText({ evidence, id, isFromRepair, kind, severity, state, summary }: Finding): string {
+  const facts = [
+    kind !== 'unclassified' && kind,
+    severity !== 'unrated' && severity,
+    isFromRepair && 'caused by a repair',
+    state.is !== 'suspected' && state.is.replaceAll('-', ' '),
+  ].filter(Boolean);
+  const lines = [
+    `- ${id}: ${summary}${facts.length === 0 ? '' : ` (${facts.join(', ')})`}`,
+    evidence && `Evidence: ${evidence}`,
+  ];
+  return lines.filter(Boolean).join('\n').replaceAll('\n', '\n  ');
+}
