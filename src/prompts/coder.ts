@@ -7,7 +7,9 @@ import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { Note } from '#consensus/tasks/task/note.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
+import { CONCERN_LABEL } from './findings.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, type SandboxFacts, sandboxLimits } from './passages.ts';
+import { type PassBrief, passParagraphs, passResultRules } from './second-pass.ts';
 
 /** The facts about a task and its attempt that both a prompt and an executor need. */
 export interface TaskFacts extends PlanContext {
@@ -31,6 +33,8 @@ export interface TaskFacts extends PlanContext {
   readonly isRepeated?: true;
   /** Shell commands that the user has allowed, exactly as written. Deny rules take precedence. */
   readonly granted?: readonly string[];
+  /** Present in the conversation of a second pass. */
+  readonly secondPass?: PassBrief;
   readonly instanceId: string;
   readonly fence: number;
   /** The number of this attempt, counted from 1. */
@@ -86,7 +90,7 @@ export function coderRules(brief: CoderBrief, reader: Reader): readonly string[]
       : []),
     ...(worktree === undefined ? [RESERVATION_RULES[reader.reservations]] : worktreeRules(brief)),
     ...(sandbox === undefined ? [] : sandboxRules(sandbox)),
-    ...(answerSchema === undefined ? resultRules(reader, worktree) : []),
+    ...(answerSchema === undefined ? resultRules(reader, brief) : []),
   ];
 }
 
@@ -99,7 +103,7 @@ const RESERVATION_RULES = {
 
 function worktreeRules({ hasShell, worktree }: CoderBrief): readonly string[] {
   return [
-    'You are working in a git worktree dedicated to this task. Do not change anything outside it; the user works in the main checkout.',
+    'You are working in a git worktree dedicated to this task. Apart from temporary files, do not change anything outside it; the user works in the main checkout.',
     'Your changes are committed and merged automatically, so you do not need to commit.',
     ...(worktree?.verify === undefined ? [] : [verifyRule(worktree.verify, worktree.verifyMs)]),
     ...(hasShell ? SHELL_RULES : []),
@@ -136,23 +140,34 @@ function sandboxRules(sandbox: SandboxFacts): readonly string[] {
 }
 
 /** Tells a coder what to report, in the one format that its client uses. Feedback refers to these rules. */
-function resultRules({ isStructured, needsMarker }: Reader, worktree: CoderBrief['worktree']): readonly string[] {
+function resultRules({ isStructured, needsMarker }: Reader, { secondPass, worktree }: CoderBrief): readonly string[] {
   const how = FORMATS[isStructured ? 'fields' : 'markers'];
   // Without a worktree, `DONE` is only needed on request, because the final message is often an answer for the user.
   const when = worktree === undefined && !isStructured && !needsMarker ? 'Only if a follow-up asks you to' : 'To';
+  const kept = secondPass ? '' : ' After a question or a block, your changes to files are kept.';
+  const concerns = secondPass
+    ? 'problems that you suspect but have not shown'
+    : 'problems that remain but do not block your task, such as a bug elsewhere or features that do not work together, and intended changes that can affect existing users,';
   const rules = [
     `${how.result} state what you did and the outcome. ${when} report the task as done, ${how.done}.`,
     `Make ordinary decisions yourself and state them. If only the user can make a decision that you need, ask a question: ${how.question}. The task waits, and the answer continues this conversation.`,
-    `If you cannot complete the task, report that you are blocked: ${how.blocked}. Do the same if the task rests on a wrong premise, such as code or behavior that is not as it claims; do not work around that or document it. Never report unfinished work as done. After a question or a block, your changes to files are kept.`,
-    'If you need a command that is not allowed, try it once, by itself, so that the user sees it and can grant it, and report that you are blocked. Do not ask for permission: an answer such as "yes" allows nothing.',
-    `Report problems that remain but do not block your task, such as a bug elsewhere or features that do not work together, as concerns: ${how.concern}. Later tasks and the user receive them. Do not repeat one after a follow-up.`,
+    `If you cannot complete the task, report that you are blocked: ${how.blocked}. Do the same if the task rests on a wrong premise, such as code or behavior that is not as it claims; do not work around that or document it. Never report unfinished work as done.${kept}`,
+    `If you need a command that is not allowed, try it once, by itself, ${secondPass ? '' : 'so that the user sees it and can grant it, '}and report that you are blocked. Do not ask for permission: an answer such as "yes" allows nothing.`,
+    `Report ${concerns} as concerns: ${how.concern}. Later tasks and the user receive them. Do not repeat one after a follow-up. ${CONCERN_LABEL}`,
   ];
   if (worktree === undefined) return rules;
+  const aboutChanges = [
+    `If you changed or removed existing tests or snapshots, report why the tests changed ${how.tests}.`,
+    `Only after you are told of a merge conflict: to report which version of a path you keep, ${how.keep}.`,
+  ];
+  if (secondPass) {
+    const message = `The author's commit message stays, so give none. Only if a user or a git hook asks for another, ${how.commit}.`;
+    return [...rules, ...passResultRules(present({ isStructured })), ...aboutChanges, message];
+  }
   return [
     ...rules,
     `To report that the task requires no changes, ${how.noChange}. This is verified like a change; it is not a way to give up.`,
-    `If you changed or removed existing tests or snapshots, report why the tests changed ${how.tests}.`,
-    `Only after you are told of a merge conflict: to report which version of a path you keep, ${how.keep}.`,
+    ...aboutChanges,
     `If you changed files, report a commit message: ${how.commit}, optionally followed by a blank line and a body. It describes the whole task, in the style of the repository's log. raft-manager adds no attribution, so if your instructions require such a line in commits, end the message with it. After a follow-up, give none unless it must change.`,
   ];
 }
@@ -188,8 +203,8 @@ export function taskMessage(brief: CoderBrief, reader: Reader): string {
   return [
     ...backgroundLines(brief, reader),
     identity(brief, reader),
-    'Complete the following task.',
-    taskText(brief, reader),
+    brief.secondPass ? 'The author was given the following task.' : 'Complete the following task.',
+    ...workLines(brief, reader),
     ...updateLines(brief, reader),
   ].join('\n\n');
 }
@@ -253,6 +268,11 @@ function placeLines({ branch, cwd, worktree }: CoderBrief): readonly string[] {
   ];
 }
 
+/** The task, and for a second pass what its author has done. */
+function workLines(brief: CoderBrief, reader: Reader): readonly string[] {
+  return [taskText(brief, reader), ...(brief.secondPass ? passParagraphs(brief.secondPass) : [])];
+}
+
 /**
  * Formats the task for a prompt. The task is untrusted, so it is quoted as one line of JSON. For a model, a prompt that
  * would need escapes there is a block instead.
@@ -310,7 +330,7 @@ export function resumeMessage(brief: CoderBrief, reader: Reader): string {
     resumeCause(brief),
     ...(isSameAttempt ? [] : [`${identity(brief, reader)}${reservations}`]),
     ...(mayLackTask
-      ? [...backgroundLines(brief, reader), taskText(brief, reader)]
+      ? [...backgroundLines(brief, reader), ...workLines(brief, reader)]
       : baseMessageLines(brief.newBaseMessages)),
     ...updateLines({ ...brief, notes }, reader),
   ].join('\n\n');

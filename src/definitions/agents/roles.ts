@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { present } from '#base/values/present.ts';
 import { EXPERTISE_NOTICE } from '#prompts/passages.ts';
+import { SECOND_PASS_METHOD } from '#prompts/second-pass.ts';
 import type { AgentDefinition } from './definition.ts';
 import { loadAgentFile } from './load.ts';
 import { PACKAGE_AGENTS, RELEASED_AGENTS } from './places.ts';
@@ -41,6 +42,13 @@ export async function withMethod(
   // An unedited copy of the packaged file of any release has no instructions of the user.
   const addsNothing = own === '' || RELEASED_AGENTS[`${role}.md`]?.includes(agent.source.sha256);
   return { ...agent, body: addsNothing ? method : `${method}\n\n${EXPERTISE_NOTICE}\n\n${own}` };
+}
+
+/** The coder with the method of a second pass in place of the packaged one. Its own instructions and permissions stay. */
+export async function withSecondPassMethod(coder: AgentDefinition): Promise<AgentDefinition> {
+  const replaced = (await loadAgentFile(packagedFile('coder'))).body.trim();
+  const { body } = await withMethod(coder, 'coder');
+  return { ...coder, body: body.trim().replace(replaced, () => SECOND_PASS_METHOD) };
 }
 
 /** Whether an agent file sets neither `tools` nor `sandbox`. Outside a role, that means all tools and no sandbox. */

@@ -98,6 +98,7 @@ const RESULTS: Conversions<ResultValues, ResultValues<BareId>> = {
   note: renameTaskId,
   'save-turn': renameTaskId,
   progress: renameTaskId,
+  'record-pass': renameTaskId,
   'report-phase': renameTaskId,
   'report-capacity': renameTaskId,
   enqueue: renameTaskId,

@@ -64,6 +64,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'session-open': 'work',
   'report-phase': 'work',
   'report-capacity': 'work',
+  'record-pass': 'work',
   'start-review': 'work',
   'record-review': 'work',
   'record-delivery': 'work',

@@ -7,6 +7,7 @@ import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { readFacts } from './delivery/facts.ts';
 import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
 import { RevertRounds } from './delivery/revert-rounds.ts';
+import { CLAIMANT_OBSTACLE, recoverPass } from './delivery/second-pass.ts';
 import { endSetupDaemons, noteSharedState, WorktreeSteps } from './delivery/worktree-steps.ts';
 import { recordConcerns } from './endings/worktree-ending.ts';
 import { runToEnd } from './loop.ts';
@@ -23,6 +24,8 @@ interface Agent {
   readonly last: Pick<ExecutionResult, 'denied' | 'output' | 'result'> | undefined;
   /** The commit that the previous attempt submitted, unless a user has commented since. */
   readonly submitted?: string | undefined;
+  /** Why the executor of a worker cannot do a second pass, as a clause. */
+  readonly passObstacle?: string | undefined;
   /** Lets the agent work. `message` is feedback on its work so far. */
   run(message: string | undefined): Promise<ExecutionResult>;
 }
@@ -36,9 +39,11 @@ export function driveAttempt(attempt: ActiveAttempt, agent: Agent): Promise<Atte
     const round = message === undefined && revert !== undefined ? await revert.start() : { message };
     return 'result' in round ? round.result : runGuarded(attempt, () => agent.run(round.message));
   };
+  const passObstacle = attempt.host.claimant === undefined ? agent.passObstacle : CLAIMANT_OBSTACLE;
   return restoreConcerns(attempt, agent)
-    .then(() => readFacts(attempt, { kind: 'run', last: agent.last }, agent.submitted))
-    .then((facts) => runToEnd(facts, steps, runRound))
+    .then(() => recoverPass(attempt, passObstacle))
+    .then((recovered) => readFacts(recovered, { kind: 'run', last: agent.last }, agent.submitted))
+    .then((facts) => runToEnd({ ...facts, passObstacle }, steps, runRound))
     .finally(() => attempt.capacity.endChecks())
     .finally(() => endSetupDaemons(attempt));
 }

@@ -3,6 +3,7 @@
 import type { ExecutionResult } from '../executors/port.ts';
 import { next } from './machine/next.ts';
 import { resume } from './machine/resume.ts';
+import { failsSecondPass } from './machine/second-pass.ts';
 import type { AttemptFacts, AttemptStep, Transition } from './machine/state.ts';
 import { type AttemptOutcome, outcomeOfRound } from './outcome.ts';
 import type { AttemptEffect, AttemptSteps, EffectResult } from './steps.ts';
@@ -26,7 +27,7 @@ export async function runToEnd(
   let { state, step } = await advance(steps, resume(facts));
   while (step.kind === 'runAgent') {
     const value = await runAgent(step.message);
-    if (value.outcome !== 'completed') return outcomeOfRound(value);
+    if (value.outcome !== 'completed' && !failsSecondPass(state, value)) return outcomeOfRound(value);
     if (step.cause?.kind === 'retry') await step.cause.onTold?.();
     ({ state, step } = await advance(steps, next(state, { ...step, value })));
   }

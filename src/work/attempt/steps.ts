@@ -6,6 +6,7 @@
 import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { AgentResult, Checks, Hold, Review } from '#consensus/tasks/task/evidence.ts';
+import type { SecondPass } from '#consensus/tasks/task/second-pass-record.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import type { Conflict } from '#prompts/feedback.ts';
 import type { ExecutionResult, HeldPaths } from '../executors/port.ts';
@@ -20,6 +21,11 @@ export interface RoundReport extends Partial<ExecutionResult> {
   readonly output: string;
   /** The summary of this round alone, if that of `result` covers earlier rounds too. */
   readonly ownSummary?: string;
+}
+
+/** Marks a step on the author's work that a second pass follows. The attempt then keeps its agent, and asks no user. */
+export interface BeforePass {
+  readonly isBeforePass?: boolean;
 }
 
 /** The change of a task: the difference between `start` and `commit`. */
@@ -88,26 +94,44 @@ export interface AttemptSteps {
     readonly round: RoundReport;
   }): Promise<{ result: AgentResult | undefined; isDeclared: boolean }>;
   /** Commits the files of the worktree. `lockFailure`: a lock file could not be regenerated first. */
-  commit(order: { readonly round: RoundReport }): Promise<CommitOutcome | { readonly lockFailure: LockFailure }>;
+  commit(
+    order: BeforePass & { readonly round: RoundReport },
+  ): Promise<CommitOutcome | { readonly lockFailure: LockFailure }>;
   /** Returns the paths that the agent has created and git ignores, and names them in a note. */
   listIgnored(): Promise<readonly string[]>;
   /** Returns the request that verifies a task without changes; undefined if the user has asked for that outcome. */
   noChangeRequest(): Promise<RequestedWork | undefined>;
 
   /** Looks for content that must not land, and squashes history that had some. `warning`: the agent must be told. */
-  screen(order: {
-    readonly tip: string;
-    readonly round: RoundReport;
-  }): Promise<
+  screen(
+    order: BeforePass & {
+      readonly tip: string;
+      readonly round: RoundReport;
+    },
+  ): Promise<
     Omit<CommittedChange, 'work'> & { readonly warning?: Pick<RetryVerdict, 'message' | 'onTold' | 'reason'> }
   >;
   /** Describes the change, and pushes it if there is a `remote`. */
-  publish(order: Omit<CommittedChange, 'work'> & { readonly remote: string | undefined }): Promise<CommittedChange>;
+  publish(
+    order: BeforePass & Omit<CommittedChange, 'work'> & { readonly remote: string | undefined },
+  ): Promise<CommittedChange>;
+  /** Logs that the second pass on `change` is due, done or impossible. */
+  recordPass(order: { change: CommittedChange; pass: SecondPass; round: RoundReport }): Promise<void>;
+  /**
+   * Archives the edits of a failed second pass, restores the author's commit, and logs that. Returns the author's work, and
+   * the `comments` of users that only the pass has received.
+   */
+  abandonPass(order: {
+    readonly reason: string;
+    readonly round: RoundReport;
+  }): Promise<{ readonly commit: string; readonly round: RoundReport; readonly comments?: string | undefined }>;
   /** Returns the fingerprint of the change; undefined while a comment waits for the agent. */
   fingerprint(order: { readonly change: CommittedChange }): Promise<WorkFingerprint | undefined>;
   /** Runs the checks. `mayDefer`: the merge queue may run the earlier tests. `review`: the outcome, if it is known. */
   inspect(order: { change: CommittedChange; mayDefer: boolean; review?: ReviewOutcome }): Promise<GateFindings>;
-  review(order: { change: CommittedChange; findings: GateFindings; round: RoundReport }): Promise<ReviewOutcome>;
+  review(
+    order: { change: CommittedChange; findings: GateFindings; round: RoundReport } & Pick<ReviewOrder, 'scope'>,
+  ): Promise<ReviewOutcome>;
   /** Forgets lost tests before `verdict` parks the task: a retry counts them again, as the cause may be gone. */
   forgetLostTests(order: { readonly verdict: RoundVerdict }): Promise<void>;
 

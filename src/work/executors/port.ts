@@ -1,5 +1,6 @@
 import type { Millis } from '#base/values/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { FindingReport } from '#consensus/tasks/findings/finding.ts';
 import type { FailureCause } from '#consensus/tasks/task/cause.ts';
 import type { Ungrantable } from '#consensus/tasks/task/denial.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
@@ -174,6 +175,12 @@ export interface Execution extends TaskFacts {
   onWait?(wait: Wait): void;
 }
 
+/** What a second pass reports besides its result. */
+export interface PassSearch {
+  readonly findings: readonly FindingReport[];
+  readonly notSearched?: string;
+}
+
 export interface ExecutionResult {
   readonly outcome: 'completed' | 'failed' | 'timed-out' | 'cancelled';
   readonly exitCode: number | undefined;
@@ -197,6 +204,8 @@ export interface ExecutionResult {
   readonly isSuspended?: true;
   /** The status and summary that the agent reported. Absent if it reported none. */
   readonly result?: AgentResult;
+  /** Present if the call had `secondPass`, and the agent has answered. */
+  readonly search?: PassSearch;
   /** Tools other than the shell whose use the client denied in this call. */
   readonly deniedTools?: readonly string[];
   /** The tools that a hook of the client has blocked in this call. */

@@ -11,9 +11,11 @@ import {
   agentResult,
   checks,
   failureCause,
+  passDetails,
   review,
   reviewSpec,
   runGoal,
+  secondPass,
   taskRole,
   testCounts,
 } from './evidence-codec.ts';
@@ -284,6 +286,10 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   enqueue: [
     { ...fenced, ...attempt, work, requested, commentsUpTo: natural },
     { ...reported, hasPostHook: isTrue },
+  ],
+  'record-pass': [
+    { ...fenced, pass: secondPass },
+    { ...passDetails, usage },
   ],
   'start-review': [
     { ...fenced, commit: text, output: text, commentsUpTo: natural },

@@ -8,6 +8,7 @@ import type { GrantScope, Ungrantable } from '../task/denial.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import type { ReviewCommandFields } from '../task/review-record.ts';
 import type { SandboxSpec } from '../task/sandbox.ts';
+import type { PassUpdate } from '../task/second-pass-record.ts';
 import type { Usage, UsageLimits } from '../task/usage.ts';
 import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
 import type { CapacityUse, HostFence, QueueCommandFields, RequestedWork } from './queue-command.ts';
@@ -166,6 +167,8 @@ export interface ReservationFence {
 }
 
 export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandFields<Id>, ReviewCommandFields<Id> {
+  /** Begins or ends the second pass of a task. */
+  readonly 'record-pass': PassUpdate<Id>;
   /** All tasks or none. Repeating a `key` returns the tasks of its first submission, whatever the command contains. */
   readonly submit: HostFence & { readonly key: string; readonly tasks: readonly TaskSpec<Id>[] };
   /** Proposed by the coordinator. Assignments that are no longer possible are skipped. */

@@ -14,6 +14,7 @@ import {
   REVIEW_COVERAGES,
   REVIEW_VERDICTS,
 } from '../task/evidence.ts';
+import type { AuthorWork, PassUpdate, SecondPass } from '../task/second-pass-record.ts';
 import { list, natural, oneOf, positive, record, text, truth } from './shape.ts';
 
 const texts = list(text);
@@ -136,3 +137,22 @@ export const review = record<Omit<evidence.Review, 'index'>>(
     coverage: oneOf(...REVIEW_COVERAGES),
   },
 );
+
+type PassIn<State> = Extract<SecondPass, { state: State }>;
+
+const passStates = [
+  record<PassIn<'due'>>({ state: oneOf('due'), authorCommit: text }, { hasRunCommand: (value) => value === true }),
+  record<PassIn<'done'>>({ state: oneOf('done'), authorCommit: text, commit: text }, { notSearched: text }),
+  record<PassIn<'not-done'>>({ state: oneOf('not-done'), reason: text }),
+];
+
+export const secondPass = (value: unknown): value is SecondPass => passStates.some((shape) => shape(value));
+
+export const passDetails = {
+  findings,
+  author: record<AuthorWork>({ start: text, result: agentResult, commentsUpTo: natural }),
+  finished: record<NonNullable<PassUpdate['finished']>>(
+    { commit: text, output: text, commentsUpTo: natural },
+    { result: agentResult },
+  ),
+};

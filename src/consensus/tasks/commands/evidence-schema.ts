@@ -91,7 +91,7 @@ const findingReport = z
   })
   .refine(({ id, summary }) => (id === undefined) !== (summary === undefined), 'expected either an id or a summary');
 
-const findings = z.array(findingReport).transform((reports) => reports.slice(0, MAX_FINDING_REPORTS));
+export const findings = z.array(findingReport).transform((reports) => reports.slice(0, MAX_FINDING_REPORTS));
 
 const check = z.strictObject({
   commit: objectId,
@@ -214,3 +214,14 @@ export const review = z.strictObject({
   model: line.exactOptional(),
   holds,
 });
+
+export const secondPass = z.discriminatedUnion('state', [
+  z.strictObject({ state: z.literal('due'), authorCommit: objectId, hasRunCommand: z.literal(true).exactOptional() }),
+  z.strictObject({
+    state: z.literal('done'),
+    authorCommit: objectId,
+    commit: objectId,
+    notSearched: statement.exactOptional(),
+  }),
+  z.strictObject({ state: z.literal('not-done'), reason: line }),
+]);

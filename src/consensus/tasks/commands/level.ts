@@ -136,7 +136,7 @@ export function asksForSecondPass(command: TaskCommand): boolean {
 }
 
 function usesLevel11Fields(command: TaskCommand): boolean {
-  if (asksForSecondPass(command)) return true;
+  if (command.kind === 'record-pass' || asksForSecondPass(command)) return true;
   if (command.kind === 'record-review' && command.review?.scope !== undefined) return true;
   if ('result' in command && 'findings' in (command.result ?? {})) return true;
   return command.kind === 'record-review' && ['coverage', 'findings'].some((field) => field in (command.review ?? {}));

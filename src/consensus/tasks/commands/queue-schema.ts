@@ -9,7 +9,7 @@ import {
   MAX_REQUEST_FILES,
   MAX_REWRITES,
 } from '#base/limits/tasks.ts';
-import { objectId as commitId, review, testCounts } from './evidence-schema.ts';
+import { agentResult, objectId as commitId, findings, review, secondPass, testCounts } from './evidence-schema.ts';
 import {
   attemptResult,
   count,
@@ -28,6 +28,7 @@ import { REJECTION_CODES } from './queue-command.ts';
 export const hostFence = z.strictObject({ runId: id, fence: index }).exactOptional();
 const fencedQueue = { queue: id, fence: index };
 const rewrite = { from: commitId, to: commitId };
+const finishedWork = { commit: commitId, output, result: attemptResult.result, commentsUpTo: count };
 export const queueCommands = [
   z.strictObject({
     kind: z.literal('report-phase'),
@@ -61,14 +62,15 @@ export const queueCommands = [
     hasPostHook: z.literal(true).exactOptional(),
   }),
   z.strictObject({
-    kind: z.literal('start-review'),
+    kind: z.literal('record-pass'),
     ...fenced,
-    commit: commitId,
-    output,
-    result: attemptResult.result,
+    pass: secondPass,
+    author: z.strictObject({ start: commitId, result: agentResult, commentsUpTo: count }).exactOptional(),
+    findings: findings.exactOptional(),
+    finished: z.strictObject(finishedWork).exactOptional(),
     usage: attemptResult.usage,
-    commentsUpTo: count,
   }),
+  z.strictObject({ kind: z.literal('start-review'), ...fenced, ...finishedWork, usage: attemptResult.usage }),
   z.strictObject({
     kind: z.literal('record-review'),
     ...fenced,

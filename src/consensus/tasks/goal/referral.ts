@@ -16,7 +16,7 @@ import { endLease, finishTask } from '../task/lease.ts';
 import { hasMessageAfter } from '../task/note.ts';
 import { withReviewsFor } from '../task/review.ts';
 import { newRecord } from '../task/submission.ts';
-import { isPrompt, leaseOf, type TaskRecord } from '../task/task.ts';
+import { isPrompt, leaseOf, type TaskRecord, withoutSecondPass } from '../task/task.ts';
 import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { type AgentChoice, type GoalMarks, LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
@@ -191,7 +191,8 @@ function withOtherWork(
   { approvedCommit: _commit, saved: _saved, ...record }: TaskRecord,
   spec: TaskSpec<FullId>,
 ): TaskRecord {
-  return { ...(record.unresolvedReview === undefined ? withReviewsFor(spec, record) : record), spec, approved: false };
+  const kept = record.unresolvedReview === undefined ? withReviewsFor(spec, record) : withoutSecondPass(record);
+  return { ...kept, spec, approved: false };
 }
 
 function waitingFor(record: TaskRecord, ids: readonly FullId[]): TaskRecord {

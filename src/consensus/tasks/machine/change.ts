@@ -209,10 +209,9 @@ function foldWork(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.approvedCommit !== approvedCommit) hash.value({ approvedCommit });
   if (before?.approvals !== approvals) hash.value({ approval: approvals?.at(-1) });
   if (before?.reviews !== reviews) hash.value({ review: reviews?.at(-1) });
-  if (before?.pendingReview !== after.pendingReview) hash.value({ pendingReview: after.pendingReview });
-  if (before?.reviewSpending !== after.reviewSpending) hash.value({ reviewSpending: after.reviewSpending });
-  if (before?.chain !== after.chain) hash.value({ chain: after.chain });
-  if (before?.stage !== after.stage) hash.value({ stage: after.stage });
+  for (const field of ['pendingReview', 'reviewSpending', 'chain', 'stage', 'secondPass', 'authorWork'] as const) {
+    if (before?.[field] !== after[field]) hash.value({ [field]: after[field] });
+  }
   if (before?.merge === after.merge) return;
   const { result, ...merge } = after.merge ?? {};
   hash.value({ merge });

@@ -38,6 +38,7 @@ import { expire, renew } from '../task/lease.ts';
 import { note, prioritize, progress, release, retry, saveTurn, start } from '../task/lifecycle.ts';
 import { comment, recordDelivery } from '../task/messages.ts';
 import { recordReview, startReview } from '../task/review.ts';
+import { recordPass } from '../task/second-pass.ts';
 import { type IncompleteSubmission, incompleteSubmission, submit } from '../task/submission.ts';
 import type { TaskRecord, TaskState } from '../task/task.ts';
 import { resolveTasks, tasksNamed } from '../task/task-lookup.ts';
@@ -452,6 +453,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'delete-run': deleteRun,
   'report-phase': reportPhase,
   'report-capacity': reportCapacity,
+  'record-pass': recordPass,
   'start-review': startReview,
   'record-review': recordReview,
   'record-delivery': recordDelivery,

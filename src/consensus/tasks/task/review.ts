@@ -11,9 +11,10 @@ import { accept, type Change, findHeld, type Held, putTask, refuse } from '../ma
 import { addToTotals, countUsage } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
-import type { Review, ReviewSpec } from './evidence.ts';
+import type { Review } from './evidence.ts';
 import { renewed } from './lease.ts';
-import { type TaskRecord, withoutPendingReview } from './task.ts';
+import type { SecondPass } from './second-pass-record.ts';
+import { type TaskRecord, withoutPendingReview, withoutSecondPass } from './task.ts';
 import { addUsage, furthest, NO_USAGE, type Usage, usageSince } from './usage.ts';
 import type { WorktreeSpec } from './worktree.ts';
 
@@ -78,11 +79,21 @@ function findReviewed(state: MachineState, command: CommandOf<'record-review' | 
 }
 
 /**
- * Whether even work without findings needs a review. Under `when: findings` it does once the task has a verdict, or its
- * agent could pass over requested changes by removing the finding.
+ * Whether even work without findings needs a review. Under `when: findings` it does in place of a second pass that is not
+ * done. It also does once the task has a verdict, or its agent could pass over requested changes by removing the finding.
  */
-export function isReviewRequired(spec: ReviewSpec | undefined, reviews: readonly Review[] = []): boolean {
-  return spec !== undefined && (spec.when !== 'findings' || reviews.length > 0);
+export function isReviewRequired(
+  spec: WorktreeSpec | undefined,
+  pass: SecondPass | undefined,
+  reviews: readonly Review[] = [],
+): boolean {
+  const lacksPass = spec?.secondPass === true && pass?.state !== 'done';
+  return spec?.review !== undefined && (spec.review.when !== 'findings' || reviews.length > 0 || lacksPass);
+}
+
+/** The narrowest review that may approve a task's work; undefined for a full one. */
+export function reviewScopeOf(spec: WorktreeSpec | undefined, pass: SecondPass | undefined): Review['scope'] {
+  return spec?.review?.when === 'findings' && pass?.state === 'done' ? 'holds' : undefined;
 }
 
 /** Whether git's own revert may merge without a review. After a verdict it may not, or an agent could pass over requested changes. */
@@ -93,23 +104,25 @@ export function exemptsPlainRevert(spec: WorktreeSpec | undefined, reviews: read
 /** The rejection of work that needs a review, and that neither the reviewer nor a user has approved. */
 export function whyUnreviewed(record: TaskRecord, requested: RequestedWork): Refusal | undefined {
   const { commit, isPlainRevert, reviewed, start } = requested;
-  const { approvals = [], id, reviews = [], spec } = record;
-  if (!isReviewRequired(spec.worktree?.review, reviews) || commit === start) return undefined;
+  const { approvals = [], id, reviews = [], secondPass, spec } = record;
+  if (!isReviewRequired(spec.worktree, secondPass, reviews) || commit === start) return undefined;
   if (isPlainRevert && exemptsPlainRevert(spec.worktree, reviews)) return undefined;
-  if (reviews.findLast(({ diff }) => diff === reviewed)?.verdict === 'approve') return undefined;
+  const { scope, verdict } = reviews.findLast(({ diff }) => diff === reviewed) ?? {};
+  const isWideEnough = scope === undefined || scope === reviewScopeOf(spec.worktree, secondPass);
+  if (verdict === 'approve' && isWideEnough) return undefined;
   if (approvals.some((approval) => approval.commit === commit || approval.commit === reviewed)) return undefined;
   return refuse('WRONG_STATE', `${id} requires a review, and commit ${commit.slice(0, 12)} was not approved`);
 }
 
-/** Keeps finished work unless `revised` asks for other work, and verdicts unless it also names another reviewer. */
+/** Keeps finished work and its second pass unless `revised` asks for other work, and verdicts unless it also names another reviewer. */
 export function withReviewsFor(revised: TaskSpec, former: TaskRecord): TaskRecord {
-  const record = withReviewDropped(revised, former);
+  const record = withReviewDropped(revised, revised.worktree?.secondPass ? former : withoutSecondPass(former));
   const { unresolvedReview, reviews: _dropped, ...unreviewed } = record;
   const { prompt, run, worktree } = record.spec;
   // A task file still has the prompt that the planner has replaced.
   const isSamePrompt =
     prompt === revised.prompt || (unresolvedReview !== undefined && unresolvedReview.prompt === revised.prompt);
-  if (!isSamePrompt || run !== revised.run) return withoutPendingReview(unreviewed);
+  if (!isSamePrompt || run !== revised.run) return withoutSecondPass(withoutPendingReview(unreviewed));
   const [before, after] = [worktree?.review, revised.worktree?.review];
   const isSame = (['agent', 'executor', 'model'] as const).every((key) => before?.[key] === after?.[key]);
   return after === undefined || isSame ? record : unreviewed;

@@ -155,7 +155,7 @@ export function toDetail(record: TaskRecord): TaskDetail<FullId> {
     maxCostUsd: maxCostMicros === undefined ? null : usdOf(maxCostMicros),
     worktree: worktree ?? null,
     ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: approvedCommitOf(record) }),
-    ...present({ replannedFor: record.replannedFor }),
+    ...present({ replannedFor: record.replannedFor, authorWork: record.authorWork }),
     ...(record.replannedFor === 'task' && present({ unresolvedReviewIndex: record.unresolvedReview?.index })),
     ...present({ agentName, files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
   };

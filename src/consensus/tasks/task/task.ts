@@ -18,7 +18,7 @@ import type { AgentResult, Approval, Evidence, Review, UnresolvedReview } from '
 import type { MessageJson, Note } from './note.ts';
 import type { PlanContext } from './planned.ts';
 import type { PendingReview, ReviewSpending } from './review-record.ts';
-import type { SecondPass } from './second-pass-record.ts';
+import type { AuthorWork, SecondPass } from './second-pass-record.ts';
 import type { Usage } from './usage.ts';
 import type { ArchivedFiles, Diffstat, WorktreeSpec } from './worktree.ts';
 
@@ -132,6 +132,8 @@ export interface TaskRecord extends GoalMarks {
   readonly pendingReview?: PendingReview;
   readonly reviewSpending?: ReviewSpending;
   readonly secondPass?: SecondPass;
+  /** Present while the second pass is due or done. */
+  readonly authorWork?: AuthorWork;
   /** The commands that a user has granted for this task. */
   readonly granted?: readonly string[];
   /** The run to which the task belongs, if any. */
@@ -299,6 +301,8 @@ export interface TaskDetail<Id extends TaskId = TaskId>
   readonly approvedCommit?: string;
   /** Present if the next attempt need not call the agent, as long as this commit is the tip of the task's branch. */
   readonly pendingReview?: PendingReview;
+  /** What the author has handed to a second pass that is due or done. */
+  readonly authorWork?: AuthorWork;
   /** The log index of the unresolved review for which the planner has revised the task. Its reviews start again there. */
   readonly unresolvedReviewIndex?: number;
   /** What the next attempt continues; null: nothing. Absent in answers of the first release. */
@@ -323,6 +327,11 @@ export function withoutRequest({ merge: _dropped, ...record }: TaskRecord): Task
 }
 
 export function withoutPendingReview({ pendingReview: _dropped, ...record }: TaskRecord): TaskRecord {
+  return record;
+}
+
+/** The record of a task whose second pass was about other work. */
+export function withoutSecondPass({ authorWork: _author, secondPass: _pass, ...record }: TaskRecord): TaskRecord {
   return record;
 }
 

@@ -9,6 +9,7 @@ import { commitOf } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import { watchClaim } from '../../worktree/shared-state/guard.ts';
 import { readFacts } from '../delivery/facts.ts';
+import { CLAIMANT_OBSTACLE, recoverPass } from '../delivery/second-pass.ts';
 import { setUpWorktree } from '../delivery/worktree-setup.ts';
 import { endSetupDaemons, WorktreeSteps } from '../delivery/worktree-steps.ts';
 import { isUnfinished } from '../endings/worktree-ending.ts';
@@ -27,7 +28,8 @@ export type ClaimResult = Pick<AttemptResult, 'exitCode' | 'output' | 'usage'>;
 const RESERVED_TIMEOUT_MS: Millis = 0;
 
 async function enter(attempt: ActiveAttempt, entry: AttemptEntry): ReturnType<typeof advance> {
-  return advance(new WorktreeSteps(attempt, RESERVED_TIMEOUT_MS), resume(await readFacts(attempt, entry)));
+  const facts = { ...(await readFacts(attempt, entry)), passObstacle: CLAIMANT_OBSTACLE };
+  return advance(new WorktreeSteps(attempt, RESERVED_TIMEOUT_MS), resume(facts));
 }
 
 /**
@@ -37,7 +39,7 @@ async function enter(attempt: ActiveAttempt, entry: AttemptEntry): ReturnType<ty
 export async function startClaim(
   attempt: ActiveAttempt,
 ): Promise<(FailedAttempt & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
-  const { state, step } = await enter(attempt, { kind: 'open-claim' });
+  const { state, step } = await enter(await recoverPass(attempt, CLAIMANT_OBSTACLE), { kind: 'open-claim' });
   if (step.kind === 'end') {
     invariant(step.outcome.kind === 'failed', 'a claim is not completed by opening it');
     return step.outcome;

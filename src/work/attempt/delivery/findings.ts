@@ -3,6 +3,7 @@
 import { present } from '#base/values/present.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
 import { PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
+import type { RemovedTests } from '../../checks/weakened/author-tests.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
 import { holdOf } from '../endings/holds.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
@@ -24,7 +25,9 @@ export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'in
   const weakened = (await findWeakenedChecks(worktree, { commit, repairsCi: task.source === CI_SOURCE, spec })).filter(
     ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',
   );
-  const isClean = lost === undefined && weakened.length === 0;
+  const removed = await removedAuthorTests(attempt, commit);
+  const weakenings = [...removed.texts, ...weakened.map(({ text }) => text)];
+  const isClean = lost === undefined && weakenings.length === 0;
   const isForReviewer = goesToReviewer(attempt, order);
   const checked = await checkEarlierTests(attempt, {
     start,
@@ -41,15 +44,24 @@ export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'in
     holds: [
       ...(lost === undefined ? [] : [holdOf('test-loss', lost.reason)]),
       ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),
-      ...weakened.map(({ text }) => holdOf('weakened', text)),
+      ...weakenings.map((text) => holdOf('weakened', text)),
     ],
-    details: [lost?.output, earlier?.output].filter((text) => text !== undefined).join('\n\n'),
+    details: [lost?.output, earlier?.output, removed.output].filter((text) => text !== undefined).join('\n\n'),
     ...present({
       earlierTests: earlier?.evidence,
       failure: checked !== undefined && 'failure' in checked ? checked.failure : undefined,
       machineFault: checked !== undefined && 'machineFault' in checked ? checked.machineFault : undefined,
     }),
   };
+}
+
+/** The author's tests that the second pass or a later round has removed, unless the task may remove tests. */
+async function removedAuthorTests({ lease, spec, worktree }: ActiveAttempt, commit: string): Promise<RemovedTests> {
+  if (!spec.secondPass || spec.testChanges === 'allow') return { texts: [] };
+  const { authorWork, secondPass: pass } = await lease.task();
+  if (authorWork === undefined || pass?.state !== 'done' || pass.authorCommit === commit) return { texts: [] };
+  const { findRemovedAuthorTests } = await import('../../checks/weakened/author-tests.ts');
+  return findRemovedAuthorTests(worktree.place, { start: authorWork.start, authorCommit: pass.authorCommit, commit });
 }
 
 /** Whether the findings about a change go to a reviewer agent, and not to a user. */

@@ -11,6 +11,7 @@ import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
+import type { BeforePass } from '../steps.ts';
 
 interface Screening {
   /** The commit to deliver. Its history may have been squashed. */
@@ -28,7 +29,10 @@ const MAX_WARNINGS = 3;
 const MAX_LISTED = { message: 40, line: 3 } as const;
 
 /** Decides whether `commit`, the tip of the task's branch, may be pushed and submitted. */
-export async function holdBack(attempt: ActiveAttempt, work: Record<'commit' | 'start', string>): Promise<Screening> {
+export async function holdBack(
+  attempt: ActiveAttempt,
+  { isBeforePass, ...work }: BeforePass & Record<'commit' | 'start', string>,
+): Promise<Screening> {
   const { lease, report, signal, spec, task, worktree } = attempt;
   const { base, maxFileBytes, remote } = spec;
   const { approvedCommit } = task;
@@ -46,7 +50,7 @@ export async function holdBack(attempt: ActiveAttempt, work: Record<'commit' | '
   }
   const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${machineName()}.`];
   const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...findingLines(findings)];
-  await lease.note(clip(text.join('\n'), MAX_NOTE_CHARS));
+  if (!isBeforePass) await lease.note(clip(text.join('\n'), MAX_NOTE_CHARS));
   return { ...screening, reason };
 }
 

@@ -46,6 +46,7 @@ import { holdBack, missingApproval } from './hold-back.ts';
 import { forgetLostTests, markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
 import { despiteOutages } from './outages.ts';
 import { headForRevision, requestedFiles } from './overlap.ts';
+import { keepsAuthorMessage, logFailedPass, logPass } from './second-pass.ts';
 import { withArchive } from './worktree-archive.ts';
 import { setUpWorktree } from './worktree-setup.ts';
 
@@ -130,8 +131,8 @@ export class WorktreeSteps implements AttemptSteps {
     return resultAt(Math.max(RUN_LEVEL, await lease.level()), { result }).result;
   }
 
-  async commit({ round }: AttemptEffect<'commit'>) {
-    await this.#beginChecks(round);
+  async commit({ isBeforePass, round }: AttemptEffect<'commit'>) {
+    if (!isBeforePass) await this.#beginChecks(round);
     await this.#refresh();
     const outcome = await despiteOutages(this.#attempt, () => this.#commitFiles(round));
     await noteSharedState(this.#attempt);
@@ -162,7 +163,17 @@ export class WorktreeSteps implements AttemptSteps {
       return lease.note(clip(text, MAX_NOTE_CHARS));
     };
     const subject = { ...task, id: bareId(task.id) };
-    const order = { task: subject, output, commitMessage, environment, signal, beforeStaging, onCorrected };
+    const keepsMessage = await keepsAuthorMessage(this.#attempt);
+    const order = {
+      task: subject,
+      output,
+      commitMessage,
+      keepsMessage,
+      environment,
+      signal,
+      beforeStaging,
+      onCorrected,
+    };
     const outcome = await guardCommit(worktree, () => commitTask(worktree, { ...order, confinement, onOutput }));
     if (lockFailure !== undefined) return { lockFailure };
     if (!('refused' in outcome)) return outcome;
@@ -193,22 +204,32 @@ export class WorktreeSteps implements AttemptSteps {
     return (await isRequested?.('HEAD')) ? undefined : emptyRequest(worktree, spec);
   }
 
-  async screen({ round, tip }: AttemptEffect<'screen'>) {
+  async screen({ isBeforePass = false, round, tip }: AttemptEffect<'screen'>) {
     const { worktree } = this.#attempt;
-    await this.#beginChecks(round);
+    if (!isBeforePass) await this.#beginChecks(round);
     const start = await ownStart(worktree, tip);
-    const screened = await despiteOutages(this.#attempt, () => holdBack(this.#attempt, { commit: tip, start }));
+    const screened = await despiteOutages(this.#attempt, () =>
+      holdBack(this.#attempt, { commit: tip, start, isBeforePass }),
+    );
     if (screened.commit !== tip) await setCheckpoint(worktree);
     const { approvedContent, commit, reason: held, warning } = screened;
     return { start, commit, held, ...present({ approvedContent, warning }) };
   }
 
-  async publish({ approvedContent, commit, held, remote, start }: AttemptEffect<'publish'>) {
+  async publish({ approvedContent, commit, held, isBeforePass, remote, start }: AttemptEffect<'publish'>) {
     const { capacity, merger, reviewer, signal, worktree } = this.#attempt;
-    if (reviewer === undefined) await capacity.release();
+    if (reviewer === undefined && !isBeforePass) await capacity.release();
     const work = await describeWork(worktree, { start, commit });
     if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
     return { start, commit, held, approvedContent, work };
+  }
+
+  recordPass(order: AttemptEffect<'recordPass'>) {
+    return logPass(this.#attempt, order);
+  }
+
+  abandonPass(order: AttemptEffect<'abandonPass'>) {
+    return logFailedPass(this.#attempt, order);
   }
 
   async fingerprint() {
@@ -227,11 +248,11 @@ export class WorktreeSteps implements AttemptSteps {
     return { ...findings, recordsApproval, reviews: spec.review && (await lease.task()).evidence?.reviews };
   }
 
-  review({ change: { commit, start }, findings: { checked, details, holds }, round }: AttemptEffect<'review'>) {
+  review({ change: { commit, start }, findings: { checked, details, holds }, round, scope }: AttemptEffect<'review'>) {
     const { reviewer } = this.#attempt;
     invariant(reviewer !== undefined, 'only a task with a reviewer is reviewed');
     const { output, result, usage } = round;
-    return reviewer.review({ start, commit, checked, holds, details, output, result, usage });
+    return reviewer.review({ start, commit, checked, holds, details, output, result, scope, usage });
   }
 
   forgetLostTests() {

@@ -6,6 +6,7 @@ import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { testerMessage, testerRules } from '#prompts/tester.ts';
+import { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
@@ -25,9 +26,6 @@ interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> 
   readonly restored: readonly string[];
 }
 
-/** The names of the shell in the supported clients. */
-const SHELL_TOOL = /^(?:bash|shell|run_shell_command)$/i;
-
 /** The advice after a change of instructions. The tester reads it in a correction, and the user in the last verdict. */
 const INSTRUCTIONS_REMEDY =
   'A command that writes them must run in a copy under $TMPDIR. If a hook writes them, the user can make it do nothing when RAFT_REVIEW_ID is set, and retry the check. A committed hook changes only for later runs; in that case, the user can try the result and approve the check';
@@ -42,24 +40,20 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
   const isModel = !isPlainProgram(agent.executor.name) && agent.executor.name !== 'program';
   // A program repeats all of its cases, so each of its answers is complete.
   const inherited = isModel ? earlierFindings(share.earlier) : [];
-  const commands = new Map<string, 'started' | 'failed' | 'passed'>();
+  const commands = new CommandWatch();
   return {
     rules: testerRules(sandbox),
     message: testerMessage({ ...setting, ...share, inherited, tasks: setting.tasks() }),
     schema: CHECK_SCHEMA,
     textFormat: verdictFormat(id),
     variables: { RAFT_REVIEW_ID: id },
-    onEntry(entry) {
-      if (entry.type === 'tool-call' && SHELL_TOOL.test(entry.name)) commands.set(entry.id, 'started');
-      if (entry.type === 'tool-result' && commands.has(entry.id))
-        commands.set(entry.id, entry.isError ? 'failed' : 'passed');
-    },
+    onEntry: (entry) => commands.record(entry),
     read({ instructions = [], modified = [], ...answer }) {
       if (modified.length > 0) commands.clear();
-      // Clients report a refusal like a failure, and an `acp:` agent does not name those that it decides itself.
+      // An `acp:` agent does not name the refusals that it decides itself.
       const mayBeRefused =
         answer.denied !== undefined || !hasShell({ agent: agent.definition }) || isCustomExecutor(agent.executor.name);
-      const hasExecuted = [...commands.values()].some((end) => end === 'passed' || (end === 'failed' && !mayBeRefused));
+      const hasExecuted = commands.hasExecuted({ mayBeRefused });
       const cause =
         modified.length === 0
           ? 'no command was executed on the unchanged result'

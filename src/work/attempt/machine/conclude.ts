@@ -6,6 +6,7 @@ import { shortened } from '#base/values/text.ts';
 import { parked, reportOfRound } from '../outcome.ts';
 import { claimantVerdict, countRevision, type FinalVerdict, type RoundVerdict } from '../policy.ts';
 import type { RoundReport } from '../steps.ts';
+import { abandonPass, isPassDue } from './second-pass.ts';
 import type { AttemptState, AttemptStep, Transition } from './state.ts';
 
 export function conclude(state: AttemptState, verdict: RoundVerdict): Transition {
@@ -15,6 +16,7 @@ export function conclude(state: AttemptState, verdict: RoundVerdict): Transition
   if (verdict.kind !== 'retry') return end(state, outcomeOf(state, verdict));
   const isCommand = state.facts.task.prompt === undefined;
   const revisions = countRevision(state.revisions, verdict, isCommand ? 'command' : 'agent');
+  if (revisions === undefined && isPassDue(state)) return abandonPass(state, verdict.reason);
   if (revisions === undefined) return end(state, outcomeOf(state, parked(verdict)));
   const reason = shortened(verdict.reason.replace(/\.$/, ''), MAX_LINE_CHARS);
   const unchanged = verdict.isRepeated ? '; nothing has changed since, so it was not run again' : '';

@@ -2,8 +2,8 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import type { ApprovedWork, Checks, Hold } from '#consensus/tasks/task/evidence.ts';
-import { exemptsPlainRevert, isReviewRequired } from '#consensus/tasks/task/review.ts';
+import type { ApprovedWork, Checks, Hold, Review } from '#consensus/tasks/task/evidence.ts';
+import { exemptsPlainRevert, isReviewRequired, reviewScopeOf } from '#consensus/tasks/task/review.ts';
 import { rejectionText } from '#prompts/feedback.ts';
 import { acceptedKinds, holdOf, holdReason, testsAllowance } from '../endings/holds.ts';
 import { parked } from '../outcome.ts';
@@ -48,7 +48,11 @@ function approvedWork(state: AttemptState, { change: { approvedContent }, findin
 export function decideGate(
   state: AttemptState,
   { change, findings, review }: InspectedChange,
-): GatePass | RoundVerdict | { readonly kind: 'needs-review' } | { readonly kind: 'needs-earlier-tests' } {
+):
+  | GatePass
+  | RoundVerdict
+  | { readonly kind: 'needs-review'; readonly scope: Review['scope'] }
+  | { readonly kind: 'needs-earlier-tests' } {
   const { spec, task } = state.facts;
   const { addedTests, earlierTests, failure, holds, isRequested, machineFault, reviews } = findings;
   const { held } = change;
@@ -89,7 +93,8 @@ export function decideGate(
     return { kind: 'retry', about: 'check', code: failure.code, reason: failure.reason, message, work };
   }
   const areAccepted = holds.every(({ kind }) => accepted.has(kind));
-  if (spec.review === undefined || accepted.has('review') || (areAccepted && !isReviewRequired(spec.review, reviews))) {
+  const isRequired = isReviewRequired(spec, state.secondPass, reviews);
+  if (spec.review === undefined || accepted.has('review') || (areAccepted && !isRequired)) {
     return areAccepted ? pass(spec.review && approved) : askUser();
   }
   if (findings.isPlainRevert && exemptsPlainRevert(spec, reviews)) {
@@ -98,7 +103,7 @@ export function decideGate(
   }
   switch (review?.kind) {
     case undefined:
-      return { kind: 'needs-review' };
+      return { kind: 'needs-review', scope: reviewScopeOf(spec, state.secondPass) };
     case 'approved':
       return pass(review.review.diff);
     case 'changes':

@@ -27,11 +27,19 @@ import {
   unverifiedNoChange,
 } from '../endings/worktree-ending.ts';
 import { parked } from '../outcome.ts';
-import { isConclusive, type RetryVerdict, type RoundVerdict, subjectOfRejection, uncheckedVerdict } from '../policy.ts';
+import {
+  isConclusive,
+  NO_REVISIONS,
+  type RetryVerdict,
+  type RoundVerdict,
+  subjectOfRejection,
+  uncheckedVerdict,
+} from '../policy.ts';
 import type { CommittedChange, EffectResult } from '../steps.ts';
 import { conclude, end, reported } from './conclude.ts';
 import { approvalOf, decideGate, type InspectedChange } from './gate.ts';
 import { examineEarlier } from './resume.ts';
+import { abandonPass, failsSecondPass, isPassDue, markBeforePass, passAfterCommit, runPass } from './second-pass.ts';
 import type { AttemptEvent, AttemptState, CommitPhase, GatePass, SubmitPhase, Transition } from './state.ts';
 
 /** The most conflicts in a row that are resolved without the agent, such as those in lock files. */
@@ -48,7 +56,7 @@ export function next(state: AttemptState, event: AttemptEvent): Transition {
     case 'runSetup':
       return onSetUp(state, event);
     case 'runAgent':
-      return { state: { ...state, round: event.value }, step: { kind: 'recordRound', round: event.value } };
+      return onRound({ ...state, round: event.value });
     case 'recordRound':
       return onRecorded({ ...state, result: event.value.result }, event.value.isDeclared);
     case 'commit':
@@ -61,6 +69,10 @@ export function next(state: AttemptState, event: AttemptEvent): Transition {
       return onScreened(state, event);
     case 'publish':
       return onPublished(state, event.value);
+    case 'recordPass':
+      return onPassRecorded({ ...state, secondPass: event.pass }, event.change);
+    case 'abandonPass':
+      return onPassAbandoned(state, event);
     case 'fingerprint':
       return onFingerprint(state, event);
     case 'inspect':
@@ -167,6 +179,12 @@ function onComments(state: AttemptState, message: string | undefined): Transitio
 
 // From a round to its commit
 
+function onRound(state: AttemptState): Transition {
+  const { round } = state;
+  if (failsSecondPass(state, round)) return abandonPass(state, round.cause?.problem ?? round.reason ?? 'no result');
+  return { state, step: { kind: 'recordRound', round } };
+}
+
 /** Commits the work of a round, or parks the task if its agent has stopped. Partial work then stays uncommitted. */
 function onRecorded(state: AttemptState, isDeclared: boolean): Transition {
   const round = reported(state);
@@ -176,7 +194,7 @@ function onRecorded(state: AttemptState, isDeclared: boolean): Transition {
 }
 
 function commit(state: AttemptState, phase: CommitPhase): Transition {
-  return { state: { ...state, phase }, step: { kind: 'commit', round: state.round } };
+  return { state: { ...state, phase }, step: { kind: 'commit', round: state.round, ...markBeforePass(state) } };
 }
 
 function onCommitted(state: AttemptState, { value }: EffectResult<'commit'>): Transition {
@@ -184,6 +202,7 @@ function onCommitted(state: AttemptState, { value }: EffectResult<'commit'>): Tr
   invariant(phase.kind === 'committing', 'a commit is made in its phase');
   if ('lockFailure' in value) return conclude(state, refusedCommit(value.lockFailure));
   if ('refused' in value) return onRefused(state, value);
+  if (value.commit === undefined && isPassDue(state)) return abandonPass(state, 'it undid the whole change');
   if (value.commit === undefined || !phase.isDeclared) return withoutChange(state, value.commit);
   const result = resultOfCommit(state.round.result, state.committedResult);
   const { merges, pass } = phase;
@@ -258,7 +277,7 @@ function submission({ phase }: AttemptState): SubmitPhase {
 function submit(state: AttemptState, phase: SubmitPhase): Transition {
   return {
     state: { ...state, phase, hasSubmitted: true },
-    step: { kind: 'screen', tip: phase.tip, round: state.round },
+    step: { kind: 'screen', tip: phase.tip, round: state.round, ...markBeforePass({ ...state, phase }) },
   };
 }
 
@@ -270,14 +289,31 @@ function onScreened(state: AttemptState, { value: { warning, ...change } }: Effe
   if (warning !== undefined)
     return conclude(state, { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', ...warning });
   const remote = change.held === undefined ? state.facts.spec.remote : undefined;
-  return { state, step: { kind: 'publish', ...change, remote } };
+  return { state, step: { kind: 'publish', ...change, remote, ...markBeforePass(state) } };
 }
 
 function onPublished(state: AttemptState, change: CommittedChange): Transition {
+  const secondPass = passAfterCommit(state, change.commit);
+  if (secondPass !== undefined)
+    return { state, step: { kind: 'recordPass', change, pass: secondPass, round: reported(state) } };
   const { pass } = submission(state);
   if (pass !== undefined && change.held === undefined) return onPassed(state, change, pass);
   const mayBeRepeated = state.failure !== undefined && change.held === undefined;
   return mayBeRepeated ? { state, step: { kind: 'fingerprint', change } } : inspect(state, change);
+}
+
+function onPassRecorded(state: AttemptState, change: CommittedChange): Transition {
+  return isPassDue(state) ? runPass(state) : onPublished(state, change);
+}
+
+/** Submits the author's commit, unless users have asked the pass for changes, which a new conversation then makes. */
+function onPassAbandoned(before: AttemptState, { reason, value }: EffectResult<'abandonPass'>): Transition {
+  const { comments: message, commit: tip, round } = value;
+  const { result } = round;
+  const secondPass = { state: 'not-done', reason } as const;
+  const state = { ...before, secondPass, round, result, committedResult: result, revisions: NO_REVISIONS };
+  if (message !== undefined) return conclude(state, { kind: 'commented', message });
+  return submit(state, { kind: 'submitting', tip, merges: 0 });
 }
 
 /**
@@ -310,7 +346,7 @@ function atGate(state: AttemptState, inspected: InspectedChange): Transition {
     case 'pass':
       return onPassed(state, change, decision);
     case 'needs-review':
-      return { state, step: { kind: 'review', change, findings, round: reported(state) } };
+      return { state, step: { kind: 'review', change, findings, round: reported(state), scope: decision.scope } };
     case 'needs-earlier-tests':
       return { state, step: { kind: 'inspect', change, mayDefer: false, ...present({ review }) } };
     case 'failed':

@@ -5,13 +5,22 @@ import { isStop } from '#definitions/agents/final-message.ts';
 import { resultIn } from '../endings/worktree-ending.ts';
 import { NO_REVISIONS } from '../policy.ts';
 import type { RoundReport } from '../steps.ts';
+import { isPassDue, PASS_TURN } from './second-pass.ts';
 import type { AttemptFacts, AttemptState, Transition } from './state.ts';
 
 /** The first state and step. No agent repeats work that is merged, approved, in review or submitted. */
 export function resume(facts: AttemptFacts): Transition {
   const { entry, merged, task, tip } = facts;
   const round = initialRound(facts);
-  const state: AttemptState = { facts, round, phase: { kind: 'resuming' }, revisions: NO_REVISIONS, mayDefer: true };
+  const state: AttemptState = {
+    facts,
+    round,
+    phase: { kind: 'resuming' },
+    revisions: NO_REVISIONS,
+    mayDefer: true,
+    secondPass: task.secondPass,
+    committedResult: task.authorWork?.result,
+  };
   const starting: AttemptState = { ...state, phase: { kind: 'starting', conflicts: [] } };
   if (entry.kind === 'open-claim') return { state: starting, step: { kind: 'updateWorktree' } };
   if (entry.kind === 'complete-claim') {
@@ -24,6 +33,8 @@ export function resume(facts: AttemptFacts): Transition {
   }
   const finished = facts.earlier?.kind === 'merged' ? undefined : withFinishedWork(state);
   if (finished !== undefined) return { state: finished, step: { kind: 'runSetup' } };
+  if (isPassDue(state))
+    return { state: { ...state, phase: { kind: 'resuming', verdict: PASS_TURN } }, step: { kind: 'runSetup' } };
   const start = task.approvedCommit === undefined ? 'updateWorktree' : 'checkApprovedCommit';
   return examineEarlier(state) ?? { state: starting, step: { kind: start } };
 }

@@ -3,6 +3,7 @@
 import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { AgentResult, Checks } from '#consensus/tasks/task/evidence.ts';
+import type { SecondPass } from '#consensus/tasks/task/second-pass-record.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { WorktreeResult, WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import type { Conflict } from '#prompts/feedback.ts';
@@ -23,12 +24,17 @@ export type AttemptEntry =
 /** What the log, the worktree's record and git show when the attempt is entered. */
 export interface AttemptFacts {
   readonly entry: AttemptEntry;
-  readonly task: Pick<TaskDetail, 'approvedCommit' | 'evidence' | 'id' | 'unresolvedReviewIndex' | 'pendingReview'> &
+  readonly task: Pick<
+    TaskDetail,
+    'approvedCommit' | 'authorWork' | 'evidence' | 'id' | 'unresolvedReviewIndex' | 'pendingReview' | 'secondPass'
+  > &
     /** `prompt` is undefined for a command. */
     Readonly<Record<'prompt' | 'source', string | undefined>>;
   readonly spec: WorktreeSpec;
   readonly record: Pick<WorktreeRecord, 'claim' | 'isRevising' | 'isUnfinished' | 'wasPrepared'>;
   readonly branch: string;
+  /** Why the agent of this attempt cannot do a second pass, as a clause. Absent if it can. */
+  readonly passObstacle?: string | undefined;
   /** Whether the worktree was created for this attempt. Its branch may be older. */
   readonly isNew: boolean;
   /** The tip of the branch, if an earlier attempt may have left a commit that this one can deliver. */
@@ -94,6 +100,8 @@ export interface AttemptState {
   /** The verdict on what a claimant has submitted with its previous call. */
   readonly earlier?: RoundVerdict;
   readonly revisions: RevisionCounts;
+  /** The state of the task's second pass, as the log has it. */
+  readonly secondPass?: SecondPass | undefined;
   /** Set once a commit has reached the gate since the attempt was entered. */
   readonly hasSubmitted?: true;
   /** The failure that the agent was last told about, and the files that it was left with. */
@@ -113,7 +121,7 @@ export interface AgentStep {
 
 export type AttemptStep = AttemptEffect | AgentStep | { readonly kind: 'end'; readonly outcome: FinalVerdict };
 
-/** A step that has happened. A round in which the agent fails is no event: it ends the attempt, as an error does. */
+/** A step that has happened. A failed round is no event, and ends the attempt as an error does, unless it `failsSecondPass`. */
 export type AttemptEvent = EffectResult | (AgentStep & { readonly value: RoundReport });
 
 /** A state, and the step whose event advances it. */

@@ -40,7 +40,7 @@ export class AgentRounds {
   #usage: Usage | undefined;
   readonly #deniedTools = new Set<string>();
   #concerns: readonly string[] | undefined;
-  readonly #summaries: string[] = [];
+  #summaries: string[] = [];
   #hasRun = false;
   /** The value of `Execution.baseMessages` in the previous call of the executor. */
   #baseMessages: readonly ResultMessage[] | undefined;
@@ -73,6 +73,17 @@ export class AgentRounds {
   /** Makes the next call start a new conversation. */
   discardConversation(): void {
     this.#execution = inNewConversation(this.#execution);
+  }
+
+  /** Makes the next call the first of another agent. */
+  changeAgent(): void {
+    this.discardConversation();
+    this.#hasRun = false;
+  }
+
+  /** Makes `summary` the account of all work so far, to which further rounds add theirs. */
+  continueSummary(summary: string): void {
+    this.#summaries = [summary];
   }
 
   /**

@@ -57,6 +57,7 @@ import { pushUnfinished, UNFINISHED_NOTE } from './handover.ts';
 import { withoutHookFiles } from './hook-files.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
 import { OtherClients } from './other-clients.ts';
+import { PassCalls, whyNoPass } from './pass-calls.ts';
 import { instanceVariables } from './queue-workspace.ts';
 import { runRole } from './role-attempt.ts';
 import { confinementOfAttempt, hookLauncher, whyNotConfined } from './strict-attempt.ts';
@@ -327,28 +328,32 @@ class WorkerAttempt {
   }
 
   async #work(): Promise<AttemptOutcome> {
-    const { last, merge, notes, spec } = this.#record;
+    const { last, merge, notes, runId = '', spec } = this.#record;
     const hints = this.#worktree && (await coderHints(this.#worktree, spec));
-    const rounds = new AgentRounds(this.#executor, this.#execution(hints), {
+    const attempt = this.#attempt && beginAttempt(this.#attempt);
+    const passObstacle = whyNoPass(spec, this.#options);
+    const base = this.#options.machine.runs.get(runId)?.plan.base;
+    const pass = attempt?.spec.secondPass && new PassCalls(attempt, base ?? attempt.spec.base);
+    const rounds = new AgentRounds(this.#executorFor(pass), this.#execution(hints), {
       baseMessages: (upTo) => baseMessagesOf(this.#record, this.#options.machine, upTo),
       lease: this.#lease,
       isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
     });
-    if (this.#attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
-    const attempt = beginAttempt(this.#attempt);
+    if (attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
     return driveAttempt(attempt, {
+      passObstacle,
       last: merge?.result ?? last,
       submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,
       run: (message) => {
-        const round = rounds.run(message);
+        const round = pass?.run(rounds, message) ?? rounds.run(message);
         this.#options.spares?.prepareDuring(round, this.#record, attempt.worktree);
         return round;
       },
     });
   }
 
-  get #executor(): Pick<Executor, 'execute'> {
-    const supervised = this.#supervised(this.#options.executor);
+  #executorFor(pass: PassCalls | undefined): Pick<Executor, 'execute'> {
+    const supervised = this.#supervised(pass?.wrap(this.#options.executor) ?? this.#options.executor);
     const executor = this.#attempt === undefined ? supervised : withoutHookFiles(supervised, this.#attempt);
     return {
       execute: async (round) => {

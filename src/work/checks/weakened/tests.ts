@@ -29,10 +29,9 @@ export async function findWeakenedTests(
   const pauses = new Pauses();
   const files: TestFile[] = [];
   const found: string[] = [];
-  for (const { path, before, after } of changes) {
-    const role = before === undefined || after === undefined ? roleOf(path, before ?? after ?? '') : undefined;
-    files.push({ path, role, isDeleted: after === undefined, was: testsIn(path, before), is: testsIn(path, after) });
-    found.push(...findReplacedTests({ path, before, after }));
+  for (const change of changes) {
+    files.push(testFileOf(change));
+    found.push(...findReplacedTests(change));
     await pauses.take();
   }
   const history = new History(files);
@@ -45,6 +44,34 @@ export async function findWeakenedTests(
     found.push(...removedTests(file, removed), ...skippedTests(file, history));
   }
   return found;
+}
+
+/** Finds the tests that the changes `added` have brought, and that the `later` changes remove or skip. */
+export async function findUndoneTests({
+  added,
+  later,
+}: Readonly<Record<'added' | 'later', readonly FileChange[]>>): Promise<readonly string[]> {
+  const originals = new Map(added.map(({ before, path }) => [path, before]));
+  const pauses = new Pauses();
+  const files: TestFile[] = [];
+  for (const change of later) {
+    files.push(testFileOf(change));
+    await pauses.take();
+  }
+  const history = new History(files);
+  const lost = await matchTests(files, history);
+  return files.flatMap((file, at) => {
+    if (!originals.has(file.path) || isForeign(file.path)) return [];
+    const older = new Matches(testsIn(file.path, originals.get(file.path)).filter(isTest));
+    const own = new Set(file.was.filter((one) => isTest(one) && !older.take(one)));
+    const removed = (lost[at] ?? []).filter((one) => own.has(one));
+    return [...removedTests(file, removed), ...(own.size === 0 ? [] : skippedTests(file, history))];
+  });
+}
+
+function testFileOf({ after, before, path }: FileChange): TestFile {
+  const role = before === undefined || after === undefined ? roleOf(path, before ?? after ?? '') : undefined;
+  return { path, role, isDeleted: after === undefined, was: testsIn(path, before), is: testsIn(path, after) };
 }
 
 function roleOf(path: string, source: string): string {

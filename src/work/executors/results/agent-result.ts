@@ -20,6 +20,7 @@ import { LongMessage } from '#definitions/agents/long-message.ts';
 import { quotedPath } from '#prompts/blocks.ts';
 import type { Execution, ExecutionResult, JsonSchema } from '../port.ts';
 import { type Earlier, hasJsonObject } from './earlier-messages.ts';
+import { passProperties, readPassSearch, withoutPassLines } from './pass-answer.ts';
 
 /** What an agent has answered. `structured` is absent if it answered only in prose. */
 export interface Answer {
@@ -46,10 +47,11 @@ export type Ending = Pick<
   | 'hookFeedback'
   | 'output'
   | 'result'
+  | 'search'
   | 'structured'
 >;
 
-type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'worktree'>;
+type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'secondPass' | 'worktree'>;
 
 const field = (description: string) => ({ type: 'string', description });
 const list = (items: JsonSchema, description: string) => ({ type: 'array', items, description });
@@ -59,11 +61,12 @@ export function objectSchema(properties: object, required = Object.keys(properti
   return { type: 'object', properties, required, additionalProperties: false };
 }
 
+const OPTIONAL_FIELDS = ['concerns', 'keep', 'findings', 'answers', 'notSearched'];
 const VERSIONS = ['ours', 'theirs', 'current'] as const;
 const KEPT_FILE = objectSchema({ path: { type: 'string' }, version: { type: 'string', enum: VERSIONS } });
 
 /** The schema of the structured output; undefined if none is wanted. */
-export function answerSchemaOf({ answerSchema, consultation, worktree }: Asked): JsonSchema | undefined {
+export function answerSchemaOf({ answerSchema, consultation, secondPass, worktree }: Asked): JsonSchema | undefined {
   if (answerSchema !== undefined || consultation !== undefined) return answerSchema;
   const properties = {
     status: { type: 'string', enum: RESULT_STATUSES.filter((one) => worktree !== undefined || one !== 'no-change') },
@@ -75,10 +78,11 @@ export function answerSchemaOf({ answerSchema, consultation, worktree }: Asked):
       testChanges: field('Why you changed or removed existing tests or snapshots. Empty if you did not.'),
       keep: list(KEPT_FILE, 'The merge conflicts that you resolve by keeping one version. Usually empty.'),
     }),
+    ...(secondPass && passProperties()),
   };
   return objectSchema(
     properties,
-    Object.keys(properties).filter((name) => name !== 'concerns' && name !== 'keep'),
+    Object.keys(properties).filter((name) => !OPTIONAL_FIELDS.includes(name)),
   );
 }
 
@@ -125,8 +129,13 @@ export function keptAnswer(answer: string, asked: Asked): string {
  * Converts an agent's answer to the fields of its result. Valid structured output takes precedence over the marker
  * lines of the text. The answer to a consultation or to `answerSchema` is passed on as it is.
  */
-export function endingOf(answer: Answer, { answerSchema, consultation }: Asked): Ending {
+export function endingOf(answer: Answer, { answerSchema, consultation, secondPass }: Asked): Ending {
   const { earlier, structured, text: last } = answer;
+  if (secondPass !== undefined) {
+    const whole = [...(earlier?.reports ?? []), last].join('\n');
+    const search = readPassSearch(whole, structured ?? objectIn(last), secondPass.findings);
+    return { ...endingOf({ ...answer, text: withoutPassLines(last) }, {}), search };
+  }
   if (answerSchema !== undefined || consultation !== undefined) {
     const isRemark = earlier?.verdict !== undefined && structured === undefined && last !== '' && !hasJsonObject(last);
     return { output: isRemark ? `${last}\n\n${earlier.verdict}` : last, ...present({ structured }) };
@@ -193,9 +202,14 @@ function reportedEnding(answer: Answer): Ending {
 function endingInText({ hasSchema, structured, text: prose }: Answer): Ending {
   const output = prose || (JSON.stringify(structured) ?? '');
   const { doubt, result } = readFinalMessage(output);
-  const written = hasSchema && !result && parseJson(prose.slice(prose.search(/^\{/m), prose.lastIndexOf('}') + 1));
+  const written = hasSchema && !result && objectIn(prose);
   if (reportSchema.safeParse(written).success) return endingOf({ text: '', structured: written }, {});
   return { output, ...present({ doubt, result }) };
+}
+
+/** The JSON object that an agent has written in place of structured output. */
+function objectIn(prose: string): unknown {
+  return parseJson(prose.slice(prose.search(/^\{/m), prose.lastIndexOf('}') + 1));
 }
 
 /**

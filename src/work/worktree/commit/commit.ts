@@ -45,6 +45,8 @@ export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
   readonly output: string;
   /** The commit message of the agent's structured result. */
   readonly commitMessage?: string | undefined;
+  /** Ignores a proposed message in favor of the earlier one, unless a hook has rejected that. */
+  readonly keepsMessage?: boolean;
   readonly signal?: AbortSignal | undefined;
   /** Variables for the user's git hooks: `raft-manager guard` needs `RAFT_MANAGER_DIR` and `AGENT_ID`. */
   readonly environment?: Readonly<Record<string, string>>;
@@ -151,7 +153,7 @@ async function commitStaged(
   const earlier = all.findLast((one) => isFinal(one.message, trailer));
   const isPublished = earlier?.id === tip && own.length === 0;
   if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
-  const message = finalMessage(chooseMessage({ state, earlier, own, task }), trailer);
+  const message = finalMessage(chooseMessage({ ...options, state, earlier, own }), trailer);
   const isUndone = await undoUnchecked(worktree, { own, trailer, message });
   const isAmended = !staged.needsCommit && own.length > 0 && !isUndone;
   const rejection = await commitWithHooks(worktree, { ...options, settings, message, isAmended });
@@ -199,10 +201,10 @@ export async function recentSubjects(worktree: Worktree): Promise<readonly strin
 }
 
 /** Stores a newly proposed commit message before anything can fail: the agent's next answer need not repeat it. */
-async function noteProposal(worktree: Worktree, { commitMessage, output }: CommitOptions): Promise<void> {
+async function noteProposal(worktree: Worktree, { commitMessage, keepsMessage, output }: CommitOptions): Promise<void> {
   const state = (await readRecord(worktree.record))?.message ?? {};
   const proposal = proposedMessage(output, commitMessage) ?? (state.isRejected ? lastLine(output) : undefined);
-  if (proposal === undefined) return;
+  if (proposal === undefined || (keepsMessage && !state.isRejected)) return;
   const message = { ...state, isRejected: false, pending: proposal === state.accepted ? undefined : proposal };
   await changeRecord(worktree.record, { message });
 }
@@ -259,7 +261,7 @@ async function hasWork(worktree: TaskWorktree, commit: string): Promise<boolean>
   return merged.length > 0 && (await gitIn(worktree, ['rev-list', '-1', ...merged, ...known, '--'])).stdout !== '';
 }
 
-interface MessageSources {
+interface MessageSources extends Pick<CommitOptions, 'keepsMessage'> {
   readonly state: MessageState;
   /** The task's commit of an earlier round. */
   readonly earlier: Commit | undefined;
@@ -267,10 +269,10 @@ interface MessageSources {
   readonly task: CommitSubject;
 }
 
-function chooseMessage({ earlier, own, state, task }: MessageSources): string {
+function chooseMessage({ earlier, keepsMessage, own, state, task }: MessageSources): string {
   if (state.pending !== undefined) return withTrailersOf(closingOnlyOwn(state.pending, task), earlier?.message ?? '');
   const written = own.filter(({ parents }) => parents.length === 1).map(({ message }) => message);
-  const chosen = combinedMessage(written) ?? state.accepted;
+  const chosen = (keepsMessage ? undefined : combinedMessage(written)) ?? state.accepted;
   return earlier?.message ?? (chosen === undefined ? fallbackMessage(task) : closingOnlyOwn(chosen, task));
 }
 

@@ -131,9 +131,26 @@ export function readPatch(
 export async function savePatch(task: LookedAtTask, repository: string, file: string): Promise<boolean> {
   if ((await diffOf(task, repository, { args: [...PATCH, '--binary', `--output=${file}`] })) === undefined)
     return false;
+  await syncPatch(file);
+  return true;
+}
+
+/** Like `savePatch`, for the difference between `commit` and the files of a worktree. Returns the file, unless there is none. */
+export async function saveEditsSince(
+  worktree: Worktree,
+  commit: string,
+  chooseFile: () => Promise<string>,
+): Promise<string | undefined> {
+  if ((await patchIn(worktree, commit, { args: [...DIFF, '--name-only'] })).text === '') return undefined;
+  const file = await chooseFile();
+  await patchIn(worktree, commit, { args: [...PATCH, '--binary', `--output=${file}`] });
+  await syncPatch(file);
+  return file;
+}
+
+async function syncPatch(file: string): Promise<void> {
   await withFile(file, 'r', (written) => written.sync());
   await syncFolder(dirname(file));
-  return true;
 }
 
 interface DiffOptions extends AbortOptions {

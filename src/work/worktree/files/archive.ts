@@ -27,7 +27,7 @@ export interface TaskArchive extends ArchivedFiles {
   readonly task: string;
 }
 
-/** The file in an archive with the changes of an attempt whose task another machine has completed. */
+/** The file in an archive with the changes of a failed second pass, or of an attempt whose task another machine has completed. */
 const SUPERSEDED_PATCH = 'superseded.patch';
 
 const DAY_MS = 24 * 3_600_000;

@@ -43,6 +43,7 @@ interface Plan {
   readonly batch?: number;
   readonly maxFileBytes?: number;
   readonly review?: ReviewSpec;
+  readonly secondPass?: true;
   readonly verifyJobs?: number;
   /** Variables of the workers besides `PATH` and `HOME`. */
   readonly environment?: Readonly<Record<string, string>>;

@@ -1,0 +1,79 @@
+/** What a coder is told in a second pass: its method, the author's work, and what to add to its result. */
+
+import type { Finding } from '#consensus/tasks/findings/finding.ts';
+import type { AuthorWork } from '#consensus/tasks/task/second-pass-record.ts';
+import { asBlock } from './blocks.ts';
+import { findingsBlock } from './findings.ts';
+
+/** The work that a second pass searches. */
+export interface PassBrief extends Pick<AuthorWork, 'result' | 'start'> {
+  readonly authorCommit: string;
+  /** The commit at which the run began. */
+  readonly base: string;
+  /** The open findings of the task. */
+  readonly findings: readonly Finding[];
+  /** Whether the search is over, so that only feedback is left to act on. */
+  readonly isDone: boolean;
+}
+
+/** The method that takes the place of the packaged coder's. */
+export const SECOND_PASS_METHOD = `# Second pass
+
+Another agent, the author, has implemented a task. You find the defects of its change and repair them. Assume that no one
+searches it after you.
+
+1. **Read the change against the task** and the contributor guidelines. Look for missing parts, shortcuts and weakened
+   tests, and for existing behavior that shares the changed code. Try each finding of the author.
+2. **Run it beside the task's start**, as a user would. Unpack the start into a temporary directory with \`git archive\`, and
+   make sure that each side runs its own code. Generate many cases from short tables in a script there, run them on both
+   sides, and print only the differences. Where the changed code can meet large or concurrent input, compare speed and
+   behavior under that load too. Then try what the task asks for, beyond its examples and the author's tests.
+3. **Repair what is this task's**: each regression, which is a change for the worse that no one asked for, and each plausible
+   use that the task asks for and that fails. Remove the cause instead of adding a special case, add the case to the project's
+   tests, and run your cases again. If a repair would need a redesign, leave the code and report the finding as reproduced.
+4. **Report other faults, and leave them.** One that the run's base has too, and that the task does not ask to fix, is an
+   older fault. One that the start has and the base has not is a regression of another task.
+5. **Leave a diff that a maintainer would merge.** Delete code that the change has made dead, unrelated changes, and copies
+   of the project's helpers. Restyle nothing. If an intended change can trip up existing users, document it where the project
+   documents such changes, and report it as a behavior change.
+
+Never delete, skip or weaken a test to make it pass, including the author's. If one is wrong, correct it and explain why.
+If you cannot run the code, report that you are blocked. If you find nothing to repair, change nothing and report the task as done.
+
+Finish with a summary of two or three sentences: what you ran, and what you changed. If you are later told of a failed
+check, a conflict or a comment, deal with that and do not search again. In a conflict, preserve the intent of both sides.`;
+
+const FINDING =
+  'a "summary" of at most 100 characters that the user understands by itself, as "evidence" the shortest command that shows it in any checkout, with what you saw and expected, a "kind", a "severity", and the "state" "repaired" or, if it remains, "reproduced"';
+const ANSWER =
+  'its "id", your "evidence" and a "state": "repaired", "reproduced" (it remains, as an intended change does; add "kind" and "severity"), "absent" (the suspicion was wrong) or "duplicate" (with "of", the id of the other)';
+
+/** Tells a pass what to report besides a coder's result, in the one format that its client uses. */
+export function passResultRules({ isStructured }: { readonly isStructured?: boolean }): readonly string[] {
+  const where = (field: string, line: string): string => (isStructured ? `in \`${field}\`` : `in one line \`${line}\``);
+  return [
+    `Answer each of the author-findings ${where('answers', 'ANSWER: <JSON object>')}, with ${ANSWER}.`,
+    `Report each further problem or behavior change that you have shown, repaired or not, ${where('findings', 'FINDING: <JSON object>')}, with ${FINDING}.`,
+    'Answers and findings count when you first report the task as done, so give all of them then, also after a question.',
+    `Say which parts or uses of the change you have not searched, if any, ${where('notSearched', 'NOT SEARCHED: <text>')}.`,
+  ];
+}
+
+/** The parts of a message that follow the task: the commits to compare, and what the author has reported. */
+export function passParagraphs({ authorCommit, base, findings, isDone, result, start }: PassBrief): readonly string[] {
+  if (isDone) {
+    return [
+      'The author and the second pass have finished, and your worktree has their work. Do not search again. Do only what the notes or the follow-up ask for.',
+    ];
+  }
+  return [
+    [
+      `The task's start: ${start}`,
+      `The author's commit, which your worktree has: ${authorCommit}`,
+      `The run's base: ${base}${base === start ? ' (the same as the start)' : ''}`,
+    ].join('\n'),
+    `What the author says is a claim for you to check.\n${asBlock('author-summary', result.summary)}`,
+    ...(result.testChanges === undefined ? [] : [asBlock('author-test-changes', result.testChanges)]),
+    findings.length === 0 ? 'There are no author-findings.' : findingsBlock('author-findings', findings),
+  ];
+}

@@ -1,0 +1,25 @@
+/** Tells from a transcript whether an agent has executed a command. */
+
+import type { WorkEntry } from '../history.ts';
+
+/** The names of the shell in the supported clients. */
+const SHELL_TOOL = /^(?:bash|shell|run_shell_command)$/i;
+
+export class CommandWatch {
+  readonly #ends = new Map<string, 'started' | 'passed' | 'failed'>();
+
+  record(entry: WorkEntry): void {
+    if (entry.type === 'tool-call' && SHELL_TOOL.test(entry.name)) this.#ends.set(entry.id, 'started');
+    if (entry.type === 'tool-result' && this.#ends.has(entry.id))
+      this.#ends.set(entry.id, entry.isError ? 'failed' : 'passed');
+  }
+
+  /** Whether a command has ended. Clients report a refusal like a failure, which does not count if it `mayBeRefused`. */
+  hasExecuted({ mayBeRefused }: { readonly mayBeRefused: boolean }): boolean {
+    return [...this.#ends.values()].some((end) => end === 'passed' || (end === 'failed' && !mayBeRefused));
+  }
+
+  clear(): void {
+    this.#ends.clear();
+  }
+}
