@@ -132,7 +132,7 @@ function verifyRule(verify: string, verifyMs: Millis | undefined): string {
 
 function sandboxRules(sandbox: SandboxFacts): readonly string[] {
   return [
-    `${sandboxLimits(sandbox)} Git is read-only in it: do not stage or commit. It rejects very long commands, so write large files with your file tools. If the sandbox blocks something that the task needs, report it instead of working around it.`,
+    `${sandboxLimits(sandbox)} Git is read-only in the sandbox: do not stage or commit. Write large files of the project with your file tools. If the sandbox blocks something that the task needs, report it instead of working around it.`,
     sandbox.unasked
       ? 'Shorten the output of tests, for example with `| tail`. If the sandbox keeps them from running, run the verification command exactly as given, which may be allowed more.'
       : 'If you run the verification command, do so without a pipe.',

@@ -58,10 +58,21 @@ export interface SandboxFacts {
   readonly unasked?: boolean;
 }
 
-/** Tells a coder or tester what its sandbox allows. */
+/**
+ * The safe size of a command. Claude Code passes a confined command as one argument, of at most 128 KiB on Linux, in
+ * which each single quote takes about 160 bytes.
+ */
+const COMMAND_SIZE =
+  'Long commands are rejected: keep each below 20 KB and 400 single quotes, and prefer double quotes in scripts. Build a longer script under $TMPDIR with several commands that each append a part.';
+
+/** The browser that works in the sandbox. The full Chromium needs a Unix socket. */
+const BROWSER =
+  'Chromium cannot start in the sandbox. For a web page, use its headless shell if that is installed: `chromium-headless-shell --no-sandbox`, also named `chrome-headless-shell`.';
+
+/** Tells an agent that runs commands what its sandbox allows. */
 export function sandboxLimits({ unasked }: SandboxFacts): string {
   const commands = unasked ? 'You may run any shell command; it runs in a sandbox.' : 'Commands may run in a sandbox.';
-  return `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Only commands can write to $TMPDIR, not your file tools. Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
+  return `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Only commands can write to $TMPDIR, not your file tools. ${COMMAND_SIZE} ${BROWSER} Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
 }
 
 /** The marker that starts the line with the verdict. `id` is random, so that no file under review can contain the marker. */
