@@ -96,10 +96,11 @@ export function withChecks(worktree: WorktreeSpec, keys: CheckKeys): WorktreeSpe
 
 /**
  * Applies the run's checks to new work that copies the commands of another task. A waiver for that task does not extend
- * to the new work, which has only the waivers of its run's `defaults`. The reviewer is the run's, or else that of the
- * other task.
+ * to the new work, which has only the waivers of its run's `defaults`. The reviewer and the second pass are the run's,
+ * or else those of the other task.
  */
 export function withRunChecks(worktree: WorktreeSpec, defaults: CheckKeys): WorktreeSpec {
   const waivers = pickFields(WAIVER_KEYS, { ...DEFAULT_CHECKS, ...defaults });
-  return withChecks(worktree, defaults.review ? { ...waivers, review: defaults.review } : waivers);
+  const { review, secondPass } = defaults;
+  return withChecks(worktree, { ...waivers, ...(review && { review }), ...(secondPass && { secondPass }) });
 }

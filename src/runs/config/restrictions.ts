@@ -57,8 +57,32 @@ function worktreeRules(keys: ProjectKeys, project: ProjectKeys): Rules {
     review:
       review !== undefined &&
       !(keys.review && isDeepStrictEqual({ ...present({ when: review.when }), ...checkSpecOf(keys).review }, review)),
+    secondPass: overridesSecondPass(keys, project),
     maxFileSize: exceeds(keys.maxFileBytes, project.maxFileBytes),
   };
+}
+
+type PassKeys = Pick<ProjectKeys, 'review' | 'secondPass'>;
+
+/** Whether `keys` change the `secondPass` that the user has `chosen`, or add one that limits their reviewer to the holds. */
+export function overridesSecondPass(keys: PassKeys, chosen: PassKeys): boolean {
+  const { review, secondPass = false } = checkSpecOf(keys);
+  if (chosen.secondPass !== undefined) return secondPass !== chosen.secondPass;
+  return secondPass && Boolean(chosen.review) && review?.when === 'findings';
+}
+
+/**
+ * Checks a model's task or defaults against the keys that the run has for them. Undefined `keys` mean no worktree.
+ *
+ * @throws SwarmError BAD_INPUT if they override its `secondPass`.
+ */
+export function checkSecondPassKept(
+  subject: string,
+  { chosen = {}, keys = {} }: Record<'chosen' | 'keys', PassKeys | undefined>,
+): void {
+  if (!overridesSecondPass(keys, chosen)) return;
+  const message = `${subject} overrides \`secondPass\` of the run, which only the user may do; keep the run's \`secondPass\` and \`workspace\`, or ask the user to use the command line`;
+  throw new SwarmError('BAD_INPUT', message);
 }
 
 function exceeds(value = 0, limit = Number.POSITIVE_INFINITY): boolean {

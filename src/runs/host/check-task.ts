@@ -90,6 +90,7 @@ function withKeysOfTasks(defaults: TaskDefaults, planned: readonly TaskSpec[]): 
   const strict = planned.find(({ sandbox, worktree }) => sandbox === 'strict' && worktree !== undefined);
   return {
     ...present({ review }),
+    ...(planned.some(({ worktree }) => worktree?.secondPass) && { secondPass: true }),
     ...(defaults.verify === undefined && commands !== undefined ? overlay<TaskDefaults>(defaults, commands) : defaults),
     ...(strict !== undefined && defaults.sandbox !== 'strict' && sandboxSpecOf(strict)),
   };

@@ -6,7 +6,7 @@ import { present } from '#base/values/present.ts';
 import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '#consensus/tasks/task/directory.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { isPrompt, type TaskDetail } from '#consensus/tasks/task/task.ts';
 import { fullIdOf, renameTask } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { admitTasks, type KeySources, type TaskFile, type TaskInput } from '#definitions/task-file/admit.ts';
@@ -18,7 +18,7 @@ import { openTasks, type PlanSource } from '#definitions/task-file/source.ts';
 import { isLarge, keyOf } from '#swarm/client/large-submission.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import { secretWarning } from '#views/secrets.ts';
-import { checkTasksWithin } from '../config/restrictions.ts';
+import { checkSecondPassKept, checkTasksWithin } from '../config/restrictions.ts';
 import { withSecondPassFallback } from '../record/second-pass-fallback.ts';
 import {
   checkLevelForChecks,
@@ -113,7 +113,7 @@ export async function addTasks(target: SubmitTarget, request: AddRequest, contex
     return { ...spec, worktree: request.renewsChecks ? withRunChecks(renewed, defaults) : renewed };
   });
   checkNotLoosened(specs, defaults, context);
-  if (request.isDelegated) checkTasksWithin(projectKeys, specs);
+  if (request.isDelegated) checkDelegated(specs, { defaults, projectKeys });
   const command = commandOf(await withKnownHints(target, specs), request.key);
   const notes = await checkPlacement(target, context, command.tasks);
   const aboutAgents = await checkAgents(target, context, command.tasks);
@@ -135,6 +135,16 @@ export async function addTasks(target: SubmitTarget, request: AddRequest, contex
   const recordInLog = async (id: TaskId) => renameTask(await recordOf(target.client, id), inLog);
   const records = request.withRecords ? await Promise.all(taskIds.map(recordInLog)) : undefined;
   return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
+}
+
+/** Checks that a model's tasks keep the second pass of their run, and loosen no key of the project file. */
+function checkDelegated(
+  tasks: readonly TaskSpec[],
+  { defaults, projectKeys }: Record<'defaults' | 'projectKeys', ProjectKeys>,
+): void {
+  for (const { id, worktree: keys } of tasks.filter(isPrompt))
+    if (keys || defaults.workspace === 'worktree') checkSecondPassKept(`task ${id}`, { chosen: defaults, keys });
+  checkTasksWithin(projectKeys, tasks);
 }
 
 /**

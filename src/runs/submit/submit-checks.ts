@@ -3,6 +3,7 @@
 import { sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
@@ -40,7 +41,9 @@ export async function projectKeysOf(run: SubmitTarget['run'], context: SubmitCon
   const { besides, defaults = {} } = settingsOf(context.project, run);
   const { project = {} } = besides;
   const isRestricted = (field: string): boolean =>
-    field in project || (field === 'sandboxHosts' && 'sandbox' in project);
+    field in project ||
+    (field === 'sandboxHosts' && 'sandbox' in project) ||
+    (field === 'secondPass' && 'review' in project);
   return Object.fromEntries(Object.entries(defaults).filter(([field]) => isRestricted(field)));
 }
 
@@ -54,8 +57,8 @@ export function unusedKeyWarnings(keys: ProjectKeys, tasks: readonly TaskSpec[])
 }
 
 /**
- * The defaults of the target. A task passes its sandbox on to the tasks that it submits, and its reviewer unless the
- * defaults name one.
+ * The defaults of the target. A task passes its sandbox on to the tasks that it submits, its reviewer unless the
+ * defaults name one, and its second pass unless they turn that off.
  */
 export async function defaultsFor(
   target: SubmitTarget,
@@ -68,7 +71,8 @@ export async function defaultsFor(
   const own = await target.client.query({ kind: 'task', id });
   const inherited = { ...defaults, ...sandboxSpecOf(own ?? {}) };
   const review = defaults.review ? undefined : own?.worktree?.review;
-  return review === undefined ? inherited : { ...inherited, review, workspace: 'worktree' };
+  const secondPass = defaults.secondPass === false ? undefined : own?.worktree?.secondPass;
+  return review || secondPass ? { ...inherited, ...present({ review, secondPass }), workspace: 'worktree' } : inherited;
 }
 
 /** Whether the caller is a task of this project. A task may also work with another one, as a test suite does. */
@@ -92,7 +96,9 @@ export function checkNotLoosened(tasks: readonly TaskSpec[], defaults: TaskDefau
       (isAgent ? loosenedStep(task, defaults) : undefined);
     if (key === undefined) continue;
     const remedy =
-      key === 'workspace' ? 'the reviewer requires `workspace: worktree`' : 'omit it, or leave that to the user';
+      key === 'workspace'
+        ? 'a reviewer or second pass requires `workspace: worktree`'
+        : 'omit it, or leave that to the user';
     throw new SwarmError('OWN_WORK', `a task cannot choose \`${key}\` for task ${task.id}; ${remedy}`);
   }
 }
@@ -104,7 +110,7 @@ function loosenedSandbox({ sandbox, sandboxHosts = [] }: TaskSpec, defaults: Tas
 
 function loosenedCheck({ worktree }: TaskSpec, defaults: TaskDefaults): string | undefined {
   const usual = checkSpecOf(defaults);
-  if (worktree === undefined) return usual.review === undefined ? undefined : 'workspace';
+  if (worktree === undefined) return usual.review || usual.secondPass ? 'workspace' : undefined;
   return CHECK_KEYS.find((key) => {
     const isStricter = WAIVER_KEYS.includes(key) && worktree[key] === undefined;
     return !isStricter && !isDeepStrictEqual(worktree[key], usual[key]);

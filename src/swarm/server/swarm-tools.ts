@@ -113,17 +113,17 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence<Ful
 }
 
 /**
- * The worktree for the tasks that task `id` submits, if it has `verify` or any task of its run has a reviewer. They would
- * otherwise work in the shared checkout, where nothing checks their changes. Waivers are not passed on.
+ * The worktree for the tasks that task `id` submits, if it has `verify` or a second pass, or any task of its run has a
+ * reviewer. They would otherwise work in the shared checkout, where nothing checks them. Waivers are not passed on.
  */
 function checkedWorktree({ tasks }: TaskMachine, id: FullId): WorktreeSpec | undefined {
   const { run } = splitTaskId(id);
   const others = run === undefined ? [] : [...tasks.values()].filter(({ spec }) => splitTaskId(spec.id).run === run);
   const reviewed = [tasks.get(id), ...others].find((record) => record?.spec.worktree?.review !== undefined);
   const checked = (reviewed ?? tasks.get(id))?.spec.worktree;
-  if (checked === undefined || (checked.review ?? checked.verify) === undefined) return undefined;
+  if (checked === undefined || (checked.review ?? checked.verify ?? checked.secondPass) === undefined) return undefined;
   const { reverts: _reverts, ...worktree } = checked;
-  return withRunChecks(worktree, {});
+  return withRunChecks(worktree, { secondPass: tasks.get(id)?.spec.worktree?.secondPass ?? false });
 }
 
 /** A linearizable query to the local node. */

@@ -84,6 +84,7 @@ test.each(Object.entries(ALL))('%s requires a worktree, and cannot amend a compl
 });
 
 test("work that copies another task's commands has the run's waivers, and keeps a reviewer", () => {
+  expect(withRunChecks(PLACE, { secondPass: true })).toEqual({ ...PLACE, secondPass: true });
   const other = { ...PLACE, ...ALL };
   expect(withRunChecks(other, { review: false })).toEqual({ ...PLACE, testReport: ALL.testReport, review: CODEX });
   expect(withRunChecks(PLACE, { testChanges: 'allow', review: true })).toEqual({

@@ -17,6 +17,9 @@ test.each([
   ['setup: make', 'setupInputs: [README.md]'],
   ['testReport: a.xml', 'testReport: false'],
   ['sandbox: strict', 'sandboxHosts: [a.test]'],
+  ['secondPass: true', 'secondPass: false'],
+  ['secondPass: false', 'secondPass: true'],
+  ['review: {when: findings}', 'secondPass: true'],
   ['review: {model: opus}', 'review: {model: haiku}'],
 ])('with %s, a model cannot choose %s', (project, chosen) => {
   expect(() => check(project, chosen)).toThrow(`overrides \`${chosen.split(':')[0]}\``);

@@ -1,11 +1,13 @@
 import { expect, test } from 'vitest';
+import { SECOND_PASS_LEVEL } from '#consensus/tasks/task/second-pass-record.ts';
 import { planCheck, planRound } from '#runs/host/check-task.ts';
 import type { RunSettings } from '#runs/record/settings.ts';
 import { GoalLog } from '../../../support/tasks/goal-log.ts';
 
 function checkWith(defaults: object) {
   const log = new GoalLog({ tester: { model: 'opus' } });
-  const worktree = { setup: 'npm ci', directory: 'web', testChanges: 'allow', review: {} };
+  log.ok({ kind: 'raise-level', level: SECOND_PASS_LEVEL });
+  const worktree = { setup: 'npm ci', directory: 'web', testChanges: 'allow', review: {}, secondPass: true };
   log.add('a', worktree, { sandbox: 'strict', env: { MODE: 'test' } });
   const settings = { defaults, worktrees: { repository: '/repository', root: '/worktrees' } } as RunSettings;
   return planCheck('check', { planned: [log.task('r/a').spec], run: log.run('r'), settings });
@@ -22,7 +24,7 @@ test("a check has the run's commands and its tester", async () => {
 
 test('it has the commands and restrictions that only tasks state, but not their waivers', async () => {
   const check = await checkWith({});
-  const worktree = { setup: 'npm ci', verify: 'npm test', directory: 'web', review: {} };
+  const worktree = { setup: 'npm ci', verify: 'npm test', directory: 'web', review: {}, secondPass: true };
   expect(check).toMatchObject({ sandbox: 'strict', env: { MODE: 'test' }, worktree });
   expect(check.worktree?.testChanges).toBeUndefined();
 });

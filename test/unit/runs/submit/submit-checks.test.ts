@@ -22,6 +22,7 @@ test.each([
   ['review', { ...USUAL, review: { executor: 'exec: echo approve' } }],
   ['testChanges', { ...USUAL, testChanges: 'allow' }],
   ['testReport', { ...USUAL, testReport: 'mine.xml' }],
+  ['secondPass', { ...USUAL, secondPass: true }],
   ['workspace', undefined],
 ])('only the user chooses %s', (key, worktree) => {
   expect(submit(worktree, AGENT)).toThrow(`a task cannot choose \`${key}\` for task child`);
@@ -50,6 +51,13 @@ test("without a run's reviewer, a task passes on its own, but not its waivers", 
   const target = targetOf({ worktree: { review: { model: 'opus' }, testChanges: 'allow' } });
   expect(await defaultsFor(target, contextOf(AGENT))).toEqual({ review: { model: 'opus' }, workspace: 'worktree' });
   expect(await defaultsFor(target, contextOf({}))).toEqual({});
+});
+
+test('a task passes its second pass on, and cannot avoid it', async () => {
+  const defaults = await defaultsFor(targetOf({ worktree: { secondPass: true } }), contextOf(AGENT));
+  expect(defaults).toEqual({ secondPass: true, workspace: 'worktree' });
+  expect(submit({}, AGENT, defaults)).toThrow('`secondPass`');
+  expect(submit(undefined, AGENT, defaults)).toThrow('`workspace`');
 });
 
 test('a swarm below log level 6 rejects a reviewer', async () => {
