@@ -6,6 +6,7 @@ import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { asData, asPath } from '#base/values/text.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { asBlock } from './blocks.ts';
 import {
   OUTDATED_TESTS,
@@ -26,6 +27,7 @@ interface PlanningBrief {
   readonly verify: string | undefined;
   /** How long `verify` took when it last passed on this machine. Undefined if that is unknown. */
   readonly verifyMs: Millis | undefined;
+  readonly checks: Pick<WorktreeSpec, 'review' | 'secondPass'>;
   /** How many agents will work on the tasks at a time. */
   readonly agentCount: number;
   /** Paths that the checkout lacks, or has only in part. */
@@ -91,6 +93,7 @@ export function planningMessage(brief: PlanningBrief): string {
     ...(directory === undefined ? [] : [`The tasks work in the directory ${asPath(directory)} of the repository.`]),
     'An agent receives the whole goal, the assumptions, its criteria, its own task, the titles of the other tasks and the summaries of its dependencies. A file that the goal came from may be missing from its worktree.',
     abilitiesText(abilities),
+    orderText(brief),
     ...runtimeParagraphs(brief.runtimes),
     ...(setup === undefined ? [] : [`This command prepares each worktree: ${asData(setup)}`]),
     ...(verify === undefined ? [] : [`This command must pass after each task: ${asData(verify)}`]),
@@ -101,7 +104,7 @@ export function planningMessage(brief: PlanningBrief): string {
           `These settings of clients are hidden from you, but not from the tasks: ${asData(removed.slice(0, MAX_LISTED_PATHS))}`,
         ]),
     ...(revision === undefined ? [] : revisionLines(revision)),
-    CONTENT,
+    answerKeysText(brief),
     limitsText(brief.limits),
     ...specialistParagraphs(brief.agents),
     mayAsk ? MAY_ASK : `No one is available to answer questions. ${ASSUME}`,
@@ -142,6 +145,19 @@ function shellText(shell: CoderShell, { sandboxHosts }: CoderAbilities): string 
   }
 }
 
+/** Describes the steps between a task's author and the tester. */
+function orderText({ checks: { review, secondPass } }: PlanningBrief): string {
+  return [
+    secondPass &&
+      'When the author of a task has finished, a second pass in a new conversation runs the change beside its start, and repairs regressions and defects.',
+    'Safeguards inspect each change.',
+    review && `A reviewer reads ${review.when === 'findings' ? 'only the work that they hold' : 'it'}.`,
+    'A queue then merges it. The criteria are checked after the last merge.',
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
+
 /** The facts from which the planner can tell whether a split saves time. */
 function costOfSplitting({ agentCount, verify, verifyMs }: PlanningBrief): string {
   const seconds = verifyMs && Math.ceil(verifyMs / 1_000) * 1_000;
@@ -149,7 +165,7 @@ function costOfSplitting({ agentCount, verify, verifyMs }: PlanningBrief): strin
     `${agentCount === 1 ? 'One agent works' : `Up to ${agentCount} agents work`} at a time. Every task starts cold, and reads the code again.`,
     verify && 'It usually adds two runs of that command, and these runs take turns.',
     seconds && `One has taken ${durationText(seconds)} here.`,
-    'A task that depends on another starts only after that one is reviewed and merged.',
+    'A task that depends on another starts only after that one is merged.',
   ]
     .filter(Boolean)
     .join(' ');
@@ -176,23 +192,29 @@ function revisionLines({ summary, tasks, text }: Revision): readonly string[] {
   ];
 }
 
-const CONTENT = `Your answer has these keys:
+/** Describes the keys of the answer. Without second passes, the testers also search for defects, so more are needed. */
+function answerKeysText({ checks }: PlanningBrief): string {
+  const needsAreas = checks.secondPass
+    ? 'you expect thousands of new lines from one task'
+    : 'the goal is too large for one: well over a thousand lines of source, or many separate fixes in different subsystems';
+  return `Your answer has these keys:
 - "title": a name for the whole run, of two to six words
 - "criteria": a list, usually of 1 to 10 objects, of what the user can do when the whole goal is reached. After the last merge, a tester who has not seen the tasks checks each one in a checkout of the result. It can start local servers and make up test data such as passwords, but has none of the user's accounts or keys, and no outside services. Cover every part of the goal, and the places where features meet each other or existing behaviour. Each has:
   - "id": like that of a task
-  - "text": one short sentence on what the user wants to be able to do, with the right result. The tester has the goal, so refer to its parts instead of repeating them, and leave the choice of inputs to the tester. That an error is gone, or that the tests pass, is not a criterion.
+  - "text": one short sentence on what the user wants to be able to do, with the right result. The tester has the goal, so refer to its parts instead of repeating them, and leave the choice of inputs to the tester. That an error is gone, or that the tests pass, is not a criterion. An unmet criterion starts a repair, so claim only the uses that the goal asks for: not that a whole feature is correct where the goal changes one case, and of other behaviour only that it stays as it was.
   - "coveredBy": a list of the ids of the tasks that make it true; at least one. Only their agents and reviewers receive it
-  - "area": a short name. Each area gets its own tester, and they work at the same time. Every tester starts cold and builds its own harness, so leave it out unless the goal is too large for one: well over a thousand lines of source, or many separate fixes in different subsystems. Divide such a goal into areas of similar size, by what the user does and however few tasks there are, but into no more areas than agents
+  - "area": a short name. Each area gets its own tester, and they work at the same time. Every tester starts cold and builds its own harness, so leave it out unless ${needsAreas}. Divide such a goal into areas of similar size, by what the user does and however few tasks there are, but into no more areas than agents
 - "assumptions": a list of sentences, often empty: what you chose where the goal is ambiguous in a way that matters to the user, and what it says about the repository that is not so
 - "tasks": a list of 1 to ${MAX_PLANNED_TASKS} objects, the longest task first, because they start in this order. Each has:
   - "id": unique and short, 1 to 64 of the characters A-Z a-z 0-9 . _ -
   - "title": one line in the imperative
   - "prompt": which parts of the goal to do, and only what its agent cannot see in the goal or find in the code
-  - "acceptance": a list of sentences on what a reviewer must check besides the goal and the criteria; usually empty
+  - "acceptance": a list of sentences on what must be true of its work, besides the goal and the criteria; usually empty
   - "dependsOn": a list of the ids of tasks that must be merged first
   - "files": a list of the paths or globs, from the top of the repository, that the task is expected to change
 - "noPlanReason": normally empty. If there is nothing to do, or the goal rests on a false premise and cannot be planned, say here what you found, and leave all lists empty.
 Only the user chooses commands, variables, models and permissions, so keys for them are rejected. The answer may have ${MAX_ANSWER_CHARS} characters.`;
+}
 
 /** The paragraph about the time and turns that a task may take. */
 export function limitsText({ fixed, raisable }: TaskLimits): string {

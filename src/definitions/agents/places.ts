@@ -112,6 +112,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '41bd4a32ff70b4aa3038c08f6c516e54a50b7eee0c47a129b908a12eb7e031ee',
     '93a26ec21c1a4138eda2c31e930d4d790d4b0a62f9b0fa461dd83eb92307e59e',
     'a05aa8ba63232dc98ed31e3bc0c35d084f092369c9f11d394134a760c8577e8c',
+    '02eab0439cc365090968fed528daff86fcdce99c0ce22c233433080c2faef81e',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',
@@ -129,6 +130,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '5311c6c9d5bb0673f4ccf05774442c06d0badd9399871772cec3656d723a97e5',
     'a70fed6de8d6b1cf7d03c9b91ec5459200becfb525197eb0a61a8c50750060dd',
     'c3e4caacc21662f7c6ef943beb15b4619a8b77ee2192d6ca6ae843f745273aa2',
+    '2bf4956a6318bd763fa39d3ab36058d4388543252b63806c8fc586fdb6fb8686',
   ],
   'reviewer.md': [
     'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',

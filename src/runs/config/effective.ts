@@ -37,7 +37,8 @@ type Context = Pick<RunContext, 'cwd' | 'environment'>;
 /** The defaults of `plan`, where they differ from those of a task file without the key. */
 const PLAN_DEFAULTS: Partial<Record<ProjectKey, string>> = {
   into: 'the current branch',
-  review: 'true',
+  review: '{when: findings} after a second pass, or else true',
+  secondPass: 'usually true',
   workspace: 'worktree',
 };
 

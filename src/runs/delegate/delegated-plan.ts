@@ -29,6 +29,9 @@ import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, workforceFrom } from '#swarm/hosting/bootstrap.ts';
 import type { Swarm } from '#swarm/port.ts';
 import { configuresAgent } from '#work/executors/variables.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
+import { overridesSecondPass } from '../config/restrictions.ts';
+import { whyNoSecondPass } from '../planning/plan-checks.ts';
 import type { PlanOptions } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
 import { settledLevel } from '../record/unattended-keys.ts';
@@ -155,6 +158,34 @@ export async function withDefaultReview(
   const { origin } = admitTasks(await openTasks(source), { given: taskDefaults(options), project });
   if (origin.tasks.every(({ steps }) => steps === undefined)) return options;
   return options.review === true ? { ...options, review: { when } } : { ...options, defaultReview: { when } };
+}
+
+/**
+ * Removes the option `secondPass`, with a warning, if it would override the task file or the project's `keys`, or if the
+ * coders could do no pass. The packaged skill passes the option for every plan, so it must not fail.
+ */
+export async function withAllowedSecondPass(
+  options: PlanOptions,
+  source: PlanSource,
+  { cwd, environment, keys: project, warn }: RunContext & { readonly keys: ProjectKeys | undefined },
+): Promise<PlanOptions> {
+  const { secondPass, ...others } = options;
+  if (secondPass === undefined) return options;
+  const input = await openTasks(source);
+  const { review: _review, ...unreviewed } = taskDefaults(others);
+  const chosen = admitTasks(input, { given: unreviewed, project });
+  if (!chosen.origin.tasks.some(({ spec, steps }) => isPrompt(spec) && steps !== undefined)) return others;
+  const { defaults, origin } = admitTasks(input, { given: taskDefaults(options), project });
+  const overrides =
+    overridesSecondPass(defaults, chosen.defaults) ||
+    origin.tasks.some(({ steps = {} }, at) => overridesSecondPass(steps, chosen.origin.tasks[at]?.steps ?? {}));
+  const coders = { ...defaults, environment, executor: DEFAULT_EXECUTOR, workers: options };
+  const reason = overrides
+    ? "it would override the user's `secondPass`, or narrow their `review`"
+    : secondPass && (await whyNoSecondPass({ ...coders, repository: await findRepository(cwd) }));
+  if (!reason) return options;
+  warn(`ignoring \`secondPass\`: ${reason}`);
+  return others;
 }
 
 /** Adds the default executor for prompts, reviewers and the tester, unless the user has named one. */

@@ -7,6 +7,7 @@ import { hasEnded, RUN_LEVEL, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import type { Overview, Swarm } from '#swarm/port.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { cancelRun } from '../act/cancel.ts';
@@ -17,7 +18,13 @@ import { type Revert, startRevert } from '../act/revert.ts';
 import { planRevert } from '../act/revert-plan.ts';
 import { type TellRequest, type Told, tellTask } from '../act/tell.ts';
 import { loadProjectFile } from '../config/project-file.ts';
-import { checkGoalWithin, checkLandingWithin, checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';
+import {
+  checkGoalWithin,
+  checkLandingWithin,
+  checkRunWithin,
+  checkSecondPassKept,
+  checkTasksWithin,
+} from '../config/restrictions.ts';
 import { detachFollower } from '../follow/detach.ts';
 import { detachRun, UNATTENDED } from '../host/detach.ts';
 import type { Landing } from '../land/landing-outcome.ts';
@@ -39,6 +46,7 @@ import {
   optionsOf,
   sourceOf,
   type WorkerChoice,
+  withAllowedSecondPass,
   withDefaultReview,
   withPromptExecutor,
   withSupportedReview,
@@ -182,7 +190,9 @@ export class DelegatedRuns {
     const source = sourceOf(plan, cwd, keys);
     const supported = await withSupportedReview(plan, this.#delegate.swarm, warn);
     const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, supported, keys);
-    const planned = await planRun(source, await withPromptExecutor(options, source, keys), this.#context);
+    const complete = await withPromptExecutor(options, source, keys);
+    const allowed = await withAllowedSecondPass(complete, source, { ...this.#context, keys });
+    const planned = await planRun(source, allowed, this.#context);
     checkAgentVariables(planned.tasks, keys);
     await reportFoundFiles(planned, this.#context);
     if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {
@@ -202,6 +212,7 @@ export class DelegatedRuns {
     checkRunWithin(keys, planned.settings.defaults ?? {});
     checkTasksWithin(keys, planned.changed);
     checkGoalWithin(planned.settings.besides, planned.goal, run.plannedGoal);
+    checkEditedSecondPasses(planned, run, this.#context);
     return planned;
   }
 
@@ -231,6 +242,13 @@ function checkWithinProject({ goal, hardBudget, settings, tasks }: PlannedRun, b
   checkRunWithin(project, { ...defaults, ...startKeys, ...options, ...pr });
   checkTasksWithin(project, tasks);
   checkGoalWithin(besides, goal);
+}
+
+/** Compares the second passes of a run that is resumed as `planned` with those that it has saved. */
+function checkEditedSecondPasses({ changed, settings }: PlannedRun, run: RunJson, { project }: RunContext): void {
+  checkSecondPassKept('the task file', { chosen: settingsOf(project, run).defaults, keys: settings.defaults });
+  const saved = new Map(readRunOrder(runFolderOf(project, run.key))?.tasks.map(({ id, worktree }) => [id, worktree]));
+  for (const { id, worktree: keys } of changed) checkSecondPassKept(`task ${id}`, { chosen: saved.get(id), keys });
 }
 
 function checkSharedBudget({ budget, level }: Overview): void {

@@ -22,6 +22,7 @@ import {
 } from '#definitions/agents/executor-name.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { checkSpecOf } from '#definitions/task-file/checks.ts';
 import { withoutFirstUse } from '#definitions/task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent, lostCriteria } from '#definitions/task-file/run-goal.ts';
@@ -65,6 +66,7 @@ import { areaErrors, goalSchema, readGoalAnswer } from './answer.ts';
 import { removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
+import { planChecks } from './plan-checks.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
@@ -148,7 +150,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   const client = await chooseClient(planning, current);
   const agent = await choosePlanner(planning, { client, current, directory, edited, repository });
   if (current === undefined) for (const note of [...notes, ...(await plannerNotices(agent))]) warn(note);
-  const start = current ?? (await newDraft(planning, { ...objective, client, directory, repository }));
+  const start = current ?? (await newDraft(planning, { ...objective, agent, client, directory, repository }));
   const draft = await withPlanningCheckout({ commit: base, repository, root, signal, warn }, (checkout) =>
     consult(planning, { agent, checkout, client, directory, objective, start: withRevision(start, revise?.text) }),
   );
@@ -264,26 +266,29 @@ async function plannerNotices({ definition, executor }: ConsultedAgent): Promise
   return [...readingWarnings('planner', definition), ...agentNotices(file ?? definition, use)];
 }
 
-interface NewPlan extends Pick<GoalPlan, 'goal' | 'specification'> {
-  readonly client: DetectedSetting;
-  readonly directory: string | undefined;
+interface NewPlan extends Pick<GoalPlan, 'goal' | 'specification'>, Pick<Consulted, 'agent' | 'client' | 'directory'> {
   readonly repository: string;
 }
 
 /** Drafts a new plan that has its settings, but no tasks yet. */
 async function newDraft(
   planning: Planning,
-  { client, directory, goal, repository, specification }: NewPlan,
+  { agent, client, directory, goal, repository, specification }: NewPlan,
 ): Promise<PlanDraft> {
-  const detected = await detectCommands(join(repository, directory ?? ''), planning.environment);
-  const defaults = detected.map((found) => projectChoice(found.what, planning.projectKeys) ?? found);
+  const { environment, projectKeys, runOptions: { agentFile, worker } = {}, sandbox = projectKeys.sandbox } = planning;
+  const detected = await detectCommands(join(repository, directory ?? ''), environment);
+  const defaults = detected.map((found) => projectChoice(found.what, projectKeys) ?? found);
   const commands = withRequestedCommands(defaults, planning);
   for (const { leftOut, value } of commands) {
     if (leftOut === undefined || value === null) continue;
     planning.warn(`verify leaves out ${leftOut.join(', ')}. Set verify, or run: raft-manager config --init`);
   }
   const choices = [client, ...commands];
-  const text = emptyPlan({ ...planning, name: planning.out, goal, directory, choices });
+  const executor = executorOf(client) ?? (agent.executor.name as ExecutorName);
+  const workers = present({ agentFile, worker, executor: worker ? undefined : planning.executor });
+  const coders = { directory, environment, executor, repository, workers, ...present({ sandbox }) };
+  const checks = { ...(await planChecks(coders, planning)), ...present({ review: planning.review }) };
+  const text = emptyPlan({ ...planning, ...checks, name: planning.out, goal, directory, choices });
   return { text: withKeys(text, present({ specification })), choices };
 }
 
@@ -345,6 +350,7 @@ async function consult(
     runtimes: await runtimeVersions(checkout, { environment, setup, signal, verify }),
     agents: offer.listed,
     agentCount: agents,
+    checks: checkSpecOf(settings.defaults),
     verifyMs: await lastVerifyTime(checkout.place, { directory, verify }),
     checkout: checkout.path,
     directory,

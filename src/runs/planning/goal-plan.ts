@@ -9,8 +9,8 @@ import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { PlannedTask } from './planned-task.ts';
 
 /**
- * The settings that are written to a new plan. By default, `review` is true, and `setup` and `verify` are detected; an
- * empty command means none.
+ * The settings that are written to a new plan. By default, `planChecks` chooses `review`, and `setup` and `verify` are
+ * detected; an empty command means none.
  */
 export type PlanningKeys = Fields<KeyOf<'plan'>>;
 
@@ -29,6 +29,7 @@ export interface GoalRequest extends PlanningKeys {
   /** Options of the run that the file does not record, but that decide how many agents it has and what they may do. */
   readonly runOptions?: Fields<'agents' | 'checkChanges' | 'maxTurns' | 'testChanges'> & {
     readonly agentFile?: readonly string[];
+    readonly worker?: readonly ExecutorName[];
   };
   /** The parent directory of the planner's checkout. Default: that of a run's worktrees. */
   readonly worktrees?: string;

@@ -7,7 +7,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { withCommentGaps } from '#definitions/task-file/cut-text.ts';
-import { keysOf, writeKeys } from '#definitions/task-file/fields.ts';
+import { type Fields, keysOf, writeKeys } from '#definitions/task-file/fields.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { GoalRequest, PlanningKeys } from './goal-plan.ts';
@@ -15,7 +15,7 @@ import { LIMIT_KEYS, type PlannedTask } from './planned-task.ts';
 import type { LimitedTask } from './task-limits.ts';
 import { editableYaml, textNode, yamlText } from './yaml-text.ts';
 
-export interface PlanSettings extends PlanningKeys, Pick<GoalRequest, 'executor'> {
+export interface PlanSettings extends PlanningKeys, Fields<'secondPass'>, Pick<GoalRequest, 'executor'> {
   /** The name of the file. */
   readonly name: string;
   readonly goal: string;
@@ -78,12 +78,12 @@ function headerLines({ executor, name, projectKeys = {} }: PlanSettings): readon
   ];
 }
 
-/** The defaults that a new plan states, unless the project file has them. Planned tasks always work in worktrees. */
-function planDefaults({ directory, projectKeys = {} }: PlanSettings): ProjectKeys {
+/** The first settings of a new plan: where its tasks work, and who examines them. They always work in worktrees. */
+function planDefaults({ directory, projectKeys = {}, review, secondPass }: PlanSettings): ProjectKeys {
   return {
     ...(projectKeys.workspace !== 'worktree' && { workspace: 'worktree' }),
     ...(projectKeys.directory === undefined && present({ directory })),
-    ...(projectKeys.review === undefined && { review: true }),
+    ...present({ secondPass, review }),
   };
 }
 

@@ -22,7 +22,10 @@ export interface PlanGoalOptions extends ProjectOptions, SandboxSpec {
   readonly verify?: string;
   /** The branch to merge the result into when all tasks are completed. */
   readonly into?: string;
-  /** Whether a reviewer agent must approve each task, or only those with findings. Default: true. */
+  /**
+   * Whether a reviewer agent must approve each task, or only those with findings. Default: `{ when: 'findings' }` with a
+   * second pass and the packaged reviewer, otherwise true.
+   */
   readonly review?: boolean | { readonly when: 'always' | 'findings' };
   /** Whether a tester agent checks the plan's criteria. Default: true, if it can run commands on this machine. */
   readonly tester?: boolean;

@@ -34,18 +34,20 @@ ${goal}
 1. Call run_status. If an unfinished run already covers the goal, continue with it at step 4.
 2. Read the code, and write the tasks, the longest first. Give each an id, a title, a prompt that refers to the goal but does
    not rely on this conversation, and files (the paths or globs that it will change). Every task starts cold, and every stage
-   adds a review and a test run. So keep connected work in one task, with its tests and documentation, and split only large
+   adds a second pass and a test run. So keep connected work in one task, with its tests and documentation, and split only large
    independent parts or separate changes. Fix a shared interface in the prompts, and use dependsOn only if a task needs the
    code of another. Give each shared
    file, such as the changelog, to one task. Coders edit files and run checks in their own worktree; they cannot push, and
    other commands and the network may be denied. List untracked files that they need, such as a specification, in attachments.
    Write criteria for the whole goal: what the user can then do, including where features meet, each with the ids of its tasks
-   in coveredBy. A tester checks them before the result lands. If the user wants a task file to review first, run
+   in coveredBy. Claim only uses that the goal asks for. A tester checks them before the result lands.
+   If the user wants a task file to review first, run
    "raft-manager plan GOAL" instead, which writes plan.yaml, and pass that as file in the next step.
 3. Call run_start once with the goal, a short title, the criteria, your assumptions and all tasks.
    If the repository has a raft-manager.yaml, read it first, and omit every
    key that it sets; only the user may change or trust it. Unless a file has them, set verify to the project's test command,
-   and setup to the command that prepares a fresh checkout. Unless the user wants no reviewer, set reviewWhen to "findings":
+   and setup to the command that prepares a fresh checkout. With tasks, set secondPass to true: a new conversation then runs
+   and repairs each change before it is verified. Unless the user wants no reviewer, set reviewWhen to "findings":
    a reviewer agent then judges changed tests and checks before the user is asked. The run starts its own agents, and
    gives each of them the goal.
 4. Call run_status with the run and the latest cursor as after, until the run is no longer running. To correct an agent

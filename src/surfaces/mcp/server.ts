@@ -25,7 +25,7 @@ export interface ServerOptions {
 }
 
 const RUN_INSTRUCTIONS =
-  'To do coding tasks in parallel, verified and merged: call run_start with goal, criteria and reviewWhen "findings", wait with run_status, answer parked tasks with task_review, then call run_land. Runs outlive the session; run_status lists earlier ones.';
+  'To do coding tasks in parallel, verified and merged: call run_start with goal, criteria, secondPass true and reviewWhen "findings", wait with run_status, answer parked tasks with task_review, then call run_land. Runs outlive the session; run_status lists earlier ones.';
 
 const QUEUE_INSTRUCTIONS =
   'Tasks are in a durable queue shared with other agents. Claim a task with task_next, and report the result with task_update and the fence that task_next returned. Reserve files before editing them if other agents might edit them too. Every error includes a next step.';

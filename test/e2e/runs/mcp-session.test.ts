@@ -138,3 +138,25 @@ test('attachments reach every agent of a goal, and only a met goal lands, with t
   });
   expect(repository.git('ls-files', 'spec.md', 'hint.md')).toBe('');
 });
+
+test("a session's tasks inherit the second pass of a run, and it cannot remove that", async () => {
+  const repository = new TestRepository('project', { 'README.md': 'Greeter' });
+  const project = openProject();
+  const task = { id: 'greet', prompt: 'Greet.' };
+  const writePlan = (keys: object): void =>
+    write(repository.top, { 'plan.json': JSON.stringify({ workspace: 'worktree', tasks: [task], ...keys }) });
+  writePlan({ secondPass: true });
+  const args = ['--executor', 'exec: echo "QUESTION: Whom?"'];
+  const session = await connectMcp(project, { args, cwd: repository.top });
+  const { run } = await untilStopped(session, await session.call('run_start', { file: 'plan.json', agents: 1 }));
+
+  const refusal = /^BAD_INPUT.*overrides `secondPass` of the run/;
+  for (const keys of [{}, { secondPass: true, tasks: [{ ...task, secondPass: false }] }]) {
+    writePlan(keys);
+    expect(await session.text('run_update', { run, action: 'resume' })).toMatch(refusal);
+  }
+  for (const keys of [{ secondPass: false }, { workspace: 'shared' }])
+    expect(await session.text('task_submit', { run, tasks: [{ prompt: 'Wave.', ...keys }] })).toMatch(refusal);
+  const added = await session.call('task_submit', { run, tasks: [{ id: 'wave', prompt: 'Wave.' }] });
+  expect(added).toMatchObject({ taskIds: [`${run}/wave`] });
+});

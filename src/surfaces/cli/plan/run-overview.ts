@@ -1,5 +1,6 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 
+import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { usdText } from '#consensus/tasks/task/usage.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
@@ -43,10 +44,14 @@ function reviewText({ tasks }: PlannedRun): string {
   const duties = tasks
     .flatMap(({ worktree }) => worktree?.review ?? [])
     .map(({ when }) => (when === 'findings' ? 'judges the findings of' : 'approves'));
-  const shares = [...counted(duties)].map(
-    ([duty, count]) => `${duty} ${count === tasks.length ? 'each task' : `${count} of ${tasks.length} tasks`}`,
-  );
-  return shares.length === 0 ? 'none' : `a reviewer agent ${shares.join(', and ')}`;
+  const shareText = (count: number) => (count === tasks.length ? 'each task' : `${count} of ${tasks.length} tasks`);
+  const shares = [...counted(duties)].map(([duty, count]) => `${duty} ${shareText(count)}`);
+  const passes = tasks.filter((task) => isPrompt(task) && task.worktree?.secondPass).length;
+  const steps = [
+    ...(passes === 0 ? [] : [`a second pass runs and repairs ${shareText(passes)}`]),
+    ...(shares.length === 0 ? [] : [`a reviewer agent ${shares.join(', and ')}`]),
+  ];
+  return steps.join('; ') || 'none';
 }
 
 async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.ProcessEnv): Promise<string> {

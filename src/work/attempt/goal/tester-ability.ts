@@ -36,7 +36,11 @@ export async function whyTesterCannotExecute(choice: AgentChoice, setting: Teste
   if (isPlainProgram(executor)) return undefined;
   const coders = await codersOf(setting);
   const agent = await loadRoleAgent({ ...choice, name: 'tester', executor }, { ...setting, coders });
-  return whyNoOwnCommands(agent, `${agent.source.path} or the workers' agent file`, { ...setting, executor });
+  return whyNoOwnCommands(
+    agent,
+    { files: `${agent.source.path} or the workers' agent file`, needs: 'a command' },
+    { ...setting, executor },
+  );
 }
 
 /**
@@ -49,7 +53,7 @@ export async function whyCodersCannotPass(setting: TesterSetting): Promise<strin
   if (!isExecutorName(executor) || executor === 'command' || isPlainProgram(executor))
     return 'the coder is a program or a function';
   for (const coder of await codersOf(setting)) {
-    const reason = await whyNoOwnCommands(coder, coder.source.path, setting);
+    const reason = await whyNoOwnCommands(coder, { files: coder.source.path, needs: 'any command' }, setting);
     if (reason !== undefined) return reason;
   }
   return undefined;
@@ -60,10 +64,10 @@ async function codersOf(setting: TesterSetting): Promise<readonly AgentDefinitio
   return coders ?? loadCoders(agentFiles, { directory: join(repository, directory), environment });
 }
 
-/** Why the agent can run no command of its own choice. `files` names the source of its rules. */
+/** Why the agent cannot run the commands that it `needs`. `files` names the source of its rules. */
 async function whyNoOwnCommands(
   agent: AgentDefinition,
-  files: string,
+  { files, needs }: { readonly files: string; readonly needs: 'a command' | 'any command' },
   setting: TesterSetting,
 ): Promise<string | undefined> {
   const { executor } = setting;
@@ -72,8 +76,8 @@ async function whyNoOwnCommands(
   if (hasCoarseRules && unsupportedRuleError({ agent }, executor) !== undefined)
     return `${files} has a rule that ${executor} cannot enforce`;
   const { commands } = grantsOf({ agent });
-  const hasOwnCommands = commands === 'all' || (commands !== 'settings' && commands.some((one) => !/^git /.test(one)));
-  if (hasOwnCommands || confinesCommands) return undefined;
+  const listsCommand = typeof commands !== 'string' && commands.some((one) => !/^git /.test(one));
+  if (commands === 'all' || (needs === 'a command' && listsCommand) || confinesCommands) return undefined;
   return whyNoSandbox(agent, setting);
 }
 

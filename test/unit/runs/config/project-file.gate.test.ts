@@ -118,7 +118,7 @@ test('config describes what a plan gets, which is no detected setup if the file 
   const { settings } = await effectiveConfig(bench.context());
   expect(Object.fromEntries(settings.map((setting) => [setting.key, setting]))).toMatchObject({
     setup: { value: null },
-    review: { detail: `${plan.review} for "plan"; otherwise false` },
+    review: { detail: `{when: findings} after a second pass, or else ${plan.review} for "plan"; otherwise false` },
     into: { detail: expect.stringMatching(/^the current branch/) },
     sandbox: { detail: expect.stringMatching(/^auto/) },
   });

@@ -9,6 +9,7 @@ const SETTINGS: PlanSettings = {
   name: 'plan.yaml',
   goal: 'Sell roses',
   directory: undefined,
+  review: true,
   choices: [
     { what: 'setup', value: null, reason: 'no lock file' },
     { what: 'verify', value: 'npm test', reason: 'package.json' },
