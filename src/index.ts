@@ -11,6 +11,7 @@ export { listRuns, openRun, runPlan } from '#surfaces/api/run-plan.ts';
 export { type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
 export type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 export type { ResultValues } from '#consensus/tasks/commands/result.ts';
+export type { Finding, FindingKind, FindingState, Severity, Witness } from '#consensus/tasks/findings/finding.ts';
 export type { Concern, OpenConcern } from '#consensus/tasks/findings/released.ts';
 export type {
   AgentChoice,

@@ -1,8 +1,9 @@
 /** Summarizes the evidence of many tasks, so that what they have in common is said once. */
 
 import { counted } from '#base/values/text.ts';
-import type { Verification } from '#consensus/tasks/task/evidence.ts';
+import type { Review, Verification } from '#consensus/tasks/task/evidence.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { currentReview } from './approvals.ts';
 import {
   type CheckedTask,
@@ -10,11 +11,13 @@ import {
   type EvidenceLine,
   evidenceLines,
   isUnverified,
+  namesText,
   REVERTED,
+  reviewLimit,
   testsText,
 } from './evidence-text.ts';
 
-type Task = CheckedTask & Pick<TaskJson, 'endedAt' | 'id'>;
+type Task = CheckedTask & Pick<TaskJson, 'abandoned' | 'endedAt' | 'id'>;
 
 /** The tasks that passed one `verify` command. */
 interface VerifiedGroup {
@@ -27,7 +30,7 @@ interface VerifiedGroup {
 
 export interface EvidenceSummary {
   readonly verified: readonly VerifiedGroup[];
-  /** Counts of tasks: those without `verify`, with a reused `setup`, and with the reviewer's approval. */
+  /** Counts of tasks: those with a reused `setup`, a second pass, and an approval after a full review. */
   readonly totals: readonly string[];
   /** The notable lines: reverts, edited tests, the others by task, then the reviewer's. Tasks with the same line share it. */
   readonly notes: readonly (EvidenceLine & { readonly ids: readonly string[] })[];
@@ -41,16 +44,58 @@ export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
     return count === 0 ? [] : [text.replace('%', counted(count, 'task'))];
   };
   const totals = [
-    ...total('% not verified: no verify command was set', isUnverified),
     ...total('% verified with a reused setup', ({ evidence }) => evidence?.verification?.setupReused === true),
+    ...total('% had a second pass', ({ secondPass }) => secondPass?.state === 'done'),
     ...total('% approved by the reviewer', isApproved),
   ];
   return { verified: verifiedGroups(tasks), totals, notes: notesOf(tasks) };
 }
 
-/** Once the review is dropped, the last verdict may be about other work than was merged. */
+/** What was not checked in the result: a count of tasks for each missing check, then the words of the second passes. */
+export function uncheckedWork(all: readonly Task[]): readonly { label?: string; text: string; isUrgent?: true }[] {
+  const tasks = all.filter(isInResult);
+  const gaps = new Map<string, string[]>();
+  for (const task of tasks) {
+    for (const gap of missingChecks(task)) {
+      if (!gaps.has(gap)) gaps.set(gap, []);
+      gaps.get(gap)?.push(task.id);
+    }
+  }
+  const names = (ids: readonly string[]): string => (ids.length < tasks.length ? ` (${namesText(ids, 3)})` : '');
+  return [
+    ...[...gaps].map(([gap, ids]) => ({
+      text: `${counted(ids.length, 'task')} ${gap}${names(ids)}`,
+      isUrgent: true as const,
+    })),
+    ...tasks.flatMap(({ id: label, secondPass: pass }) => {
+      if (pass?.state === 'not-done') return { label, text: `no second pass: ${pass.reason}` };
+      return pass?.state === 'done' && pass.notSearched ? { label, text: `not searched: ${pass.notSearched}` } : [];
+    }),
+  ];
+}
+
+function missingChecks(task: Task): readonly string[] {
+  const review = approvingReview(task);
+  const limit = review && reviewLimit(review);
+  const { secondPass: pass } = task;
+  const unsearched = currentReview(task) ? 'had no second pass' : 'searched by no one before the merge';
+  return [
+    ...(isUnverified(task) ? ['not verified: no verify command was set'] : []),
+    ...(pass === undefined || pass.state === 'done' ? [] : [unsearched]),
+    ...(pass?.state === 'done' && pass.notSearched ? ['had a second pass that left parts unsearched'] : []),
+    ...(limit === undefined ? [] : [`had ${limit}`]),
+  ];
+}
+
+/** The review that has approved the merged work. Once the review is dropped, the last verdict may be about other work. */
+function approvingReview(task: Task): Review | undefined {
+  const review = currentReview(task);
+  return review?.verdict === 'approve' && task.evidence?.reviewDropped !== true ? review : undefined;
+}
+
 function isApproved(task: Task): boolean {
-  return currentReview(task)?.verdict === 'approve' && task.evidence?.reviewDropped !== true;
+  const review = approvingReview(task);
+  return review !== undefined && reviewLimit(review) === undefined;
 }
 
 function verifiedGroups(tasks: readonly Task[]): readonly VerifiedGroup[] {

@@ -5,7 +5,6 @@
 
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, listText } from '#base/values/text.ts';
-import { concernsOf } from '#consensus/tasks/findings/released.ts';
 import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
 import type { EarlierTests, Hold, Review, TestCounts, Verification } from '#consensus/tasks/task/evidence.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -33,7 +32,15 @@ export interface EvidenceLine {
 export type CheckedTask = DecidedTask &
   Pick<
     TaskJson,
-    'deniedCommands' | 'grantedCommands' | 'ungrantable' | 'merged' | 'result' | 'role' | 'revertedBy' | 'verified'
+    | 'deniedCommands'
+    | 'grantedCommands'
+    | 'ungrantable'
+    | 'merged'
+    | 'result'
+    | 'role'
+    | 'revertedBy'
+    | 'secondPass'
+    | 'verified'
   >;
 
 const NOTABLE = { isNotable: true } as const;
@@ -73,6 +80,7 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   const lines: readonly EvidenceLine[] = [
     ...endingLines(task),
     ...(task.grantedCommands ?? []).map((command) => ({ ...commandLine('granted', command), ...NOTABLE })),
+    ...secondPassLines(task),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
     ...(earlierTests?.outcome === 'passed' && !earlierTests.onlyAdded ? [EDITED_TESTS] : []),
@@ -89,18 +97,15 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   ];
 }
 
-/** `evidenceLines` with the verdicts of a check and the concerns, for a view that has no other place for those. */
-export function fullEvidenceLines(task: TaskJson): readonly EvidenceLine[] {
-  const { criteria = [], uncovered = [] } = task.result?.check ?? {};
-  return [
-    ...evidenceLines(task),
-    ...criteria.map(({ evidence, id, status, text }) => ({ label: status, text: `${id}: ${text}\n${evidence}` })),
-    ...uncovered.map((text) => ({ label: 'not covered', text })),
-    ...concernsOf(task).map(({ by, isSuperseded, text }) => ({
-      label: `${isSuperseded ? 'earlier' : `${by}'s`} concern`,
-      text,
-    })),
-  ];
+function secondPassLines({ secondPass: pass }: CheckedTask): readonly EvidenceLine[] {
+  const label = 'second pass';
+  if (pass === undefined) return [];
+  if (pass.state !== 'done')
+    return [{ label, text: pass.state === 'due' ? 'not finished' : `not done: ${pass.reason}` }];
+  const { authorCommit, commit, notSearched } = pass;
+  const outcome = commit === authorCommit ? 'no changes' : `changes in ${commit.slice(0, 12)}`;
+  const done = { label, text: `done on ${authorCommit.slice(0, 12)}, with ${outcome}` };
+  return notSearched === undefined ? [done] : [done, { label: 'not searched', text: notSearched }];
 }
 
 const RESULT_LABELS = { done: 'done', 'no-change': 'no change needed', blocked: 'blocked', question: 'question' };
@@ -199,22 +204,28 @@ function explanationLines({ evidence, result }: CheckedTask): readonly EvidenceL
 
 const VERDICTS = { approve: 'approved', 'request-changes': 'requested changes', escalate: 'escalated' };
 
+/** What a review was, if it was less than a reading of the whole change. */
+export function reviewLimit({ coverage, scope }: Review): string | undefined {
+  const subject = scope === 'holds' ? 'review of the holds only' : 'review';
+  if (coverage === undefined) return scope && `a ${subject}`;
+  return coverage === 'partial' ? `a partial ${subject}` : `a ${subject} that may be partial`;
+}
+
 /** An approval is notable only if it accepts findings or has comments. The verdict on earlier work never is. */
 function reviewLines(review: Review, task: CheckedTask): readonly EvidenceLine[] {
   const { agent, comments, commit, executor, holds, model, summary, verdict } = review;
-  const current = currentReview(task);
-  const isCurrent = review === current;
+  const isCurrent = review === currentReview(task);
   const isNotable = isCurrent && (verdict !== 'approve' || holds.length + comments.length > 0);
   const who = [agent, executor.replace(/:.*/s, ''), model ?? []].flat().join(', ');
   const accepted = verdict === 'approve' && holds.length > 0 ? `, accepting ${kindsText(holds)}` : '';
   const user = isCurrent ? overrulingApproval(task)?.by : undefined;
   const remark = user === undefined ? accepted : `, then approved by ${user}`;
-  const text = `${VERDICTS[verdict]} ${commit.slice(0, 12)} (${who})${remark}${summary === '' ? '' : `: ${summary}`}`;
-  const age = verdict === 'request-changes' && current?.verdict === 'approve' ? 'resolved' : 'earlier';
+  const limit = reviewLimit(review);
+  const text = `${VERDICTS[verdict]} ${commit.slice(0, 12)}${limit ? ` after ${limit}` : ''} (${who})${remark}${summary === '' ? '' : `: ${summary}`}`;
   return [
     { label: isCurrent ? 'reviewer' : 'earlier review', text },
     ...comments.map(({ file, line, text: comment }) => ({
-      label: isCurrent ? 'comment' : `${age} comment`,
+      label: isCurrent ? 'comment' : 'earlier comment',
       text: `${file}${line === undefined ? '' : `:${line}`}: ${comment}`,
     })),
   ].map((line) => ({ ...line, ...(isNotable && NOTABLE) }));

@@ -3,6 +3,8 @@
 import { plainLines } from '#base/shell/plain-text.ts';
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, oneLine, shortened } from '#base/values/text.ts';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { type OpenConcern, openConcerns } from '#consensus/tasks/findings/released.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -31,6 +33,8 @@ export interface RunHistory {
   readonly goal: GoalJson | null;
   /** The concerns of agents that are still open. */
   readonly concerns: readonly OpenConcern[];
+  /** All that agents have noticed, including what is closed. */
+  readonly findings: readonly Finding[];
   readonly run: RunJson;
   readonly tasks: readonly TaskHistoryJson[];
   readonly timing?: RunTiming | null;
@@ -51,6 +55,7 @@ export function describeRun({
   return {
     goal: run.goal ?? null,
     concerns: openConcerns(tasks, run.goal),
+    findings: collectFindings(tasks),
     run,
     tasks: tasks.map(describeTask),
     costUsd: costUsdOf(run.usage),

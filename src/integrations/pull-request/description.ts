@@ -2,12 +2,15 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CRITERIA } from '#base/limits/tasks.ts';
-import { counted } from '#base/values/text.ts';
+import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { costText } from '#consensus/tasks/task/usage.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { commandText, type EvidenceLine, evidenceLines, namesText, REVERTED } from '#views/evidence-text.ts';
-import { goalHeadline, goalSections, goalTitle, messagedTasks } from '#views/goal-report.ts';
+import { goalHeadline, goalTitle, messagedTasks } from '#views/goal-report.ts';
+import { type ReportItem, type ReportSection, reportParts } from '#views/report.ts';
+import { sumOf } from '#views/whole-cost.ts';
 import { keyIn } from '../import/source.ts';
 import { markdownCode, markdownText, titleText } from './text.ts';
 
@@ -23,15 +26,20 @@ export interface Work {
 /** Delimits the generated part of the description, so that an update preserves text that users added. */
 const MARKER = '<!-- raft-manager -->';
 
-/** The start of the generated part. It distinguishes that part from a marker that a user quotes. */
-const OPENING = /^\r?\n(?:### (?:Goal|Open concerns)\r?\n.*\n)?### Tasks/s;
+/** The start of the generated part, in every release. It distinguishes that part from a marker that a user quotes. */
+const OPENING =
+  /^\r?\n(?:### (?:Goal|Result|Open concerns|\d+ problems? caught and repaired)\r?\n(?:.*\n)?)?### Tasks/s;
 
 /** GitHub rejects a longer description. It counts Unicode code points. */
 const MAX_BODY_CHARS = 65_536;
 /** Room in the description that is reserved for the markers, the headings, and the lines that count omissions. */
-const FRAME_CHARS = 1_500;
+const FRAME_CHARS = 2_500;
 /** Shared by the items of a section of the goal, so that a few long ones do not displace the others. */
 const SECTION_CHARS = 10_000;
+/** The length of a finding outside the folded details. */
+const MAX_LINE_CHARS = 160;
+/** A longer list of tasks is folded. */
+const MAX_UNFOLDED_TASKS = 10;
 
 /**
  * The description, within GitHub's limit. Issues imported from the repository `path` are closed when it is merged.
@@ -48,11 +56,44 @@ export function bodyOf(work: Work, path: string, before = ''): string {
   throw new SwarmError('LIMIT_EXCEEDED', message);
 }
 
-/** The generated part of the description, cut to `maxChars`. It closes no issue without `path`. */
+/**
+ * The generated part of the description, cut to `maxChars`. It closes no issue without `path`. The lists take their room in
+ * the order of their importance.
+ */
 export function bodyWithin(work: Work, maxChars: number, path?: string): string {
+  const { baseCommits = [], goal } = work;
   const room = new Room(maxChars - FRAME_CHARS);
   const tasks = work.tasks.filter(({ role }) => role === undefined);
-  return [MARKER, ...goalLines(work, room), ...generatedLines({ ...work, tasks }, path, room), MARKER].join('\n');
+  const kept = tasks.filter(({ revertedBy }) => revertedBy === undefined);
+  const { folded, problems, unchecked } = reportParts(goal, work.tasks);
+  const brief = ({ heading, items, key }: ReportSection): readonly string[] =>
+    headed(heading, room.take(itemLines(items.map(withoutDetails)), key === 'unmet' ? 0.5 : 0.15));
+  const intro = room.take(goalLines(work), 0.5);
+  const found = problems.flatMap(brief);
+  const merged = kept.filter((task) => task.merged);
+  const listed = taskLines(merged, path, room);
+  const commits = room.take(
+    baseCommits.map(({ id, subject }) => `- ${id.slice(0, 12)} ${markdownText(subject)}`),
+    0.1,
+  );
+  const findings = problems.flatMap(({ items }) => items.filter(({ rating }) => rating !== undefined));
+  const usage = sumOf(work.tasks.flatMap((task) => task.usage ?? []));
+  const open = [...headed('not included', room.take(tasks.flatMap(exclusionLines), 0.25)), ...found];
+  const result = open.length === 0 ? [] : [`${merged.length} of ${counted(tasks.length, 'task')} merged`];
+  const blocks = [
+    ...(intro.length === 0 ? headed('result', result) : headed('goal', [intro.join('\n\n')])),
+    ...open,
+    ['### Tasks', ...(merged.length > MAX_UNFOLDED_TASKS ? fold(`${merged.length} tasks`, listed) : listed)].join('\n'),
+    ...headed('earlier commits that are not from this run', commits),
+    ...headed('evidence', commonEvidence({ ...work, tasks }, room)),
+    ...unchecked.flatMap(brief),
+    ...(usage.costMicros === 0 ? [] : [`Cost of the tasks: ${markdownText(costText(usage))}`]),
+    ...[{ heading: 'Details of the findings above', items: findings }, ...folded].flatMap(({ heading, items }) =>
+      fold(heading, room.take(itemLines(items), 0.4)),
+    ),
+    ...fold('Evidence per task', room.take(kept.filter(({ state }) => state === 'completed').flatMap(detailsOf), 1)),
+  ];
+  return [MARKER, blocks.join('\n\n'), MARKER].join('\n');
 }
 
 /** The text around the generated part. GitHub's editor changes line endings to CRLF. */
@@ -86,47 +127,48 @@ class Room {
   }
 }
 
-function goalLines({ goal, tasks }: Work, room: Room): readonly string[] {
-  const intro = [goalTitle(goal) ?? [], goalHeadline(goal) ?? []].flat().map((text) => `${markdownText(text)}\n`);
-  const sections = goalSections(goal, tasks);
-  return [
-    ...(goal === undefined ? [] : ['### Goal', ...room.take(intro, 0.5)]),
-    ...sections.flatMap(({ heading, items, key }) => {
-      const textOf = (text: string): string =>
-        markdownText(text, Math.ceil(SECTION_CHARS / Math.min(items.length, MAX_CRITERIA)));
-      const lines = items.map(({ evidence, label, status, text }) => {
-        const start = `${status ? `**${status}** ` : ''}${label ? `${markdownCode(label)}: ` : ''}`;
-        return `- ${start}${textOf(text)}${evidence ? `\n  - ${textOf(evidence)}` : ''}`;
-      });
-      const title = heading.replace(/^./, (first) => first.toUpperCase());
-      return [`### ${title}`, ...room.take(lines, key === 'criteria' ? 0.5 : 0.15), ''];
-    }),
-  ];
+function goalLines({ goal, tasks }: Work): readonly string[] {
+  return [goalTitle(goal) ?? [], goalHeadline(goal, tasks) ?? []].flat().map((text) => markdownText(text));
 }
 
-/** The lists take their room in the order of their importance. */
-function generatedLines(
-  { baseCommits = [], tasks, verify }: Work,
-  path: string | undefined,
-  room: Room,
-): readonly string[] {
-  const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined);
+/** A block of lines below a heading; none if there are no lines. */
+function headed(heading: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0
+    ? []
+    : [`### ${heading.replace(/^./, (first) => first.toUpperCase())}\n${lines.join('\n')}`];
+}
+
+/** A block of lines that the reader can expand; none if there are no lines. */
+function fold(summary: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [`<details><summary>${summary}</summary>\n\n${lines.join('\n')}\n\n</details>`];
+}
+
+/** A finding as one short line. Other items are unchanged. */
+function withoutDetails(item: ReportItem): ReportItem {
+  const { rating, text } = item;
+  return rating === undefined ? item : { rating, text: shortened(text, MAX_LINE_CHARS) };
+}
+
+function itemLines(items: readonly ReportItem[]): readonly string[] {
+  const limit = Math.ceil(SECTION_CHARS / Math.min(items.length, MAX_CRITERIA));
+  return items.map(({ evidence, label, provenance, rating, status, text }) => {
+    const mark = status ?? rating;
+    const texts = [text, evidence || [], provenance ?? []].flat().map((one) => markdownText(one, limit));
+    return `- ${mark ? `**${mark}** ` : ''}${label ? `${markdownCode(label)}: ` : ''}${texts.join('\n  - ')}`;
+  });
+}
+
+/** Why the work of a task is not part of the result. Empty if it is. */
+function exclusionLines({ id, merged, reason, revertedBy, state }: TaskJson): readonly string[] {
+  if (revertedBy !== undefined) return [`- ${markdownCode(id)}: reverted by ${markdownCode(revertedBy)}`];
+  return merged || state === 'completed'
+    ? []
+    : [`- ${markdownCode(id)}: ${state}${reason && `, ${markdownText(reason)}`}`];
+}
+
+/** How the tasks were checked: what they have in common, then the exceptions. */
+function commonEvidence({ tasks, verify }: Work, room: Room): readonly string[] {
   const { notes, totals, verified } = summarizeEvidence(tasks);
-  const listed = taskLines(merged, path, room);
-  const commits = room.take(
-    baseCommits.map(({ id, subject }) => `- ${id.slice(0, 12)} ${markdownText(subject)}`),
-    0.1,
-  );
-  const open = tasks.filter((task) => task.revertedBy !== undefined || (!task.merged && task.state !== 'completed'));
-  const excluded = room.take(
-    open.map(({ id, reason, revertedBy, state }) => {
-      const why = revertedBy
-        ? `reverted by ${markdownCode(revertedBy)}`
-        : state + (reason && `, ${markdownText(reason)}`);
-      return `- ${markdownCode(id)}: ${why}`;
-    }),
-    0.25,
-  );
   // Tasks that an earlier release has merged have no details.
   const detailed = new Set(verified.map(({ command }) => command));
   const common = [
@@ -138,7 +180,7 @@ function generatedLines(
       .map((one) => `- Passed on the merged result: ${markdownCode(commandText(one))}`),
   ];
   const summary = [...totals.map((text) => `- ${text}`), ...common];
-  const evidence = [
+  return [
     ...room.take(summary, 0.25),
     ...room.take(
       notes
@@ -146,22 +188,6 @@ function generatedLines(
         .map((note) => `- ${markdownCode(namesText(note.ids))}: ${lineText(note)}`),
       0.6,
     ),
-  ];
-  const details = room.take(
-    tasks.filter(({ revertedBy, state }) => state === 'completed' && !revertedBy).flatMap(detailsOf),
-    1,
-  );
-  return [
-    '### Tasks',
-    ...listed,
-    ...(commits.length === 0 ? [] : ['', '### Earlier commits that are not from this run', ...commits]),
-    '',
-    '### Evidence',
-    ...evidence,
-    ...(details.length === 0
-      ? []
-      : ['', '<details><summary>Evidence per task</summary>', '', ...details, '', '</details>']),
-    ...(excluded.length === 0 ? [] : ['', '### Not included', ...excluded]),
   ];
 }
 

@@ -24,6 +24,7 @@ export interface ReviewItem {
   /** The task's worktree and commits; undefined if it has none on this machine. */
   readonly work: ShownWork | undefined;
   readonly run: Run;
+  readonly runTasks: readonly TaskJson[];
   /** The version of the task, for a decision by a user who has seen this item. */
   readonly version: number | undefined;
 }
@@ -161,7 +162,13 @@ export class ReviewQueue {
       for (const task of tasks) {
         const needsDecision = waitsForPerson(task, run.id === null ? 'service' : 'run') && !isParkedFor(task, granted);
         if (needsDecision)
-          pending.push({ run, id: task.id, fullId: run.fullId(task.id), version: versionOf(task, tasks) });
+          pending.push({
+            run,
+            runTasks: tasks,
+            id: task.id,
+            fullId: run.fullId(task.id),
+            version: versionOf(task, tasks),
+          });
       }
     }
     return pending;
@@ -174,17 +181,18 @@ export class ReviewQueue {
     return best[0]?.fullId === name ? best.slice(0, 1) : best;
   }
 
-  async #itemOf({ fullId, id, run, version }: Pending, pending: readonly Pending[]): Promise<Omit<ReviewItem, 'work'>> {
+  async #itemOf(found: Pending, pending: readonly Pending[]): Promise<Omit<ReviewItem, 'work'>> {
+    const { fullId, id, run, runTasks, version } = found;
     const name = this.#named(id, pending).every((one) => one.fullId === fullId) ? id : fullId;
     const task = await run.task(id);
     if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${fullId} no longer exists`);
     // A check is shown with the verdicts in the record of its run, which must not be older than the version.
     const current = task.role === 'tester' ? new Run(run.context, run.log, await run.refresh()) : run;
-    return { name, run: current, task, version };
+    return { name, run: current, runTasks, task, version };
   }
 }
 
-interface Pending extends Pick<ReviewItem, 'run' | 'version'> {
+interface Pending extends Pick<ReviewItem, 'run' | 'runTasks' | 'version'> {
   readonly id: string;
   readonly fullId: string;
 }

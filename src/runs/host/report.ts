@@ -2,6 +2,7 @@
 
 import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import { isActive } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -92,7 +93,7 @@ export function summaryOf({ durationMs, run, tasks }: Pick<RunReport, 'durationM
  * which must not reach a webhook.
  */
 export function outcomeOf(report: RunReport): string {
-  return [goalHeadline(report.run.goal) ?? [], summaryOf(report)].flat().join('; ');
+  return [goalHeadline(report.run.goal, report.tasks) ?? [], summaryOf(report)].flat().join('; ');
 }
 
 /** What the notification at the end of a run says. */
@@ -131,6 +132,7 @@ export function reportJson(report: RunReport): unknown {
     ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks }),
     goal: run.goal ?? null,
     concerns: openConcerns(tasks, run.goal),
+    findings: collectFindings(tasks),
     ...rest,
     ...result,
     ...present({ landingError: record?.error }),

@@ -1,5 +1,7 @@
 /** What is going on in a project, and what waits for the user. */
 
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -15,6 +17,8 @@ export interface Agenda {
   readonly waiting: readonly TaskJson[];
   /** What has delayed the newest run, once that has stopped. */
   readonly delay?: string | undefined;
+  /** The findings of the newest run that is not a repair, once that has stopped. */
+  readonly findings?: readonly Finding[];
   /** Whether shared runs are left out, because this machine is down and the others may have continued them. */
   readonly isIncomplete?: boolean;
 }
@@ -45,7 +49,22 @@ export async function readAgenda(project: Project, parkedInSwarm: number): Promi
     }
   }
   const records = runs.filter((run) => !older.has(run)).map(({ record }) => record);
-  return { runs: records, waiting, delay: await delayOf(runs[0]), isIncomplete: all.some(({ log }) => log.isOutdated) };
+  const reported = reportedRun(records);
+  const stopped = runs.find(({ record }) => record.key === reported?.key && record.state !== 'running');
+  const findings = collectFindings((await stopped?.tasks()) ?? []);
+  return {
+    runs: records,
+    waiting,
+    findings,
+    delay: await delayOf(runs[0]),
+    isIncomplete: all.some(({ log }) => log.isOutdated),
+  };
+}
+
+/** The newest of `runs` that does not repair the pull request of another. */
+export function reportedRun(runs: Agenda['runs']): RunJson | undefined {
+  const repairs = runs.flatMap(({ follow }) => follow?.repairRuns ?? []);
+  return runs.find(({ id }) => !repairs.includes(id));
 }
 
 async function delayOf(run: NamedRun | undefined): Promise<string | undefined> {

@@ -10,8 +10,9 @@ import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '#swarm/port.ts';
-import { goalHeadline, goalSections } from '#views/goal-report.ts';
+import { goalHeadline } from '#views/goal-report.ts';
 import { isQueueIdle, queueProblems, queueSummary } from '#views/queue-text.ts';
+import { reportSections } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
 import { revertedText, workCountsOf } from '#views/run-result.ts';
 import { Cards, costOf } from './cards.ts';
@@ -129,8 +130,9 @@ export class Board {
     // A run that is resumed takes over the edits of its task file.
     if (this.#run !== undefined && this.#run.fence !== run.fence) this.cards.expireTitles();
     this.#run = run;
-    const sections = goalSections(run.goal, this.cards.tasks());
-    const goal = { ...present({ headline: goalHeadline(run.goal), text: run.goal?.text ?? undefined }), sections };
+    const tasks = this.cards.tasks();
+    const [headline, sections] = [goalHeadline(run.goal, tasks), reportSections(run.goal, tasks)];
+    const goal = { ...present({ headline, text: run.goal?.text ?? undefined }), sections };
     this.#setFoot({ runs, goal, ended: outcomeOf(run), ...footFieldsOf(run) });
     if (this.#options.source.live === undefined) this.#showDisconnected();
     void this.#readTitles();

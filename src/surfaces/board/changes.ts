@@ -1,6 +1,8 @@
 import { parsePatch, type StructuredPatchHunk } from 'diff';
 import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
 import { currentReview, type DecidedTask } from '#views/approvals.ts';
+import { reviewLimit } from '#views/evidence-text.ts';
 import { type LookedAtTask, readLinesAt, readPatch } from '#work/worktree/diff/task-work.ts';
 import { findingsOn } from './findings.ts';
 import type { BaseFile, ChangedFile, ChangedLine, Changes, ReviewedChanges } from './task-wire.ts';
@@ -31,7 +33,15 @@ export async function readReviewedChanges(
   const latest = currentReview(task);
   return {
     ...changes,
-    review: latest === undefined ? null : { verdict: latest.verdict, summary: latest.summary, commit: latest.commit },
+    review:
+      latest === undefined
+        ? null
+        : {
+            verdict: latest.verdict,
+            summary: latest.summary,
+            commit: latest.commit,
+            ...present({ limit: reviewLimit(latest) }),
+          },
     findings: await findingsOn({ files: changes.files, repository, signal }, task.evidence?.reviews ?? [], latest),
   };
 }

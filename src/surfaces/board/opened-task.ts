@@ -5,19 +5,20 @@ import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
 import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
-import { taskSections } from '#views/goal-report.ts';
+import { taskSections } from '#views/report.ts';
 import { terminalCommand } from '#work/executors/agent-cli/saved-session.ts';
 import { findWork } from '#work/worktree/diff/task-work.ts';
+import type { Cards } from './cards.ts';
 import type { OpenedTask } from './task-wire.ts';
-import type { Card } from './wire.ts';
 
 /** Builds the detail view of a task. `repository` is the repository that contains its worktree. */
 export async function openedTask(
   task: TaskDetail,
-  card: Card,
+  cards: Cards,
   repository: string | undefined,
 ): Promise<Omit<OpenedTask, 'revertedBy'>> {
   const { files = [], goal = null, isPrompt, messages = [], notes, output, prompt, run, session, state } = task;
+  const card = cards.preview(task);
   const work = await findWork(task, repository);
   const printed = withoutSequences(output);
   // Resuming a session that is still running would interfere with it.
@@ -34,7 +35,7 @@ export async function openedTask(
     }),
     history: historyOf(task),
     result: (isPrompt ? withoutMarkers(printed) : printed) || null,
-    report: taskSections(task),
+    report: taskSections(task, cards.tasks()),
     evidence: evidenceLines(task),
     commit: task.commit,
     denied: (task.deniedCommands ?? []).map((command) => {

@@ -151,7 +151,7 @@ const TASK_ROUTES: Routes = {
     async GET({ id, name }, { repository, runs }) {
       const run = await runs.find(name);
       const task = await run.detail(id);
-      const opened = await openedTask(task, run.board.cards.preview(task), repository);
+      const opened = await openedTask(task, run.board.cards, repository);
       const revertedBy = opened.isMerged ? await run.revertedBy(id) : null;
       return { ...opened, revertedBy, takesComments: opened.takesComments && !run.board.cards.isOver };
     },

@@ -20,8 +20,9 @@
  * | POST /api/tasks/ID/tell    | `Message` → `ToldCard` |
  * | POST /api/tasks/ID/revise  | `Revision` → `Card` |
  */
-import type { GoalSection } from '#views/goal-report.ts';
+
 import type { LineComment } from '#views/line-comments.ts';
+import type { ReportSection } from '#views/report.ts';
 import type { Card, Choice, Priority } from './wire.ts';
 
 export interface OpenedTask extends Card {
@@ -52,8 +53,8 @@ export interface OpenedTask extends Card {
   readonly history: readonly { readonly at: number; readonly index: number; readonly text: string }[];
   /** The final output of the latest finished attempt. */
   readonly result: string | null;
-  /** Its concerns, including resolved ones; for a check, also what it has found. */
-  readonly report: readonly GoalSection[];
+  /** Its findings, including closed ones; for a check, also its verdicts. */
+  readonly report: readonly ReportSection[];
   /** A shell command that resumes the agent's session on this machine; null if there is none. */
   readonly continueCommand: string | null;
   /** The agent's result, and how its work was checked. */
@@ -220,6 +221,8 @@ export interface ReviewedChanges extends Changes, Pick<Card, 'version'> {
     readonly verdict: 'approve' | 'request-changes' | 'escalate';
     readonly summary: string;
     readonly commit: string;
+    /** What the review was, such as `a partial review`. Absent for a full one. */
+    readonly limit?: string;
   } | null;
   /** The comments of the latest three reviews that have any, oldest first. */
   readonly findings: readonly Finding[];

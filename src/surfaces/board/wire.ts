@@ -37,7 +37,7 @@
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import type { GoalJson, TaskRole } from '#consensus/tasks/goal/goal.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { GoalSection } from '#views/goal-report.ts';
+import type { ReportSection } from '#views/report.ts';
 
 /** `manifest.json` in the build directory of the page. The server serves only these files. */
 export interface PageManifest {
@@ -189,7 +189,7 @@ export interface Foot {
   /** The default run if it is in use, then all other runs, newest first. */
   readonly runs: readonly RunEntry[];
   /** The report on the goal of the run, for display. `headline` needs criteria. Absent for the default run. */
-  readonly goal?: { readonly headline?: string; readonly text?: string; readonly sections: readonly GoalSection[] };
+  readonly goal?: { readonly headline?: string; readonly text?: string; readonly sections: readonly ReportSection[] };
   /** Null if there is no coordinator or no node is reachable. */
   readonly coordinator: string | null;
   /** `lag` is the number of log entries by which a member trails the newest entry. */

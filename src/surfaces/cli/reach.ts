@@ -80,8 +80,8 @@ export function tableLines<Row>(rows: readonly Row[], columns: readonly Column<R
   return table(rows, columns, tableOptions());
 }
 
-/** The height of a terminal by convention, for output that is read later. */
-const DEFAULT_ROWS = 24;
+/** The height that is assumed for output that is read later. */
+const DEFAULT_ROWS = 40;
 
 /** `tableOptions` with the height that an ending has to fit; `--verbose` lifts that limit. */
 export function screenOptions({ verbose }: { readonly verbose?: true }): TableOptions & { readonly rows?: number } {

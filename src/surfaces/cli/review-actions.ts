@@ -83,7 +83,11 @@ function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
     show({ remaining, ...item }) {
       const { task, work } = item;
       const options = tableOptions();
-      const header = headerLines({ ...named(item), runGoal: item.run.record?.goal }, remaining, options);
+      const header = headerLines(
+        { ...named(item), runGoal: item.run.record?.goal, runTasks: item.runTasks },
+        remaining,
+        options,
+      );
       const footer = [
         ...outputLines(task, readFailedOutput(item), options.columns),
         ...section('options', checkHints(task)),
@@ -116,7 +120,9 @@ async function listAll(options: ReviewOptions): Promise<void> {
   for (const item of items) {
     const changes = item.work && (await readChanges(item.work));
     const failure = readFailedOutput(item);
-    printLines(listedLines({ ...named(item), runGoal: item.run.record?.goal }, changes, failure));
+    printLines(
+      listedLines({ ...named(item), runGoal: item.run.record?.goal, runTasks: item.runTasks }, changes, failure),
+    );
   }
 }
 

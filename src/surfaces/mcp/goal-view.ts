@@ -1,48 +1,86 @@
-/** Renders the goal of a run for a model, which pays for it in every poll. */
+/** Renders the goal and the report of a run for a model, which pays for them in every poll. */
 
 import { present } from '#base/values/present.ts';
-import { asData, shortened } from '#base/values/text.ts';
+import { asData, oneLine, shortened } from '#base/values/text.ts';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import { bySeverity, type Finding, isOpenFinding, needsRepair } from '#consensus/tasks/findings/finding.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { type GoalItem, type GoalSection, goalHeadline, goalLists, goalSections } from '#views/goal-report.ts';
+import { witnessName } from '#views/finding-text.ts';
+import { goalHeadline } from '#views/goal-report.ts';
+import { itemText, type ReportItem, type ReportSection, reportSections, shortenedList } from '#views/report.ts';
 import { currentGoalStatus } from '#views/run-result.ts';
 
-const MAX_ITEMS = {
-  repaired: 10,
-  serious: 10,
-  defects: 10,
-  abandoned: 5,
-  criteria: 20,
-  uncovered: 10,
-  assumptions: 10,
-  concerns: 10,
-  changes: 5,
-} as const;
+const MAX_ITEMS = 10;
+const MAX_CRITERIA = 20;
 const MAX_TEXT_CHARS = 300;
 
-/** Undefined for a run without a goal or concerns. Criteria that are met come last, so they are the first to be cut. */
+/** The fields `report` and `goal` of `run_status`, the line on the goal, and the lines of the report. */
 export function goalView({ goal, id }: RunJson, tasks: readonly TaskJson[]) {
-  const rowsOf = ({ items, key }: GoalSection) => {
-    const sorted = items.toSorted((a, b) => Number(a.status === 'met') - Number(b.status === 'met'));
-    const omitted = items.length - MAX_ITEMS[key];
-    const more = omitted > 0 ? [{ text: `and ${omitted} more; see "raft-manager runs show ${id} --json"` }] : [];
-    return [...sorted.slice(0, MAX_ITEMS[key]).map(rowOf), ...more];
-  };
-  const sections = goalSections(goal, tasks);
-  if (goal === undefined && sections.length === 0) return undefined;
+  const sections = reportSections(goal, tasks);
+  const see = `see "raft-manager runs show ${id} --json"`;
+  const folded = sections.flatMap(({ heading, isFolded }) => (isFolded ? heading : []));
+  const report = [
+    ...sections
+      .filter(({ isFolded }) => !isFolded)
+      .map((list) => shortenedList(list, MAX_ITEMS))
+      .map(({ heading, items }) => ({ heading, items: items.map(itemLine) })),
+    ...(folded.length === 0 ? [] : [{ heading: `not listed; ${see}`, items: folded }]),
+  ];
+  const lists = Object.entries(releasedLists(sections, bySeverity(collectFindings(tasks)))).flatMap(([key, items]) => {
+    const rows = items.slice(0, key === 'criteria' ? MAX_CRITERIA : MAX_ITEMS).map(rowOf);
+    const more = items.length > rows.length ? [{ text: `and ${items.length - rows.length} more; ${see}` }] : [];
+    return rows.length === 0 ? [] : [[key, [...rows, ...more]] as const];
+  });
   const head = present({
-    summary: goalHeadline(goal),
+    summary: goalHeadline(goal, tasks),
     title: goal?.title ?? undefined,
     status: currentGoalStatus(goal),
   });
-  const lines = sections.flatMap((one) => [`${one.heading}:`, ...rowsOf(one).map((row) => `- ${asData(row)}`)]);
   return {
-    data: { ...head, ...Object.fromEntries(goalLists(goal, tasks).map((list) => [list.key, rowsOf(list)])) },
-    lines: goal === undefined ? lines : [`Goal: ${asData(head)}`, ...lines],
+    data: {
+      ...(report.length > 0 && { report }),
+      ...((goal !== undefined || lists.length > 0) && { goal: { ...head, ...Object.fromEntries(lists) } }),
+    },
+    goalLines: goal === undefined ? [] : [`Goal: ${asData(head)}`],
+    reportLines: report.flatMap(({ heading, items }) => [`${heading}:`, ...items.map((item) => `- ${asData(item)}`)]),
   };
 }
 
-function rowOf({ evidence, label, severity, status, text }: GoalItem) {
+/** An item on one line. Only a criterion has its evidence, because a decision depends on that. */
+function itemLine(item: ReportItem): string {
+  const texts = [itemText(item), ...(item.status && item.evidence ? [item.evidence] : [])];
+  return texts.map((text) => shortened(oneLine(text), MAX_TEXT_CHARS)).join(' Evidence: ');
+}
+
+type ReleasedItem = ReportItem & Partial<Pick<Finding, 'severity'>>;
+
+/** The lists that `goal` has had since release 0.7.0 or earlier. They group findings by who has reported them. */
+function releasedLists(
+  sections: readonly ReportSection[],
+  findings: readonly Finding[],
+): Record<string, readonly ReleasedItem[]> {
+  const listed = (key: ReportSection['key']) => sections.flatMap((one) => (one.key === key ? one.items : []));
+  const isDefect = (one: Finding): boolean => needsRepair(one) && one.state.role === 'tester';
+  const others = findings.filter((one) => isOpenFinding(one) && !isDefect(one));
+  const itemOf = ({ evidence, raisedBy, severity, state, summary }: Finding): ReleasedItem => {
+    const isConfirmed = state.is === 'reproduced' && state.role === 'tester' && raisedBy.role !== 'tester';
+    const label = `${witnessName(raisedBy)}${isConfirmed ? ', confirmed by the tester' : ''}`;
+    return { label, text: summary, ...present({ evidence }), ...(severity !== 'unrated' && { severity }) };
+  };
+  return {
+    repaired: findings.filter(({ state }) => state.is === 'repaired').map(({ evidence: _, ...one }) => itemOf(one)),
+    defects: findings.filter(isDefect).map(itemOf),
+    abandoned: listed('abandoned'),
+    uncovered: others.filter(({ raisedBy }) => raisedBy.role === 'tester').map(itemOf),
+    concerns: others.filter(({ raisedBy }) => raisedBy.role !== 'tester').map(itemOf),
+    criteria: [...listed('unmet'), ...listed('criteria')],
+    assumptions: listed('assumptions'),
+    changes: listed('changes'),
+  };
+}
+
+function rowOf({ evidence, label, severity, status, text }: ReleasedItem) {
   const row = present({ id: label, status, severity, text: shortened(text, MAX_TEXT_CHARS) });
   return evidence ? { ...row, evidence: shortened(evidence, 2 * MAX_TEXT_CHARS) } : row;
 }

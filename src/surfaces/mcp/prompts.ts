@@ -56,7 +56,7 @@ ${goal}
 5. For a parked or failed task, read its details with task_list, then answer or retry it with task_review. Ask the user
    before you approve or drop a task. Approving a check accepts an unmet goal.
 6. When the run has finished, call run_land if the user wants the result merged.
-7. Report each criterion with its evidence, then assumptions and open concerns. An unmet or unchecked goal is not a success.
+7. Report the outcome, then the lists of the run's report in their order. An unmet or unchecked goal is not a success.
    Then report the result of every task by id, including which tasks failed and why.`;
 }
 

@@ -63,6 +63,10 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   const rank = (task: TaskJson) => (needsReview(task) ? 2 : Number(tasks.length > MAX_TASKS && isChanged(task)));
   const shown = tasks.toSorted((a, b) => rank(b) - rank(a)).slice(0, MAX_TASKS);
   const rowFor = (task: TaskJson) => taskRow(run, withVersion(task, tasks), needsReview(task) ? choicesOf(task) : []);
+  const lineFor = (task: TaskJson): string => {
+    const { taskId, state: _state, phase: _phase, interrupted: _interrupted, ...rest } = rowFor(task);
+    return `${taskId} ${stateAndPhase(task)}: ${asData(rest)}`;
+  };
   const rows = shown.map(rowFor);
   const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);
   const next = nextStep(run, { cursor, pending: shown.find(needsReview) });
@@ -72,23 +76,22 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   const incidents = incidentsOf(run);
   const more = tasks.length > rows.length ? `and ${tasks.length - rows.length} more tasks; see task_list` : undefined;
   const lines = [
-    ...(goal?.lines ?? []),
+    ...goal.goalLines,
     headOf(run),
     ...(queue === undefined ? [] : [queueText(queue)]),
     ...(follow === undefined ? [] : [`Pull request: ${asData(follow)}`]),
     ...incidentFacts(incidents).map(([heading, text]) => `${heading}: ${asData(text)}`),
     ...(changed?.length ? [`Changed since ${after}: ${changed.join(', ')}`] : []),
-    ...shown.map((task) => {
-      const { taskId, state: _state, phase: _phase, interrupted: _interrupted, ...rest } = rowFor(task);
-      return `${taskId} ${stateAndPhase(task)}: ${asData(rest)}`;
-    }),
+    ...shown.filter(needsReview).map(lineFor),
+    ...goal.reportLines,
+    ...shown.filter((task) => !needsReview(task)).map(lineFor),
     ...(more === undefined ? [] : [more]),
     ...(timing === undefined ? [] : [`Critical path: ${timingLines(timing).join('; ')}`]),
     `Next: ${next}`,
   ];
   const data = {
-    ...present({ goal: goal?.data }),
     ...rowOf(run),
+    ...goal.data,
     ...present({ queue: queue && queueRow(queue), follow, changed, more, timing }),
     ...(incidents.length > 0 && { incidents }),
     tasks: rows,

@@ -159,6 +159,8 @@ test('questions survive a reload, edited criteria reach the run, and an unmet re
   await press('Start run');
   const head = page.getByRole('region', { name: 'Run', exact: true });
   await head.getByText('Goal not met: 0 of 1').waitFor();
+  await head.getByText(/^\d+ assumptions?$/).click();
+  await head.getByText('Times are in UTC.').waitFor();
   expect(await head.textContent()).toMatch(/^Dates.*Unmet parses: It parses weeks.*<b>NaN<\/b>.*Leap years.*in UTC/);
   const check = page.locator('[data-task="check"]');
   expect(await check.getByRole('group').getByRole('button').allTextContents()).toEqual([
@@ -183,7 +185,7 @@ test('questions survive a reload, edited criteria reach the run, and an unmet re
 
 test('a long report fits a phone, landing warns of an open goal, and a summary marks its code', async () => {
   const report = [
-    { key: 'concerns', heading: 'concerns', items: [{ label: 'coder', text: '`--utc` is ignored.' }] },
+    { key: 'defects', heading: 'concerns', items: [{ label: 'coder', text: '`--utc` is ignored.' }] },
   ] as const;
   const server = await startScriptedServer([card('parser', { column: 'done', state: 'completed', choices: [] })], {
     parser: { result: 'Added `parse`:\n```js\nparse("<b>")\n```', report },

@@ -116,7 +116,7 @@ test.each<{ why: string; evidence: Partial<Evidence>; task?: Partial<TaskJson>; 
   {
     why: 'a comment that was addressed',
     evidence: { reviews: [REQUEST, REVIEW] },
-    labels: 'earlier review, resolved comment, reviewer',
+    labels: 'earlier review, earlier comment, reviewer',
   },
   {
     why: 'a comment that a user has overruled',

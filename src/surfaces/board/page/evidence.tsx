@@ -15,7 +15,9 @@ const GROUP_OF = new Map<string, (typeof GROUPS)[number]>([
   ...['commit', 'verify', 'setup', 'tree', 'batch', 'tests', 'flaky', 'earlier tests', 'edited tests', 'finding'].map(
     (label) => [label, 'Verification'] as const,
   ),
-  ...['reviewer', 'comment', 'review dropped', 'approved'].map((label) => [label, 'Review'] as const),
+  ...['second pass', 'not searched', 'reviewer', 'comment', 'review dropped', 'approved'].map(
+    (label) => [label, 'Review'] as const,
+  ),
 ]);
 
 export function EvidenceView({ card, detail }: { card: Card; detail: FetchState<OpenedTask> }): JSX.Element {

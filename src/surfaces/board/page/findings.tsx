@@ -12,6 +12,7 @@ export function Verdict({ review }: Pick<ReviewedChanges, 'review'>): JSX.Elemen
     <p class="verdict" data-verdict={review.verdict}>
       <b>
         The reviewer {VERDICTS[review.verdict]} <code>{review.commit.slice(0, 12)}</code>
+        {review.limit && ` after ${review.limit}`}
       </b>
       <span dir="auto">{visible(review.summary)}</span>
     </p>

@@ -1,32 +1,50 @@
-/** Criteria, assumptions and concerns, as a plan, a run and a task show them. */
+/** Criteria, assumptions and findings, as a plan, a run and a task show them. */
 import type { JSX } from 'preact';
-import type { GoalSection } from '#views/goal-report.ts';
-import { Prose } from './fold.tsx';
+import type { ReportItem, ReportList } from '#views/report.ts';
+import { Fold, Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
 import { StatusLabel } from './status-label.tsx';
 
 const KINDS = { met: 'done', unmet: 'failed', blocked: 'review', unchecked: 'ready' } as const;
 
-export function GoalList({ heading, items }: Omit<GoalSection, 'key'>): JSX.Element | null {
+export function GoalList({ heading, isFolded, items }: ReportList): JSX.Element | null {
   if (items.length === 0) return null;
   // Only the start of a long list is in view.
   const sorted = items.toSorted((one, other) => Number(one.status === 'met') - Number(other.status === 'met'));
+  const list = (
+    <ul>
+      {sorted.map((item, index) => (
+        <li key={item.rating === undefined ? index : item.label}>
+          {item.rating === undefined ? (
+            <Item {...item} />
+          ) : (
+            <Fold name={item.rating} detail={item.text} isError={item.isUrgent === true}>
+              <Item {...item} />
+            </Fold>
+          )}
+        </li>
+      ))}
+    </ul>
+  );
   return (
     <section class="goal-list">
-      <h3>{capitalized(heading)}</h3>
-      <ul>
-        {sorted.map(({ evidence, label, status, text }, index) => (
-          <li key={index}>
-            {status && <StatusLabel status={{ kind: KINDS[status], label: capitalized(status) }} />}{' '}
-            {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />
-            {evidence && (
-              <blockquote class="quoted hint">
-                <Prose text={evidence} />
-              </blockquote>
-            )}
-          </li>
-        ))}
-      </ul>
+      {!isFolded && <h3>{capitalized(heading)}</h3>}
+      {isFolded ? <Fold name={heading}>{list}</Fold> : list}
     </section>
+  );
+}
+
+function Item({ evidence, label, provenance, status, text }: ReportItem): JSX.Element {
+  return (
+    <>
+      {status && <StatusLabel status={{ kind: KINDS[status], label: capitalized(status) }} />}{' '}
+      {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />
+      {evidence && (
+        <blockquote class="quoted hint">
+          <Prose text={evidence} />
+        </blockquote>
+      )}
+      {provenance && <p class="hint">{visible(provenance)}</p>}
+    </>
   );
 }

@@ -49,7 +49,6 @@ export function RunHead(): JSX.Element | null {
         </p>
       </div>
       <Actions run={run} isPaused={isPaused} />
-      <Goal run={run} />
       <dl>
         <Progress />
         <Spending budget={budget} />
@@ -62,6 +61,7 @@ export function RunHead(): JSX.Element | null {
         )}
       </dl>
       {run.follow !== undefined && <FollowedPullRequest status={run.follow} />}
+      <Goal run={run} />
       {run.id !== null && (
         <Fold name="Critical path">
           <CriticalPath run={run} />
@@ -74,20 +74,21 @@ export function RunHead(): JSX.Element | null {
 function Goal({ run }: { run: RunEntry }): JSX.Element | null {
   const { headline, sections = [], text } = foot.value?.goal ?? {};
   if (sections.length === 0) return null;
-  const sizes = sections.flatMap(({ heading, items, key }) =>
-    key === 'criteria' ? [] : `${heading}: ${items.length}`,
+  const sizes = sections.flatMap(({ heading, isFolded, items, key }) =>
+    isFolded || key === 'evidence' ? [] : `${heading}: ${items.length}`,
   );
   const name = capitalized(headline ?? 'report');
+  const hasNews = headline !== undefined || sections.some(({ items }) => items.some(({ rating }) => rating));
   // An open task needs the height.
-  const isOpen = opened.value === undefined;
+  const isOpen = hasNews && opened.value === undefined;
   return (
     <Fold key={isOpen} name={name} detail={sizes.join(' · ')} isOpen={isOpen} isError={run.goalStatus === 'unmet'}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
       <section class="goal" aria-label="Report" tabIndex={0}>
         {sections.map((section) => (
-          <GoalList {...section} key={section.key} />
+          <GoalList {...section} key={section.heading} />
         ))}
-        {text && text !== run.title && <GoalList heading="goal" items={[{ text }]} />}
+        {text && text !== run.title && <GoalList heading="Goal" isFolded items={[{ text }]} />}
       </section>
     </Fold>
   );

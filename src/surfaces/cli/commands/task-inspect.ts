@@ -69,6 +69,8 @@ async function showTask(id: string, options: RunChoice): Promise<void> {
   const found = await project.task(id, { run: options.run, view: 'caller' });
   const task = { ...found.shown, ...present({ revertedBy: await project.revertOf(found) }) };
   const failure = options.json ? undefined : readFailedOutput(found);
-  printResult(options, task, () => recordLines(task, process.stdout.isTTY ? MAX_SHOWN_LINES : undefined, failure));
+  const runTasks = options.json || found.run.record?.goal === undefined ? [] : await found.run.tasks();
+  const most = process.stdout.isTTY ? MAX_SHOWN_LINES : undefined;
+  printResult(options, task, () => recordLines({ ...task, runTasks }, most, failure));
   if (!options.json) await warnOfInterruptions(project, [task]);
 }

@@ -1,12 +1,15 @@
 /** The output of `status`: the runs, what needs the user, and the next command. */
 
 import { plain } from '#base/shell/plain-text.ts';
+import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { Agenda } from '#runs/inspect/agenda.ts';
+import { type Agenda, reportedRun } from '#runs/inspect/agenda.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
+import { countKinds } from '#views/finding-text.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
 import { runTable } from './runs.ts';
+import { wrapLines } from './wrap.ts';
 
 interface AgendaOptions extends EndingOptions {
   /** Wall clock in ms. */
@@ -19,7 +22,8 @@ interface AgendaOptions extends EndingOptions {
   readonly swarm?: readonly string[];
 }
 
-export function agendaLines({ delay, isIncomplete, runs, waiting }: Agenda, options: AgendaOptions): readonly string[] {
+export function agendaLines(agenda: Agenda, options: AgendaOptions): readonly string[] {
+  const { delay, isIncomplete, runs, waiting } = agenda;
   const { command, hasNewPlan, isMachineDown, swarm = [] } = options;
   const decisions = waiting.map((task) => {
     const run = runs.find(({ id }) => id === task.runId);
@@ -48,13 +52,19 @@ export function agendaLines({ delay, isIncomplete, runs, waiting }: Agenda, opti
     ...delayed,
     ...swarm,
   ];
-  return endingLines({ happened, needs: [...decisions, ...others], otherwise }, options);
+  const report = () => wrapLines(findingLines(agenda, command), options.columns);
+  return endingLines({ happened, needs: [...decisions, ...others], report, otherwise }, options);
+}
+
+/** The counts of the open findings, after an empty line. Empty if there are none. */
+function findingLines({ findings = [], runs }: Agenda, command: string): readonly string[] {
+  const [id, counts] = [reportedRun(runs)?.id, countKinds(findings.filter(isOpenFinding))];
+  return counts === '' ? [] : ['', `open in run ${id}: ${counts}; see "${command} runs show ${id}"`];
 }
 
 /** The incidents of the newest run that is not a repair, together with those of its repairs. */
 function incidentLines(runs: Agenda['runs']): readonly string[] {
-  const repairs = runs.flatMap(({ follow }) => follow?.repairRuns ?? []);
-  const newest = runs.find(({ id }) => !repairs.includes(id));
+  const newest = reportedRun(runs);
   const incidents = runs
     .filter((run) => run === newest || newest?.follow?.repairRuns.includes(run.id))
     .flatMap(incidentsOf);

@@ -14,7 +14,7 @@ import { followNeedsUser, followSummary } from '#views/follow.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { resumeArguments } from '#views/interruption.ts';
 import { labelledLines } from './evidence.ts';
-import { checkHints, type GoalDetail } from './goal.ts';
+import { checkHints } from './goal.ts';
 import { lastLines, noColours, type TableOptions, width } from './table.ts';
 import { section } from './task-record.ts';
 import { wrapLines } from './wrap.ts';
@@ -22,22 +22,33 @@ import { wrapLines } from './wrap.ts';
 /** The level of detail of a command's closing summary. Each number is the most items of its kind that are shown. */
 export interface Detail {
   readonly hasTable: boolean;
-  readonly goal: GoalDetail;
+  /** Present if no empty lines separate the lists of a report. */
+  readonly isDense?: true;
+  /** The items of each list about the work, apart from urgent ones. */
+  readonly findings: number;
+  /** The items of each list about the checks and the run. */
   readonly notes: number;
   readonly outputLines: number;
   readonly tasks: number;
 }
 
+const FULL: Detail = { hasTable: false, findings: 30, notes: 20, outputLines: 10, tasks: 10 };
+const DENSE: Detail = { ...FULL, isDense: true, notes: 1, outputLines: 3 };
+
 /** The levels of detail, fullest first. The first that fits the screen is used. None shortens why a task stopped. */
 const DETAILS: readonly Detail[] = [
-  { hasTable: true, goal: 'all', notes: 20, outputLines: 10, tasks: 10 },
-  { hasTable: false, goal: 'all', notes: 20, outputLines: 10, tasks: 10 },
-  { hasTable: false, goal: 'problems', notes: 5, outputLines: 5, tasks: 10 },
-  { hasTable: false, goal: 'first-problems', notes: 2, outputLines: 3, tasks: 3 },
+  { ...FULL, hasTable: true },
+  FULL,
+  { ...FULL, notes: 5, outputLines: 5 },
+  ...[30, 20, 16, 12, 10, 8, 6, 5, 4, 3].map((findings) => ({ ...DENSE, findings })),
+  ...[2, 1].map((findings) => ({ ...DENSE, findings, notes: 0, tasks: 3 })),
 ];
 
 /** The columns by which a section, and the details of a task, are indented. */
 const INDENT = 2;
+
+/** The width that is assumed for output that is read later. */
+export const DEFAULT_COLUMNS = 120;
 
 export interface EndingOptions extends TableOptions {
   /** How the user invokes this program. */
@@ -57,11 +68,16 @@ interface Need {
 interface Ending {
   readonly happened: (detail: Detail) => readonly string[];
   readonly needs: readonly Need[];
+  /** Renders what follows the needs. */
+  readonly report?: (detail: Detail) => readonly string[];
   /** The next command if nothing needs the user. */
   readonly otherwise: string | undefined;
 }
 
-export function endingLines({ happened, needs, otherwise }: Ending, options: EndingOptions): readonly string[] {
+export function endingLines(
+  { happened, needs, otherwise, report = () => [] }: Ending,
+  options: EndingOptions,
+): readonly string[] {
   const { columns = Number.POSITIVE_INFINITY, paint = noColours, rows = Number.POSITIVE_INFINITY } = options;
   const [next = otherwise, ...others] = needs[0]?.next ?? [];
   const render = (detail: Detail): readonly string[] => {
@@ -70,10 +86,12 @@ export function endingLines({ happened, needs, otherwise }: Ending, options: End
     return [
       ...happened(detail),
       ...section(paint('yellow', 'needs you'), omitted > 0 ? [...listed, `… and ${omitted} more`] : listed),
+      ...report(detail).filter((line, at) => !detail.isDense || at === 0 || line !== ''),
       ...(next === undefined ? [] : ['', `next: ${next}`, ...others.map((other) => `  or ${other}`)]),
     ];
   };
-  const rowsOf = (line: string): number => Math.max(1, Math.ceil(width(plain(line)) / columns));
+  const rowsOf = (line: string): number =>
+    Math.max(1, Math.ceil(width(plain(line)) / (options.columns ?? DEFAULT_COLUMNS)));
   let lines: readonly string[] = [];
   for (const detail of DETAILS) {
     lines = render(detail);

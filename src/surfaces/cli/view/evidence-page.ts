@@ -1,10 +1,8 @@
-/** The evidence for the goal and of tasks, for the HTML report. */
+/** The lists of a report and the evidence of tasks, for the HTML report. */
 
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { summarizeEvidence } from '#views/evidence-summary.ts';
-import { commandText, type EvidenceLine, fullEvidenceLines } from '#views/evidence-text.ts';
-import { goalSections } from '#views/goal-report.ts';
+import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
+import type { ReportItem, ReportSection } from '#views/report.ts';
 import { html, type Markup } from './html-page.ts';
 
 export const EVIDENCE_STYLE = `
@@ -13,39 +11,41 @@ export const EVIDENCE_STYLE = `
 .evidence dd { margin: 0; white-space: pre-wrap; overflow-wrap: anywhere; }
 .goal h2::first-letter { text-transform: uppercase; }
 .goal li, .goal pre { margin: .25rem 0; white-space: pre-wrap; overflow-wrap: anywhere; }
+.goal h2 { margin-top: 1.25rem; }
+.goal ul { margin: .25rem 0 .75rem; padding: 0 .75rem; list-style: none; }
+.goal li details { margin: 0; border: 0; background: none; }
+.goal li summary { padding: 0; }
+.goal li details:not([open]) summary { overflow: hidden; white-space: nowrap; text-overflow: ellipsis; }
 `;
 
 const STATUS_CLASSES = { met: 'good', unmet: 'bad', blocked: 'wait', unchecked: 'muted' };
 
-export function goalMarkup(goal: GoalJson | undefined, tasks: readonly TaskJson[]): readonly Markup[] {
-  return goalSections(goal, tasks).map(({ heading, items }) => {
-    const rows = items.map(({ evidence, label, status, text }) => {
-      const verdict = status && html`<strong class="${STATUS_CLASSES[status]}">${status}</strong> `;
-      return html`<li>${verdict}${label && `${label}: `}${text}${evidence && html`<pre class="muted">${evidence}</pre>`}</li>`;
-    });
-    return html`<section class="goal"><h2>${heading}</h2><ul>${rows}</ul></section>`;
-  });
+export function sectionMarkup({ heading, isFolded, items }: ReportSection): Markup {
+  const list = html`<ul>${items.map(itemMarkup)}</ul>`;
+  return isFolded
+    ? html`<details class="goal"><summary>${heading}</summary>${list}</details>`
+    : html`<section class="goal"><h2>${heading}</h2>${list}</section>`;
 }
 
-/** What the completed tasks have in common, then each task. Those that did not simply pass are expanded. */
+/** An item of a list. A finding takes one line until it is expanded. */
+function itemMarkup({ evidence, isUrgent, label, provenance, rating, status, text }: ReportItem): Markup {
+  const proof = evidence && html`<pre class="muted">${evidence}</pre>`;
+  const verdict = status && html`<strong class="${STATUS_CLASSES[status]}">${status}</strong> `;
+  if (rating === undefined) return html`<li>${verdict}${label && `${label}: `}${text}${proof}</li>`;
+  const line = html`<strong class="${isUrgent ? 'bad' : 'muted'}">${rating}</strong> ${text}`;
+  return html`<li><details><summary>${line}</summary>${proof}<p class="muted">${label}: ${provenance}</p></details></li>`;
+}
+
+/** The evidence of each task. Those that did not simply pass are expanded. */
 export function evidenceSection(tasks: readonly TaskJson[]): Markup | undefined {
   const items = tasks.flatMap((task) => {
-    const lines = fullEvidenceLines(task);
+    const lines = evidenceLines(task);
     if (lines.length === 0) return [];
     const labels = [...new Set(lines.filter(({ isNotable }) => isNotable).map(({ label }) => label))];
     const open = labels.length === 0 ? undefined : html` open`;
     return html`<details${open}><summary><strong>${task.id}</strong> <span class="wait">${labels.join(', ')}</span></summary>${evidenceList(lines)}</details>`;
   });
-  if (items.length === 0) return undefined;
-  const { totals, verified } = summarizeEvidence(tasks);
-  const common = [
-    ...verified.map(
-      ({ command, tasks: count, tests }) =>
-        html`<li>Verified ${count} with <code>${commandText(command)}</code>: ${tests}</li>`,
-    ),
-    ...totals.map((text) => html`<li>${text}</li>`),
-  ];
-  return html`<h2>Evidence</h2>${common.length === 0 ? undefined : html`<ul>${common}</ul>`}${items}`;
+  return items.length === 0 ? undefined : html`<h2>Evidence per task</h2>${items}`;
 }
 
 export function evidenceList(lines: readonly EvidenceLine[]): Markup | undefined {

@@ -28,15 +28,16 @@ export function labelledLines(lines: readonly EvidenceLine[], columns = Number.P
 /** How the completed tasks were checked: what they have in common, then the exceptions. */
 export function evidenceSummaryLines(tasks: readonly TaskJson[], maxNotes = MAX_NOTES): readonly string[] {
   const { notes, totals, verified } = summarizeEvidence(tasks);
-  const omitted = Math.max(0, verified.length - MAX_COMMANDS) + Math.max(0, notes.length - maxNotes);
+  const maxCommands = Math.min(MAX_COMMANDS, Math.max(1, maxNotes));
+  const omitted = Math.max(0, verified.length - maxCommands) + Math.max(0, notes.length - maxNotes);
   return [
     ...verified
-      .slice(0, MAX_COMMANDS)
+      .slice(0, maxCommands)
       .flatMap(({ command, tasks: count, tests }) => [
         `verified ${count}: ${brief(commandText(command))}`,
         `  ${tests}`,
       ]),
-    ...totals,
+    ...(maxNotes > 1 || totals.length === 0 ? totals : [totals.join('; ')]),
     ...notes.slice(0, maxNotes).map(({ ids, label, text }) => `${namesText(ids)}: ${label}: ${brief(text)}`),
     ...(omitted === 0 ? [] : [`… and ${omitted} more; see "raft-manager task show TASK", or use --report FILE`]),
   ];

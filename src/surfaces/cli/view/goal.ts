@@ -1,77 +1,40 @@
 /** The goal of a run and the decisions on its check, for a terminal. */
 
-import { plain, plainLines } from '#base/shell/plain-text.ts';
-import { keptItems } from '#base/values/text.ts';
+import { plain } from '#base/shell/plain-text.ts';
 import { type GoalJson, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
-import { type GoalItem, type GoalSection, goalHeadline, goalSections, goalTitle } from '#views/goal-report.ts';
-import { labelledLines } from './evidence.ts';
+import { goalHeadline, goalTitle, reproducedFaults } from '#views/goal-report.ts';
+import type { ReportList } from '#views/report.ts';
 import { noColours, type TableOptions } from './table.ts';
-import { section } from './task-record.ts';
 import { wrapLines } from './wrap.ts';
 
-/** `problems`: without what is met or only informs. `first-problems`: also only the first items, and the start of their evidence. */
-export type GoalDetail = 'all' | 'problems' | 'first-problems';
-
-const MAX_FIRST_ITEMS = 2;
-
-/** The start of a report, which ends with an empty line. Empty for a run without a goal or concerns. */
+/** The title of a goal and the verdict on it. Empty for a run without a goal. */
 export function goalLines(
   goal: GoalJson | undefined,
   tasks: readonly TaskJson[],
-  { columns, detail = 'all', paint = noColours }: TableOptions & { readonly detail?: GoalDetail } = {},
+  { columns, paint = noColours }: TableOptions = {},
 ): readonly string[] {
-  const [title, headline] = [goalTitle(goal), goalHeadline(goal)];
-  const isFlawless = goal?.status === 'met' && !goal.check?.defects && !goal.isOutdated;
+  const [title, headline] = [goalTitle(goal), goalHeadline(goal, tasks)];
+  const isFlawless = goal?.status === 'met' && !goal.isOutdated && reproducedFaults(tasks) === '';
   const style = isGoalOpen(goal) ? 'red' : isFlawless ? 'green' : 'yellow';
-  const sections = goalSections(goal, tasks).map((one) => ({ ...one, items: shownItems(one, detail) }));
-  const messages = messageItems(tasks);
   const lines = [
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),
-    ...sections.flatMap(({ heading, items }) => section(heading, itemLines(items))),
-    ...section(
-      'messages that override the plan',
-      itemLines(detail === 'first-problems' ? briefItems(messages) : messages),
-    ),
   ];
-  return lines.length === 0 ? [] : wrapLines([...lines.slice(lines[0] === '' ? 1 : 0), ''], columns);
+  return wrapLines(lines, columns);
 }
 
-/** The messages of users. They are no section of `goalSections`, because a pull request must not quote them. */
-function messageItems(tasks: readonly TaskJson[]): readonly GoalItem[] {
-  return resultMessages(tasks).map(({ by, inReplyTo, task, text }) => ({
+/** The messages of users. They are not among the `reportParts`, because a pull request must not quote them. */
+export function messageSection(tasks: readonly TaskJson[]): readonly ReportList[] {
+  const items = resultMessages(tasks).map(({ by, inReplyTo, task, text }) => ({
     label: `${by} to ${task}`,
     text,
     ...(inReplyTo && { evidence: `in reply to ${inReplyTo}` }),
   }));
-}
-
-function shownItems({ items, key }: GoalSection, detail: GoalDetail): readonly GoalItem[] {
-  if (detail === 'all') return items;
-  // The heading of this list has its length.
-  if (key === 'repaired' && detail === 'first-problems') return items.slice(0, MAX_FIRST_ITEMS);
-  const problems = key === 'assumptions' || key === 'changes' ? [] : items.filter(({ status }) => status !== 'met');
-  return detail === 'problems' ? problems : briefItems(problems);
-}
-
-/** The first items, each with only the first line of its evidence. */
-function briefItems(items: readonly GoalItem[]): readonly GoalItem[] {
-  const brief = items.map((item) => ({ ...item, evidence: plainLines(item.evidence ?? '')[0] ?? '' }));
-  return keptItems<GoalItem>(brief, MAX_FIRST_ITEMS + 1, (omitted) => ({ text: `and ${omitted.length} more` }));
-}
-
-/** Criteria have a column for their verdicts. The other items are a list. */
-function itemLines(items: readonly GoalItem[]): readonly string[] {
-  const lines = items.map(({ evidence = '', label, status = '', text }) => ({
-    label: status,
-    text: [label === undefined ? text : `${label}: ${text}`, ...plainLines(evidence)].join('\n  '),
-  }));
-  if (lines.some(({ label }) => label !== '')) return labelledLines(lines);
-  return lines.flatMap(({ text }) => plainLines(text).map((line, at) => `${at === 0 ? '-' : ' '} ${line}`.trimEnd()));
+  return items.length === 0 ? [] : [{ heading: 'messages that override the plan', items }];
 }
 
 /** What the decisions on a check do. */

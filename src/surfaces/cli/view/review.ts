@@ -11,14 +11,16 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { isDenialNotice, isStop } from '#definitions/agents/final-message.ts';
 import { causeLines, isInCause } from '#views/cause-text.ts';
-import { type EvidenceLine, fullEvidenceLines } from '#views/evidence-text.ts';
+import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
 import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '#views/failed-verification.ts';
+import { taskSections } from '#views/report.ts';
 import type { TaskChanges } from '#work/worktree/diff/task-diff.ts';
 import type { ShownWork } from '#work/worktree/diff/task-work.ts';
 import { labelledLines } from './evidence.ts';
 import { checkHints } from './goal.ts';
+import { detailedSections } from './report-lists.ts';
 import { lastLines, noColours, type TableOptions } from './table.ts';
-import { failureLines, section } from './task-record.ts';
+import { failureLines, section, type TaskInRun } from './task-record.ts';
 import { wrapLines } from './wrap.ts';
 
 const MAX_PROMPT_LINES = 20;
@@ -35,14 +37,17 @@ const INDENT = 2;
 const SHOW_ALL = 'raft-manager review --json';
 
 /** A task with its run's goal, which supplies criteria without verdicts and the joint verdict of several testers. */
-type ReviewedTask = TaskDetail & { readonly runGoal?: GoalJson | undefined };
+type ReviewedTask = TaskInRun & { readonly runGoal?: GoalJson | undefined };
 
-/** A tester with the findings of all areas, because the decision applies to all of them. */
+/** A tester with the verdicts of all areas, because the decision applies to all of them. */
 function withVerdictOfRound(task: ReviewedTask): ReviewedTask {
   const { area, id, result, runGoal } = task;
   if (area === undefined || runGoal?.check?.task !== bareId(id)) return task;
   const criteria = runGoal.criteria.flatMap(({ status, ...one }) => (status === 'unchecked' ? [] : { ...one, status }));
-  return { ...task, result: { status: 'done', summary: '', ...result, check: { ...runGoal.check, criteria } } };
+  return {
+    ...task,
+    result: { status: 'done', summary: '', ...result, check: { ...runGoal.check, ...result?.check, criteria } },
+  };
 }
 
 /** The task and why it needs review. `remaining`: the number of tasks after this one. */
@@ -67,6 +72,7 @@ export function headerLines(reviewed: ReviewedTask, remaining: number, options: 
     ...prose('criteria', criteria?.map((one) => plain(`${one.id}: ${one.text}`)) ?? []),
     ...section('denied commands', deniedLines(task, columns - INDENT)),
     ...section('evidence', labelledLines(evidenceOf(task), columns - INDENT)),
+    ...detailedSections(taskSections(task, task.runTasks), columns),
     ...section('failing earlier tests', task.evidence?.earlierTests?.failing.map(plain) ?? []),
     ...prose('last note', lastNoteLines(task)),
     ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),
@@ -80,7 +86,7 @@ export function headerLines(reviewed: ReviewedTask, remaining: number, options: 
 function evidenceOf(task: TaskDetail): readonly EvidenceLine[] {
   const { evidence, result } = task;
   const quoted = [result?.summary.trim(), result?.testChanges, ...(evidence?.holds ?? []).map(({ text }) => text)];
-  const lines = fullEvidenceLines({ ...task, deniedCommands: [] });
+  const lines = evidenceLines({ ...task, deniedCommands: [] });
   return lines.filter(({ text }) => !quoted.includes(text) || !isInCause(task, text.replace(/\.$/, '')));
 }
 

@@ -13,9 +13,10 @@ import { judgeApprovals } from '#views/approvals.ts';
 import { type CostRow, costRows, totalOf } from '#views/cost-rows.ts';
 import { endingLines } from '#views/evidence-text.ts';
 import { goalTitle } from '#views/goal-report.ts';
+import { reportSections } from '#views/report.ts';
 import { isWorkDone } from '#views/run-result.ts';
 import { wholeCostText } from '#views/whole-cost.ts';
-import { EVIDENCE_STYLE, evidenceList, evidenceSection, goalMarkup } from './evidence-page.ts';
+import { EVIDENCE_STYLE, evidenceList, evidenceSection, sectionMarkup } from './evidence-page.ts';
 import { html, htmlPage, type Markup } from './html-page.ts';
 import { lastLines } from './table.ts';
 
@@ -28,7 +29,7 @@ export interface RunPage extends RunReport {
 const MAX_OUTPUT_LINES = 200;
 const MAX_PATCH_LINES = 3_000;
 
-/** The report of a run as a self-contained HTML page: goal, timeline, evidence, costs, failures and changes. */
+/** The report of a run as a self-contained HTML page: outcome, findings, timeline, evidence, costs, failures and changes. */
 export function runPage(run: RunPage): string {
   const { coordinator, elections, landing, name, swarm, tasks } = run;
   const title = goalTitle(run.run.goal) ?? name;
@@ -50,8 +51,8 @@ export function runPage(run: RunPage): string {
 <p class="muted">${facts.join(' · ')}</p>
 ${result.length === 0 ? undefined : html`<ul>${result}</ul>`}
 </header>
-${goalMarkup(run.run.goal, tasks)}
 ${reviewSection(tasks)}
+${reportSections(run.run.goal, tasks).map(sectionMarkup)}
 ${span === undefined ? undefined : agentSection(tasks, span)}
 ${taskSection(tasks, span)}
 ${evidenceSection(tasks)}
@@ -150,8 +151,8 @@ function reviewSection(tasks: readonly TaskJson[]): Markup {
       html`<li><strong>${task.id}</strong> <span class="wait">needs review</span>: ${task.reason}${evidenceList(endingLines(task))}</li>`,
     ];
   });
-  return html`<section><h2>Reviews</h2>
-${items.length === 0 ? html`<p>No task needed review.</p>` : html`<ul class="needs">${items}</ul>`}</section>`;
+  if (items.length === 0) return html`<p>No task needed your decision.</p>`;
+  return html`<section><h2>Decisions</h2><ul class="needs">${items}</ul></section>`;
 }
 
 const WIDTH = 1_000;

@@ -1,6 +1,7 @@
 /** The ending of `run` and `runs watch`. */
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { firstItems } from '#base/values/text.ts';
 import { canProgress } from '#consensus/tasks/run/completion.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
@@ -11,15 +12,17 @@ import { incidentsOf } from '#runs/read/incidents.ts';
 import { commandText } from '#views/evidence-text.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
+import { type ReportList, type ReportParts, reportParts } from '#views/report.ts';
 import { isWorkDone, setupLines, uncountedText } from '#views/run-result.ts';
 import { wholeCostLines } from './costs.ts';
-import { type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
+import { DEFAULT_COLUMNS, type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
 import { evidenceSummaryLines } from './evidence.ts';
-import { goalLines } from './goal.ts';
+import { goalLines, messageSection } from './goal.ts';
+import { briefSections, detailedSections } from './report-lists.ts';
 import { resultText } from './runs.ts';
 import { usageWords } from './status.ts';
-import { type Column, noColours, type Style, table, width } from './table.ts';
-import { MACHINE_COLUMN } from './task-record.ts';
+import { type Column, cut, noColours, type Style, table, width } from './table.ts';
+import { MACHINE_COLUMN, section } from './task-record.ts';
 import { wrapLines } from './wrap.ts';
 
 /** Only the host of a run has `landing`, `exhausted` and the coordinator. */
@@ -55,9 +58,14 @@ const COLUMNS: readonly Column<TaskJson>[] = [
   { title: 'SECONDS', value: secondsOf, align: 'right' },
 ];
 
+/** The height for which a summary is shortened even on a taller screen. With the lines around it, it has at most 40. */
+const MAX_ROWS = 39;
+
+/** The summary of a run. Without `rows`, it has every item with its details. */
 export function reportLines(report: StoppedRun, options: ReportOptions): readonly string[] {
   const { exhausted = null, landing, tasks, toFollow } = report;
-  const { command } = options;
+  const { command, rows } = options;
+  const parts = reportParts(report.run.goal, tasks);
   const run = { ...report.run, budget: { ...report.run.budget, exhausted: report.run.budget.exhausted ?? exhausted } };
   const waiting = hasEnded(run.state) ? [] : tasks.filter((task) => waitsForPerson(task, 'run'));
   const context = { command, run, isExecutorSuspect: isExecutorSuspect(tasks) };
@@ -68,42 +76,79 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
     {
       happened: (detail) => outcomeLines(report, detail, options),
       needs: isAdvised ? [] : [...waiting.map((task) => taskNeed(task, context)), ...own],
+      report: (detail) => findingsAndChecks({ ...report, ...parts }, detail, options),
       otherwise: isAdvised || toFollow !== undefined ? undefined : `${command} runs show ${run.id}`,
     },
-    options,
+    { ...options, ...(rows !== undefined && { rows: Math.min(rows, MAX_ROWS) }) },
   );
 }
 
 /**
- * The lines of a report that say what happened in the run. For an interrupted run, completed and queued tasks are
+ * The lines of a report that say whether the work is done, and where it is. For an interrupted run, completed and queued tasks are
  * counted but not listed.
  */
 function outcomeLines(report: StoppedRun, detail: Detail, options: ReportOptions): readonly string[] {
-  const { coordinator, landing, run, tasks, term } = report;
-  const { columns, delay, paint = noColours, showsCluster } = options;
+  const { coordinator, run, tasks, term } = report;
+  const { columns = DEFAULT_COLUMNS, delay, paint = noColours, showsCluster } = options;
   const listed = canProgress(tasks) ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
   const rows = detail.hasTable ? listed : [];
   const cluster = showsCluster && coordinator != null ? ` (coordinator ${plain(coordinator)}, term ${term})` : '';
-  const usage = sumUsage(tasks);
-  const isUsed = tokensOf(usage) + usage.costMicros > 0;
-  const result = resultText(run);
   return [
-    ...goalLines(run.goal, tasks, { ...options, detail: detail.goal }),
     ...(rows.length > 0 ? [...table(rows, run.sharing ? [...COLUMNS, MACHINE_COLUMN] : COLUMNS, options), ''] : []),
+    ...goalLines(run.goal, tasks, { columns, paint }),
     paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
     `${summaryOf(report)}${uncountedText(rows)}${cluster}`,
     ...incidentFacts(incidentsOf(run)).map(([heading, text]) => plain(`${heading}: ${text}`)),
     ...(delay === undefined ? [] : [plain(delay)]),
+    ...deliveryLines(report, detail),
+  ];
+}
+
+/** Where the result is. Only the notices of the merge queue are shortened, because `runs show` has those. */
+function deliveryLines({ landing, run }: StoppedRun, { notes }: Detail): readonly string[] {
+  const result = resultText(run);
+  if (landing === undefined) return [...(result === '-' ? [] : [plain(result)]), ...setupLines(run.result)];
+  const omitted = landing.lines.filter((line) => run.queue?.notices.includes(line)).slice(0, -notes || undefined);
+  if (omitted.length < 2) return landing.lines.flatMap(plainLines);
+  const kept = landing.lines.filter((line) => !omitted.includes(line));
+  return [`… ${omitted.length} notices of the merge queue omitted`, ...kept.flatMap(plainLines)];
+}
+
+/** The lines of a report that say what was found, how the work was checked, and what it has cost. */
+function findingsAndChecks(
+  report: ReportParts & StoppedRun,
+  detail: Detail,
+  options: ReportOptions,
+): readonly string[] {
+  const { folded, problems, run, tasks, unchecked } = report;
+  const { columns = DEFAULT_COLUMNS, command } = options;
+  const isWhole = options.rows === undefined;
+  const lists = (sections: readonly ReportList[], limit: number): readonly string[] =>
+    isWhole ? detailedSections(sections, options.columns) : briefSections(sections, { columns, limit });
+  const grants = (run.grantedCommands ?? []).map((granted) => `granted for the run: ${commandText(granted)}`);
+  const evidence = section('evidence', [
+    ...evidenceSummaryLines(tasks, detail.notes),
+    ...firstItems(grants, detail.notes + 1),
+  ]);
+  const usage = sumUsage(tasks);
+  const isUsed = tokensOf(usage) + usage.costMicros > 0;
+  const counts = folded.map(({ heading }) => heading).join(', ');
+  const rest = `${counts && `${counts}; `}for details, see "${command} runs show ${run.id}"`;
+  const closing = [
     ...(isUsed ? [`used ${usageWords(usage)}`, ...(detail.hasTable ? agentCosts(tasks, columns) : [])] : []),
     ...wholeCostLines(run),
-    ...wrapLines(evidenceSummaryLines(tasks, detail.notes), columns),
-    ...(run.grantedCommands ?? []).map((command) => `granted for the run: ${commandText(command)}`),
-    ...(landing?.lines.flatMap(plainLines) ?? [...(result === '-' ? [] : [plain(result)]), ...setupLines(run.result)]),
+    ...(isWhole || problems.length + folded.length === 0 ? [] : wrapLines([rest], columns)),
+  ];
+  return [
+    ...lists(problems, detail.findings),
+    ...(isWhole ? wrapLines(evidence, options.columns) : evidence.map((line) => cut(line, columns))),
+    ...lists([...unchecked, ...messageSection(tasks), ...(isWhole ? folded : [])], detail.notes),
+    ...(closing.length === 0 ? [] : ['', ...closing]),
   ];
 }
 
 /** The cost of each agent, wrapped to `columns`. Empty for fewer than two agents. */
-function agentCosts(tasks: readonly TaskJson[], columns = Number.POSITIVE_INFINITY): string[] {
+function agentCosts(tasks: readonly TaskJson[], columns: number): string[] {
   const costs = new Map<string, Usage>();
   for (const { agent, usage } of tasks) {
     if (agent !== null && usage !== null) costs.set(agent, addUsage(costs.get(agent) ?? NO_USAGE, usage));

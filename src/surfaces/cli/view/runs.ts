@@ -16,11 +16,13 @@ import type { RunPreview } from '#runs/prepare/plan.ts';
 import { followerMachineOf, isFollowable, thenFollow } from '#runs/read/following.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
+import { commandText } from '#views/evidence-text.ts';
 import { followStateText } from '#views/follow.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '#views/history.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { resumeArguments, runCountsText, shownQueue } from '#views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
+import { reportParts } from '#views/report.ts';
 import {
   isResultEmpty,
   remainingBranch,
@@ -34,8 +36,9 @@ import { wholeCostText } from '#views/whole-cost.ts';
 import { costCell } from './costs.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { followLines } from './follow.ts';
-import { checkSteps, goalLines } from './goal.ts';
+import { checkSteps, goalLines, messageSection } from './goal.ts';
 import { queueLines } from './queue.ts';
+import { detailedSections } from './report-lists.ts';
 import { limitsText, usageWords } from './status.ts';
 import { type Column, cut, type Style, type TableOptions, table, width } from './table.ts';
 import { MACHINE_COLUMN, section } from './task-record.ts';
@@ -137,13 +140,17 @@ export function historyLines(
     value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
   );
   const queue = shownQueue(run);
+  const goal = goalLines(run.goal, tasks, options);
+  const { folded, problems, unchecked } = reportParts(run.goal, tasks);
   return [
-    ...goalLines(run.goal, tasks, options),
+    ...(goal.length === 0 ? [] : [...goal, '']),
     ...facts,
     ...setupLines(run.result),
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
     ...followLines(run.follow),
+    ...detailedSections(problems, options.columns),
     ...wrapLines(section('evidence', evidenceSummaryLines(tasks)), options.columns),
+    ...detailedSections([...unchecked, ...messageSection(tasks), ...folded], options.columns),
     ...(isQueueNotable(queue) ? queueLines(queue) : []),
     ...section('critical path', timing == null ? [] : timingLines(timing)),
     ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(checkSteps)), ...steps], options),
@@ -168,7 +175,7 @@ function costFacts(run: RunJson): readonly Fact[] {
 
 function factsOf(run: RunJson, tasks: RunHistory['tasks'], now: number): readonly Fact[] {
   const branch = remainingBranch(run);
-  const { base, budget, createdAt, file, id, into, paused, result, state } = run;
+  const { base, budget, createdAt, file, grantedCommands = [], id, into, paused, result, state } = run;
   const limits = limitsText(budget);
   const outcome = (run.reverted === undefined && result?.error) || resultText(run);
   return [
@@ -182,6 +189,7 @@ function factsOf(run: RunJson, tasks: RunHistory['tasks'], now: number): readonl
     ['tasks', `${runCountsText(run) || 'none'}${uncountedText(tasks)}`],
     ...costFacts(run),
     ['budget', limits === '' ? null : `${limits}${budget.exhausted === null ? '' : ', exhausted'}`],
+    ...grantedCommands.map((command): Fact => ['granted', commandText(command)]),
     ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],
     ['base', branch === null ? (base?.slice(0, 12) ?? null) : null],
     ['into', result?.into == null ? into : null],

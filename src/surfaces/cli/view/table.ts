@@ -91,6 +91,7 @@ let graphemes: Intl.Segmenter | undefined;
 export function cut(text: string, columns: number): string {
   if (width(text) <= columns) return text;
   if (columns < 1) return '';
+  if (SINGLE_WIDTH.test(text)) return `${text.slice(0, columns - 1)}…`;
   let kept = '';
   let taken = 0;
   graphemes ??= new Intl.Segmenter('en', { granularity: 'grapheme' });

@@ -3,14 +3,16 @@ import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
 import { type ShownOutcome, shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import type { Note } from '#consensus/tasks/task/note.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import { costText, microsOf, usdText } from '#consensus/tasks/task/usage.ts';
 import { archiveText } from '#views/archived-files.ts';
-import { fullEvidenceLines } from '#views/evidence-text.ts';
+import { evidenceLines } from '#views/evidence-text.ts';
 import { hasFailedVerification } from '#views/failed-verification.ts';
 import { agentAndMachine } from '#views/machines.ts';
+import { taskSections } from '#views/report.ts';
 import { labelledLines } from './evidence.ts';
+import { detailedSections } from './report-lists.ts';
 import { stateWords, usageWords } from './status.ts';
 import { type Column, lastLines } from './table.ts';
 
@@ -49,8 +51,11 @@ export function failureLines(task: TaskDetail, output: string | undefined): read
   return section('verify failed', lastLines(lines, MAX_FAILURE_LINES, logs));
 }
 
+/** A task with the tasks of its run, which may have answered its findings. */
+export type TaskInRun = TaskDetail & { readonly runTasks?: readonly TaskJson[] };
+
 /** The output of `task show`. `most`: lines of each output, for a terminal. `failure`: the output of a failed `verify`. */
-export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY, failure?: string): readonly string[] {
+export function recordLines(task: TaskInRun, most = Number.POSITIVE_INFINITY, failure?: string): readonly string[] {
   const all = `raft-manager task show ${task.id} | less`;
   const end = (text: string): readonly string[] => lastLines(plainLines(text), most, all);
   const facts: readonly (readonly [string, string])[] = [
@@ -79,7 +84,8 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY, f
   return [
     ...facts.filter(([, value]) => value !== '-').map(([name, value]) => `${name.padEnd(11)}${plain(value)}`),
     ...workLines(task),
-    ...section('evidence', labelledLines(fullEvidenceLines(task))),
+    ...section('evidence', labelledLines(evidenceLines(task))),
+    ...detailedSections(taskSections(task, task.runTasks)),
     ...section('attempts', attemptLines(task)),
     ...task.notes.flatMap((note) => section(noteTitle(note), plainLines(note.text))),
     ...task.hooks.flatMap(({ hook, outcome, stdout, stderr }) =>

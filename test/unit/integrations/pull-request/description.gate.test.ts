@@ -18,14 +18,22 @@ test('the text names tasks, evidence and issues, and mentions no one', () => {
   ];
   expect(bodyOf({ tasks, verify: ['npm test'] }, 'acme/app').split('\n')).toEqual([
     MARKER,
+    '### Result',
+    '2 of 4 tasks merged',
+    '',
+    '### Not included',
+    '- `red`: parked, tests fail',
+    '',
     '### Tasks',
     '- Reject \\*commas\\*, says @\u200Bann in #\u200B9 (`pack`) Closes #12',
     '- docs',
     '',
     '### Evidence',
-    '- 2 tasks not verified: no verify command was set',
     '- Verified 1 task in batches of up to 3 with `npm test`: 12 tests passed, 1 skipped (before: 10 passed)',
     '- `idle`: **no change needed** Fixed already.',
+    '',
+    '### Not checked',
+    '- 2 tasks not verified: no verify command was set (docs, idle)',
     '',
     '<details><summary>Evidence per task</summary>',
     '',
@@ -34,9 +42,6 @@ test('the text names tasks, evidence and issues, and mentions no one', () => {
     '- `idle`: **no change needed** Fixed already. · **verify** none; no verify command was set',
     '',
     '</details>',
-    '',
-    '### Not included',
-    '- `red`: parked, tests fail',
     MARKER,
   ]);
 });
@@ -151,6 +156,13 @@ test.each([
     after: `\`${MARKER}\` a\r\nNEW b ${MARKER}`,
   },
   { why: 'lacks the last marker', before: `${MARKER}\n### Tasks\nMine`, after: `${MARKER}\n### Tasks\nMine\n\nNEW` },
+  ...['Goal', 'Goal\nGreet\n', 'Open concerns\n- Slow.\n', '2 problems caught and repaired\n- a\n- b\n'].map(
+    (start) => ({
+      why: `release 0.7.0 began with ${start}`,
+      before: `${MARKER}\n### ${start}\n### Tasks\n- old\n${MARKER}\n### Notes\n### Tasks`,
+      after: 'NEW\n### Notes\n### Tasks',
+    }),
+  ),
   { why: 'has 60,000 emoji', before: '😀'.repeat(60_000) + OLD, after: `${'😀'.repeat(60_000)}NEW` },
 ])("the user's text is kept in a description that $why", ({ after, before }) => {
   const body = bodyOf(WORK, 'acme/app', before);

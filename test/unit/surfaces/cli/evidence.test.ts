@@ -62,6 +62,27 @@ test.each([
     says: 'not run (testChanges: allow): a.test.js',
   },
   { why: 'edited tests', task: mergedTask('a', { earlierTests: EDITED }), says: 'not judged for strength' },
+  {
+    why: 'a partial review',
+    task: mergedTask('a', { reviews: [{ ...REVIEW, coverage: 'partial' }] }),
+    says: 'a partial review',
+  },
+  {
+    why: 'an unknown coverage',
+    task: mergedTask('a', { reviews: [{ ...REVIEW, coverage: 'unknown' }] }),
+    says: 'may be partial',
+  },
+  { why: 'a narrow review', task: mergedTask('a', { reviews: [{ ...REVIEW, scope: 'holds' }] }), says: 'holds only' },
+  {
+    why: 'a failed second pass',
+    task: mergedTask('a', {}, { secondPass: { state: 'not-done', reason: 'no shell' } }),
+    says: 'no shell',
+  },
+  {
+    why: 'what a second pass has not searched',
+    task: mergedTask('a', {}, { secondPass: { state: 'done', authorCommit: 'a', commit: 'b', notSearched: 'IPv6' } }),
+    says: 'IPv6',
+  },
   { why: 'a dropped review', task: mergedTask('a', { reviewDropped: true }), says: 'review dropped' },
   {
     why: 'fewer tests than before',
@@ -100,7 +121,6 @@ test('the report says once what 200 tasks have in common', () => {
     '  205 tests passed (before: 5 passed)',
     'verified 1 task in batches of up to 3: npm test',
     '  passed by exit code; no test count was found in the output',
-    '1 task not verified: no verify command was set',
     '200 tasks approved by the reviewer',
     't6, t5, t4, t3, t2 and 2 more: flaky: exit code 1, then passed on the same files',
     'idle: no change needed: Fixed already.',

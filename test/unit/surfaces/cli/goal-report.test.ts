@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { GoalCheck, GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { bodyOf, titleOf } from '#integrations/pull-request/description.ts';
 import { hasSucceeded, outcomeOf, type RunReport, reportJson } from '#runs/host/report.ts';
 import { entryOf } from '#surfaces/board/run-list.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
-import { goalLines } from '#surfaces/cli/view/goal.ts';
 import { decidedLines, listedLines } from '#surfaces/cli/view/review.ts';
 import { runLine } from '#surfaces/cli/view/run-lines.ts';
 import { runPage } from '#surfaces/cli/view/run-page.ts';
@@ -57,17 +57,21 @@ function reportOf(goal: GoalJson, tasks: readonly TaskJson[] = TASKS): RunReport
   return { ...swarm, run: { ...RUN, goal }, tasks, durationMs: 12_000, exhausted: null };
 }
 
+function testerWith(check: Omit<GoalCheck, 'criteria'>): TaskJson {
+  return { ...CHECK, result: { status: 'done', summary: '', check: { ...check, criteria: [MET] } } };
+}
+
 test('a remaining defect leads the report of a run that succeeds, and each problem is shown once', () => {
   const concerns = ['No default.', 'Slow.', 'Takes long.'];
   const defects = [{ summary: 'Greets nobody.', evidence: '$ cli', concerns: ['pack#1'] }];
   const check = { ...FOUND, task: 'check', resolvedConcerns: [], defects, confirmedConcerns: [['pack#2', 'pack#3']] };
   const work: TaskJson = { ...WORK, result: { status: 'done', summary: '', concerns } };
   const repair: TaskJson = { ...work, id: 'fix', state: 'cancelled', abandoned: true, branch: 'kept', reason: 'broke' };
-  const report = reportOf({ ...GOAL, status: 'met', criteria: [MET], check }, [work, repair]);
-  const text = reportLines(report, VIEW).join('\n');
-  expect(text).toMatch(/criteria, but with 1 defect\s+remaining defects\s+- +Greets nobody. \[also reported by pack/);
+  const report = reportOf({ ...GOAL, status: 'met', criteria: [MET], check }, [work, testerWith(check), repair]);
+  const text = reportLines(report, { ...VIEW, rows: 40 }).join('\n');
+  expect(text).toContain('criteria, but with 1 defect');
   expect(text).toContain('fix: its work is kept on kept, or uncommitted in its worktree; broke');
-  expect(text).toMatch(/open concerns\s+- +pack \(coder\), confirmed by the tester: Slow.\n\n/);
+  expect(text.match(/\[.*/g)).toEqual(['[defect] Greets nobody.', '[unclassified] Slow.', '[unclassified] Colours.']);
   expect(reportJson(report)).toMatchObject({ concerns: [{ confirmed: true, duplicates: [{ id: 'pack#3' }] }] });
   expect(hasSucceeded(report)).toBe(true);
 });
@@ -76,17 +80,15 @@ test('a goal is not called met while a defect is being repaired', () => {
   const log = new GoalLog();
   log.work('a');
   log.findDefect();
-  expect(goalLines(log.goal, []).slice(0, 4)).toEqual([
-    'goal in repair: the last check met 5 of 5 criteria, and found 1 defect',
-    '',
-    'defects in repair',
-    '  - No default.',
-  ]);
+  const shown = () =>
+    historyLines(describeRun({ run: log.run('r'), tasks: log.machine.tasksOfRun('r').map(toJson) }), VIEW);
+  expect(shown()[0]).toBe('goal in repair: the last check met 5 of 5 criteria, and found 1 defect');
+  expect(shown().join('\n')).toContain('while a repair is in progress\n  - [defect] check#1: No default.');
   log.propose('fix');
   log.work('fix');
-  expect(goalLines(log.goal, [])[0]).toMatch(/^goal in repair/);
+  expect(shown()[0]).toMatch(/^goal in repair/);
   log.check(0);
-  expect(goalLines(log.goal, [])[0]).toBe('goal met: 5 of 5 criteria');
+  expect(shown()[0]).toBe('goal met: 5 of 5 criteria');
   expect(runTable([log.run('r')], VIEW)[1]).toContain(' 2/2 ');
 });
 
@@ -114,22 +116,28 @@ test.each([
 test('a report that exceeds the screen counts the met criteria, and keeps the defect', () => {
   const criteria = Array.from({ length: 8 }, (_, at) => ({ ...MET, id: `c${at}` }));
   const check = { ...FOUND, task: 'check', defects: [{ summary: 'Greets nobody.', evidence: '$ cli' }] };
-  const lines = reportLines(reportOf({ ...GOAL, status: 'met', criteria, check }), { ...VIEW, rows: 24 });
+  const lines = reportLines(reportOf({ ...GOAL, status: 'met', criteria, check }, [WORK, testerWith(check)]), {
+    ...VIEW,
+    rows: 24,
+  });
   expect(lines.length).toBeLessThan(24);
   expect(lines.join('\n')).toMatch(/8 of 8 criteria.*Greets nobody.*next: raft-manager runs show release$/s);
   expect(lines.join('\n')).not.toContain(MET.text);
 });
 
-test('the final report and "runs show" start with the goal, and show no failed check as a pass', () => {
+test('the final report and "runs show" have all details, and show no failed check as a pass', () => {
   const report = reportOf(GOAL);
   for (const lines of [reportLines(report, VIEW), historyLines(describeRun(report), VIEW)]) {
-    expect(lines.slice(0, 22)).toEqual([
-      ...['goal: Greet', 'goal not met: 1 of 2 criteria met', '', 'criteria'],
-      ...['  met    starts: It starts.', '           exit 0'],
-      ...['  unmet  greets: It greets.', '           $ cli', '           <usage>', ''],
-      ...['other findings', '  - Colours.', '', 'open concerns', '  - pack (coder): Slow.', ''],
-      ...['assumptions', '  - English.', '', 'changes to the plan', '  - replan: added connect', ''],
+    expect(lines.join('\n')).toContain('goal: Greet\ngoal not met: 1 of 2 criteria met\n');
+    expect(lines.slice(lines.indexOf('criteria not met')).slice(1, 23)).toEqual([
+      ...['  - [unmet] greets: It greets.', '      $ cli', '      <usage>', '', 'still wrong'],
+      ...['  - [unclassified] check#1: Colours.', '    reproduced by check (tester) on c'],
+      ...['  - [suspected] pack#1: Slow.', '    suspected by pack (coder)', '', '1 finding refuted'],
+      ...['  - [unclassified] pack#2: Resolved.', '    refuted by check (tester) on c; raised by pack (coder)', ''],
+      ...['1 criterion met', '  - [met] starts: It starts.', '      exit 0', ''],
+      ...['1 assumption', '  - English.', '', '1 change to the plan'],
     ]);
+    expect(lines).toContain('  - replan: added connect');
     expect(lines.join('\n')).toMatch(/^check +completed \(unmet\)/m);
     expect(lines.join('\n')).not.toMatch(/not verified|no change/);
   }
@@ -158,13 +166,13 @@ test('the released counts of the board and of MCP include the tester', () => {
 test('the page, JSON, the list of runs and the record of a task have the same facts', () => {
   const report = reportOf(GOAL);
   expect(runPage({ ...report, name: 'plan' })).toMatch(
-    /<h1>Greet<.*"bad"><strong>goal not met.*&lt;usage&gt;.*Slow.*Reviews/s,
+    /<h1>Greet<.*"bad"><strong>goal not met.*&lt;usage&gt;.*Slow.*Tasks/s,
   );
   for (const json of [reportJson(report), describeRun(report)])
     expect(json).toMatchObject({ goal: GOAL, concerns: [{ id: 'pack#1' }] });
   expect(runTable([report.run], VIEW)[1]).toMatch(/goal unmet +Greet$/);
-  expect(recordLines(CHECK).join('\n')).toMatch(/unmet +greets: It greets\.\n +\$ cli/);
-  expect(recordLines(WORK).join('\n')).toMatch(/coder's concern +Slow/);
+  expect(recordLines(CHECK).join('\n')).toMatch(/\[unmet\] greets: It greets\.\n +\$ cli/);
+  expect(recordLines(WORK).join('\n')).toMatch(/open findings\n.*pack#1: Slow/);
 });
 
 test.each<{ why: string; goal: Partial<GoalJson>; succeeds: boolean }>([
@@ -185,7 +193,7 @@ test('the log says what a check has found and what a planner has changed', () =>
 });
 
 test('a run without a goal reports its concerns', () => {
-  expect(goalLines(undefined, [WORK]).slice(0, 2)).toEqual(['open concerns', '  - pack (coder): Slow.']);
+  expect(reportLines({ run: RUN, tasks: [WORK], durationMs: 0 }, VIEW)).toContain('  - [suspected] pack#1: Slow.');
 });
 
 test.each<TaskDetail>([
@@ -229,8 +237,10 @@ test('a pull request starts with the goal, and an update keeps the text of users
   const describe = (goal?: GoalJson, before?: string) => bodyOf({ goal, tasks, verify: [] }, 'acme/app', before);
   const added = '\n### Goal\nMine.';
   expect(titleOf(tasks, GOAL)).toBe('Greet');
-  expect(describe(GOAL)).toMatch(/^<!--.*\n### Goal\nGreet\n\ngoal not met.*\n\n### Criteria\n- \*\*met\*\* `starts`/);
-  expect(describe(GOAL)).not.toMatch(/Not included|Resolved/);
+  expect(describe(GOAL)).toMatch(
+    /^<!--.*\n### Goal\nGreet\n\ngoal not met.*\n\n### Criteria not met\n- \*\*unmet\*\* `greets`/,
+  );
+  expect(describe(GOAL)).not.toMatch(/Not included|Resolved.*### Tasks/s);
   for (const before of [describe(), describe(GOAL).replaceAll('\n', '\r\n')])
     expect(describe(GOAL, before + added)).toBe(describe(GOAL) + added);
 });

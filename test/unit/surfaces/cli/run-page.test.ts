@@ -81,7 +81,7 @@ test('nothing that users, models or programs have written becomes markup', () =>
 
 test.each([
   { why: 'how it ended', says: /2 completed, 1 failed, 1 parked in 1:30/ },
-  { why: 'what a person has answered', says: /Reviews build : me.* answered the red one/ },
+  { why: 'what a person has answered', says: /Decisions build : me.* answered the red one/ },
   { why: 'what waits for a person', says: /publish needs review : who approves\?/ },
   { why: 'what each task took: waiting, work and cost', says: /test completed .*, n1 1 25s 25s \$1\.50/ },
   { why: 'what agents and models have cost', says: /Model Cost Tokens large.* \$3\.00 2,000/ },

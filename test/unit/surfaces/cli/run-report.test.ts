@@ -26,9 +26,10 @@ test('the report says what was used up, and what to do when there is no budget l
     exhausted: '$0.5000 of $0.5000 are spent',
   };
   const lines = reportLines(report, SHOWN);
-  expect(lines).toContain('used 2 turns, 100 tokens, $0.5000');
-  expect(lines.slice(-3)).toEqual([
+  expect(lines.slice(-5)).toEqual([
     '  run release is interrupted: the budget is exhausted: $0.5000 of $0.5000 are spent',
+    '',
+    'used 2 turns, 100 tokens, $0.5000',
     '',
     'next: raft-manager runs resume release --budget-usd AMOUNT',
   ]);
@@ -249,9 +250,6 @@ describe('the report', () => {
     expect(report.slice(9)).toEqual([
       'run release: needs-review',
       '5 completed, 1 parked, 1 queued in 12s',
-      'used 5 turns, 50 tokens, $6.25',
-      '  coder-1 $1.25 · coder-2 $1.25 · coder-3 $1.25 · coder-4 $1.25 · coder-5 $1.25',
-      '5 tasks not verified: no verify command was set',
       ...lines,
       '',
       'needs you',
@@ -259,6 +257,12 @@ describe('the report', () => {
       '    failed; 1 of 90 tests failed; 1 of 90 tests failed; 1 of 90 tests failed; 1',
       '    of 90 tests failed; 1 of 90 tests failed; 1 of 90 tests failed; 1 of 90',
       '    tests failed;',
+      '',
+      'not checked',
+      '  - 5 tasks not verified: no verify command was set',
+      '',
+      'used 5 turns, 50 tokens, $6.25',
+      '  coder-1 $1.25 · coder-2 $1.25 · coder-3 $1.25 · coder-4 $1.25 · coder-5 $1.25',
       '',
       'next: raft-manager review',
     ]);
@@ -273,6 +277,7 @@ describe('the report', () => {
       state: 'finished',
       goal: null,
       concerns: [],
+      findings: [],
       budgetExhausted: exhausted,
       usage: NO_USAGE,
       wholeCost: { planning: nothing, repairs: nothing, total: nothing },

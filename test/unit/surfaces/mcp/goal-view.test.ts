@@ -30,11 +30,9 @@ test('run_status starts with the goal, quoted as data, and has the changes of ea
     {},
     { ...change, result: { status: 'done', summary: 'Added.', concerns: ['slow'] } },
   );
-  expect(Object.keys(data)[0]).toBe('goal');
   expect(data).toMatchObject({
     goal: {
       criteria: GOAL.criteria,
-      uncovered: [{ text: 'help' }],
       assumptions: [{ text: 'English' }],
       concerns: [{ text: 'slow' }],
     },
@@ -44,15 +42,34 @@ test('run_status starts with the goal, quoted as data, and has the changes of ea
   expect(text.match(/^Next:/gm)).toHaveLength(1);
 });
 
+test('the released lists of the goal have the findings of a tester', () => {
+  const defects = [{ summary: 'No name.', evidence: 'ran it' }];
+  const severities = [{ finding: 'help', severity: 'low' }] as const;
+  const check = {
+    commit: 'c',
+    tree: 't',
+    criteria: [],
+    uncovered: ['help'],
+    resolvedConcerns: [],
+    defects,
+    severities,
+  };
+  expect(answerFor({}, { role: 'tester', result: { status: 'done', summary: '', check } }).data.goal).toMatchObject({
+    defects: [{ text: 'No name.', evidence: 'ran it' }],
+    uncovered: [{ text: 'help', severity: 'low' }],
+  });
+});
+
 test('a large goal is cut, but keeps its unmet criterion', () => {
   const long = 'x'.repeat(2_000);
   const met = Array.from(
     { length: 49 },
     (_, at) => ({ id: `c${at}`, text: long, status: 'met', evidence: long }) as const,
   );
-  const { text } = answerFor({ goal: { ...GOAL, criteria: [...met, ...GOAL.criteria] } });
-  expect(text).toMatch(/It greets.*and 30 more/s);
-  expect(text.length).toBeLessThan(20_000);
+  const { data, text } = answerFor({ goal: { ...GOAL, criteria: [...met, ...GOAL.criteria] } });
+  expect(text).toMatch(/It greets.*49 criteria met/s);
+  expect(JSON.stringify(data.goal)).toMatch(/It greets.*and 30 more/);
+  expect(JSON.stringify(data.goal).length).toBeLessThan(20_000);
 });
 
 test('accepting and landing an open goal are left to the user', () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { baseMessagesOf, planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { goalLines } from '#surfaces/cli/view/goal.ts';
+import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
 import type { Execution } from '#work/executors/port.ts';
 import { resumePrompt, taskPrompt } from '#work/executors/prompt.ts';
@@ -114,10 +114,11 @@ test('a conversation gets each message once, also if its task is merged between 
   expect(received).toEqual([['MAX=20'], ['MAX=30'], null, ['MAX=50']]);
 });
 
-test('the report of a run quotes the messages as text', () => {
+test.each([{}, { rows: 24 }])('the report of a run quotes the messages as text, with %o', (screen) => {
   const log = new GoalLog();
   merged(log, 'a', 'Make it \u001b[31m50.');
-  const report = goalLines(log.goal, log.machine.tasksOfRun('r').map(toJson)).join('\n');
+  const stopped = { run: log.run('r'), tasks: log.machine.tasksOfRun('r').map(toJson), durationMs: 0 };
+  const report = reportLines(stopped, { command: 'raft-manager', ...screen }).join('\n');
   expect(report).toMatch(/ann to a: Make it .*50\./);
   expect(report).not.toContain('\u001b');
 });

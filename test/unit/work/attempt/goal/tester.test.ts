@@ -43,10 +43,10 @@ test('the tester is to say which criteria a message has changed', () => {
 
 test('a pull request says that a message overrides the assumptions, and does not quote it', () => {
   const { description } = textsWith({ notes });
-  expect(description).toMatch(/### Assumptions of the plan, which later messages.*with later instructions/s);
-  expect(description).toContain('### Criteria of the plan, which later messages to its tasks override');
+  expect(description).toMatch(/with later instructions.*1 assumption \(later messages override/s);
+  expect(description).toContain('### Criteria not met (later messages override the plan)');
   expect(description).not.toContain('Also parse times');
-  expect(textsWith({}).description).toContain('### Assumptions\n');
+  expect(textsWith({}).description).toContain('>1 assumption<');
 });
 
 test('the tester is told which concerns a later review has dropped', () => {

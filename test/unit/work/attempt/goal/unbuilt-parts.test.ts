@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { SPECIFICATION_LEVEL } from '#consensus/tasks/goal/specification.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { repairedProblems } from '#views/repaired.ts';
+import { reportParts } from '#views/report.ts';
 import { offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
@@ -38,7 +38,10 @@ function check(log: GoalLog, findings: readonly object[], name = log.addCheck())
   return { message, level: levelOf(command) };
 }
 
-const repairedIn = (log: GoalLog) => repairedProblems(log.goal, [...log.machine.tasks.values()].map(toJson));
+const problemsIn = (log: GoalLog) =>
+  reportParts(log.goal, [...log.machine.tasks.values()].map(toJson)).problems.flatMap(({ items }) =>
+    items.map(({ text }) => text),
+  );
 
 test('an unbuilt part is repaired and checked again, by agents that have the whole specification', () => {
   const specification = 'A long line.\n'.repeat(5_000);
@@ -52,7 +55,7 @@ test('an unbuilt part is repaired and checked again, by agents that have the who
   log.work('feed');
   expect(check(log, []).message).toMatch(/BEGIN unbuilt parts.*\nThe feed\./);
   expect([log.goal?.status, log.close()]).toEqual(['met', 'landing']);
-  expect(repairedIn(log)).toMatchObject([{ text: 'was not built: The feed.' }]);
+  expect(problemsIn(log)).toEqual([]);
 });
 
 test.each([
@@ -71,7 +74,7 @@ test.each([
   check(log, [FEED]);
   next(log);
   const taskId = `r/${log.goal?.check?.task}`;
-  expect([log.goal?.status, log.task(taskId).phase.state, repairedIn(log)]).toEqual(['unmet', 'parked', []]);
+  expect([log.goal?.status, log.task(taskId).phase.state, problemsIn(log)]).toEqual(['unmet', 'parked', ['The feed.']]);
   log.ok({ kind: 'approve', taskId, by: 'ann' });
   expect(log.goal?.status).toBe('accepted');
 });
@@ -104,7 +107,7 @@ test('the tester is told what the user has dropped, and the report does not call
   log.ok({ kind: 'cancel', taskId: 'r/feed' });
   log.work('other');
   expect(check(log, []).message).toMatch(/BEGIN dropped tasks.*\nFix\nWrite the feed\.\n=/);
-  expect(repairedIn(log)).toEqual([]);
+  expect(problemsIn(log)).toEqual([]);
 });
 
 test('below level 10, an unbuilt part is a defect', () => {

@@ -1,0 +1,36 @@
+/** The lists of a report, for a terminal. Each starts with an empty line. */
+
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { oneLine } from '#base/values/text.ts';
+import { itemText, type ReportItem, type ReportList, shortenedList } from '#views/report.ts';
+import { cut } from './table.ts';
+import { wrapLines } from './wrap.ts';
+
+/** Every item with its details, wrapped to `columns`. */
+export function detailedSections(lists: readonly ReportList[], columns?: number): readonly string[] {
+  return lists.flatMap(({ heading, items }) => wrapLines(['', heading, ...items.flatMap(detailedLines)], columns));
+}
+
+/** The leading items of each list, cut to `columns`. */
+export function briefSections(
+  lists: readonly ReportList[],
+  { columns, limit }: { readonly columns: number; readonly limit: number },
+): readonly string[] {
+  return lists
+    .map((list) => shortenedList(list, limit))
+    .flatMap(({ heading, items }) => ['', heading, ...items.flatMap(briefLines).map((line) => cut(line, columns))]);
+}
+
+/** An item and its details. An agent's further lines are indented, so that they cannot pass for an item. */
+function detailedLines(item: ReportItem): readonly string[] {
+  const [first = '', ...rest] = [...plainLines(itemText(item)), ...plainLines(item.evidence ?? '')];
+  const provenance = item.provenance === undefined ? [] : [`    ${plain(item.provenance)}`];
+  return [`  - ${first}`, ...rest.map((line) => `      ${line}`.trimEnd()), ...provenance];
+}
+
+/** An item on one line; a finding lacks its id there. A criterion has a second line for its evidence. */
+function briefLines(item: ReportItem): readonly string[] {
+  const { evidence, rating, status, text } = item;
+  const line = `  - ${oneLine(plain(itemText(rating === undefined ? item : { rating, text })))}`;
+  return status && evidence ? [line, `      ${oneLine(plain(evidence))}`] : [line];
+}

@@ -1,0 +1,75 @@
+/** How all surfaces word, group and order findings. */
+
+import { counted } from '#base/values/text.ts';
+import { bySeverity, type Finding, isOpenFinding, type Witness } from '#consensus/tasks/findings/finding.ts';
+
+const KIND_NOUNS: Readonly<Record<Finding['kind'], string>> = {
+  regression: 'regression',
+  defect: 'defect',
+  unclassified: 'unclassified finding',
+  'behavior-change': 'behavior change',
+  'older-fault': 'older fault',
+};
+
+/** The list of a report to which a finding belongs. */
+export type FindingGroup =
+  | 'defects'
+  | 'behavior'
+  | 'serious'
+  | 'minor'
+  | Exclude<Finding['state']['is'], 'reproduced' | 'suspected'>;
+
+export function findingGroup({ kind, severity, state }: Finding): FindingGroup {
+  if (state.is !== 'suspected' && state.is !== 'reproduced') return state.is;
+  if (kind === 'older-fault') return severity === 'high' ? 'serious' : 'minor';
+  return kind === 'behavior-change' ? 'behavior' : 'defects';
+}
+
+/** Sorts regressions first, then by severity; among equals, suspected and unclassified findings come last. */
+export function byImportance(findings: readonly Finding[]): readonly Finding[] {
+  const first = (has: (one: Finding) => boolean) => (a: Finding, b: Finding) => Number(has(b)) - Number(has(a));
+  const classified = findings.toSorted(first(({ kind }) => kind !== 'unclassified'));
+  const sorted = bySeverity(classified.toSorted(first(({ state }) => state.is === 'reproduced')));
+  return sorted.toSorted(first(({ kind }) => kind === 'regression'));
+}
+
+/** Whether even the shortest report lists the finding. */
+export function isUrgentFinding(finding: Finding): boolean {
+  return isOpenFinding(finding) && (finding.kind === 'regression' || finding.severity === 'high');
+}
+
+/** The kind and severity of a finding, such as `suspected regression, high`. */
+export function findingRating({ kind, severity, state }: Finding): string {
+  const doubt = state.is === 'suspected' ? 'suspected' : '';
+  const noun = kind === 'unclassified' && doubt !== '' ? '' : kind.replace('-', ' ');
+  return `${doubt} ${noun}`.trim() + (severity === 'unrated' ? '' : `, ${severity}`);
+}
+
+/** Who has established the state of a finding on which commit, and who has raised it if that was another agent. */
+export function findingProvenance({ raisedBy, state }: Finding): string {
+  const verb = {
+    suspected: 'suspected by',
+    reproduced: 'reproduced by',
+    repaired: 'repaired according to',
+    absent: 'refuted by',
+    duplicate: `a duplicate of ${state.of} according to`,
+    'not-reported-again': 'not reported again by',
+  }[state.is];
+  const commit = state.commit === undefined ? '' : ` on ${state.commit.slice(0, 12)}`;
+  const [witness, author] = [witnessName(state), witnessName(raisedBy)];
+  return `${verb} ${witness}${commit}${author === witness ? '' : `; raised by ${author}`}`;
+}
+
+/** The task and role of an agent, such as `parser (reviewer)`. */
+export function witnessName({ role, task }: Witness): string {
+  return `${task} (${role.replace('-', ' ')})`;
+}
+
+/** The number of findings of each kind, such as `1 regression and 2 defects`. Empty if there are none. */
+export function countKinds(findings: readonly Finding[]): string {
+  return Object.entries(KIND_NOUNS)
+    .map(([kind, noun]) => [findings.filter((one) => one.kind === kind).length, noun] as const)
+    .flatMap(([count, noun]) => (count === 0 ? [] : counted(count, noun)))
+    .join(', ')
+    .replace(/, (?!.*,)/, ' and ');
+}

@@ -1,0 +1,187 @@
+/** The lists of a run's report, in the order of all surfaces. Users and agents wrote the texts, so each surface escapes them. */
+
+import { counted, oneLine } from '#base/values/text.ts';
+import { collectFindings, findingsOfTask } from '#consensus/tasks/findings/collect.ts';
+import { type Finding, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { summarizeEvidence, uncheckedWork } from './evidence-summary.ts';
+import { commandText } from './evidence-text.ts';
+import {
+  byImportance,
+  type FindingGroup,
+  findingGroup,
+  findingProvenance,
+  findingRating,
+  isUrgentFinding,
+} from './finding-text.ts';
+import { messagedTasks, type ReportedTask } from './goal-report.ts';
+
+/** A finding, a criterion or a remark in a report. */
+export interface ReportItem {
+  /** The id of a finding or criterion, or the tasks that the text is about. */
+  readonly label?: string;
+  readonly text: string;
+  /** The verdict on a criterion. */
+  readonly status?: GoalJson['criteria'][number]['status'];
+  /** The kind and severity of a finding. */
+  readonly rating?: string;
+  readonly evidence?: string;
+  /** Who has established the state of a finding, and on which commit. */
+  readonly provenance?: string;
+  /** Whether a shortened list must keep the item. */
+  readonly isUrgent?: boolean;
+}
+
+/** A list of a report. It is never empty. */
+export interface ReportSection {
+  readonly key:
+    | FindingGroup
+    | 'abandoned'
+    | 'assumptions'
+    | 'changes'
+    | 'criteria'
+    | 'evidence'
+    | 'closed'
+    | 'unchecked'
+    | 'unmet';
+  /** The heading, in lower case. That of a folded section has the number of its items. */
+  readonly heading: string;
+  readonly items: readonly ReportItem[];
+  /** Present if only the heading is shown until the user asks for more. */
+  readonly isFolded?: true;
+}
+
+export type ReportList = Omit<ReportSection, 'key'>;
+
+/** The sections of a report. A surface puts the run's state before them, and its evidence after `problems`. */
+export interface ReportParts {
+  /** What is not done or still wrong, what changes for existing users, and the serious older faults. */
+  readonly problems: readonly ReportSection[];
+  readonly unchecked: readonly ReportSection[];
+  readonly folded: readonly ReportSection[];
+}
+
+export function reportParts(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): ReportParts {
+  const { assumptions = [], check, criteria = [], isInRepair, isOutdated, status } = goal ?? {};
+  const findings = byImportance(collectFindings(tasks));
+  const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingItem);
+  const withVerdict = (...verdicts: readonly ReportItem['status'][]) =>
+    criteria.filter((one) => verdicts.includes(one.status)).map(criterionItem);
+  const age = check != null && (status === 'unchecked' || isOutdated) ? ', as checked on an earlier result' : '';
+  const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
+  const criteriaThat = (words: string) => (count: number) =>
+    `${count} ${count === 1 ? 'criterion' : 'criteria'} ${words}`;
+  return {
+    problems: [
+      ...section('unmet', `criteria not met${age}${overridden}`, withVerdict('unmet', 'blocked')),
+      ...section('defects', `still wrong${isInRepair ? ', while a repair is in progress' : age}`, group('defects')),
+      ...section('abandoned', 'repairs that are not in the result', abandonedRepairs(tasks)),
+      ...section('behavior', 'changes for existing users', group('behavior')),
+      ...section('serious', 'serious older faults', group('serious')),
+    ],
+    unchecked: section('unchecked', 'not checked', uncheckedWork(tasks)),
+    folded: [
+      ...fold('repaired', (count) => `${counted(count, 'finding')} repaired`, group('repaired')),
+      ...fold(
+        'not-reported-again',
+        (count) => `${counted(count, 'finding')} not reported again`,
+        group('not-reported-again'),
+      ),
+      ...fold('minor', (count) => counted(count, 'minor older fault'), group('minor')),
+      ...fold('absent', (count) => `${counted(count, 'finding')} refuted`, group('absent')),
+      ...fold('duplicate', (count) => counted(count, 'duplicate'), group('duplicate')),
+      ...fold('criteria', criteriaThat(`met${age}${overridden}`), withVerdict('met')),
+      ...fold('criteria', criteriaThat(`not checked${overridden}`), withVerdict('unchecked')),
+      ...fold(
+        'assumptions',
+        (count) => `${counted(count, 'assumption')}${overridden}`,
+        assumptions.map((text) => ({ text })),
+      ),
+      ...fold('changes', (count) => `${counted(count, 'change')} to the plan`, planChanges(tasks)),
+    ],
+  };
+}
+
+/** All sections, with the totals of the evidence, for a surface that shows the evidence of each task elsewhere. */
+export function reportSections(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): readonly ReportSection[] {
+  const { folded, problems, unchecked } = reportParts(goal, tasks);
+  const { totals, verified } = summarizeEvidence(tasks);
+  const commands = verified.map((one) => `verified ${one.tasks} with ${commandText(one.command)}: ${one.tests}`);
+  const evidence = [...commands, ...totals].map((text) => ({ text }));
+  return [...problems, ...section('evidence', 'evidence', evidence), ...unchecked, ...folded];
+}
+
+/**
+ * The verdicts of a task that is a check, and the findings that a task has raised or answered last, with their state in the run
+ * of `runTasks`. A parked check also has all open findings, because the decision on it covers them.
+ */
+export function taskSections(task: ReportedTask, runTasks: readonly ReportedTask[] = []): readonly ReportSection[] {
+  const findings = new Map(findingsOfTask(task).map((one) => [one.id, one]));
+  const coversRun = task.role === 'tester' && task.state === 'parked';
+  for (const one of collectFindings(runTasks)) {
+    if (findings.has(one.id) || one.state.task === bareId(task.id) || (coversRun && isOpenFinding(one)))
+      findings.set(one.id, one);
+  }
+  const sorted = byImportance([...findings.values()]);
+  return [
+    ...section('criteria', 'criteria', (task.result?.check?.criteria ?? []).map(criterionItem)),
+    ...section('defects', 'open findings', sorted.filter(isOpenFinding).map(findingItem)),
+    ...section('closed', 'closed findings', sorted.filter((one) => !isOpenFinding(one)).map(findingItem)),
+  ];
+}
+
+/** A list with only its first `limit` items and the urgent ones. Its heading says if it has lost any. */
+export function shortenedList({ heading, items }: ReportList, limit: number): ReportList {
+  const kept = items.filter(({ isUrgent }, at) => isUrgent || at < limit);
+  return {
+    heading: kept.length < items.length ? `${heading} (${kept.length} of ${items.length} shown)` : heading,
+    items: kept,
+  };
+}
+
+/** An item without its details, such as `[defect, low] parser#2: Tabs are lost.` */
+export function itemText({ label, rating, status, text }: ReportItem): string {
+  const mark = status ?? rating;
+  return `${mark === undefined ? '' : `[${mark}] `}${label === undefined ? '' : `${label}: `}${text}`;
+}
+
+function findingItem(finding: Finding): ReportItem {
+  const { evidence, id, summary } = finding;
+  const details = { ...(evidence && { evidence }), provenance: findingProvenance(finding) };
+  return { label: id, text: summary, rating: findingRating(finding), ...details, isUrgent: isUrgentFinding(finding) };
+}
+
+function criterionItem({ id, ...verdict }: GoalJson['criteria'][number]): ReportItem {
+  return { label: id, ...verdict };
+}
+
+function abandonedRepairs(tasks: readonly ReportedTask[]): readonly ReportItem[] {
+  return tasks
+    .filter(({ abandoned, role }) => abandoned && role === undefined)
+    .map(({ branch, id, reason }) => ({
+      label: bareId(id),
+      text: branch === null ? reason : `its work is kept on ${branch}, or uncommitted in its worktree; ${reason}`,
+    }));
+}
+
+function planChanges(tasks: readonly ReportedTask[]): readonly ReportItem[] {
+  return tasks
+    .filter(({ reason, role, state }) => role === 'planner' && state === 'completed' && reason)
+    .map(({ id, reason, result }) => ({
+      label: bareId(id),
+      text: result?.proposed?.length && result.summary ? `${reason}: ${oneLine(result.summary)}` : reason,
+    }));
+}
+
+function section(key: ReportSection['key'], heading: string, items: readonly ReportItem[]): ReportSection[] {
+  return items.length === 0 ? [] : [{ key, heading, items }];
+}
+
+function fold(
+  key: ReportSection['key'],
+  heading: (count: number) => string,
+  items: readonly ReportItem[],
+): ReportSection[] {
+  return section(key, heading(items.length), items).map((one) => ({ ...one, isFolded: true }));
+}
