@@ -108,7 +108,7 @@ export function reviewMessage(brief: ReviewBrief): string {
     ...contextLines(brief),
     ...unresolvedReviewLines(brief),
     checksText(brief),
-    ...diffLines('diff', diff, isFurtherReview(brief) ? 'Read those that you need.' : READ_TO_END),
+    ...diffLines('diff', diff, isFurtherReview(brief) ? READ_AS_NEEDED : READ_TO_END),
     ...revisionLines(brief),
     roundText(brief),
     verdictRules(brief),
@@ -195,23 +195,37 @@ function diffLines(label: string, { files, omitted, parts }: DiffExcerpt, duty: 
   return [...(parts.count === 0 ? [] : [note]), asBlock(label, files.join('').replace(/\n$/, ''))];
 }
 
+const READ_AS_NEEDED = 'Read those that you need.';
 const READ_TO_END =
-  'Before you decide, read every part to its end, except those that have only lock files or generated files. Read several in one turn. If a read is refused as too long, or its middle or end is cut, read the parts in ranges of about 150 lines.';
+  'Before you decide, read every part to its end, except those that have only lock files or generated files. Read several in one turn. If a read is refused as too long, or its middle or end is cut, read the parts in ranges of about 150 lines. If you read with a shell, print less than 10 KB with each command.';
 
-function revisionLines({ order, revision, task }: ReviewBrief): readonly string[] {
+/** Sends a reviewer back for the lines of the diff that it had not read when it gave `verdict`. */
+export function unreadMessage(unread: readonly { part: string; number: number }[], verdict: object): string {
+  const ranges: Record<string, { from: number; to: number }> = {};
+  for (const { number, part } of unread) ranges[part] = { from: ranges[part]?.from ?? number, to: number };
+  return [
+    'Your verdict was rejected, because you have not read the whole diff. Read the following lines of its parts, in smaller ranges if a read is refused or cut. Then give your whole verdict again, in the same format, including all that still applies of the first.',
+    `unread-lines: ${asData(ranges)}`,
+    `first-verdict: ${asData(verdict)}`,
+  ].join('\n\n');
+}
+
+function revisionLines(brief: ReviewBrief): readonly string[] {
+  const { order, revision, task } = brief;
   if (revision === undefined) return [];
   if (revision.files.length + revision.parts.count === 0) return ['The files are the same as in the previous review.'];
   const hasMoved = task.evidence?.reviews.at(-1)?.start !== order.start;
   const caveat = hasMoved ? ' It may include work of other tasks that was merged meanwhile.' : '';
   return [
     `The next block has what changed since the previous review.${caveat}`,
-    ...diffLines('since the previous review', revision, READ_TO_END),
+    ...diffLines('since the previous review', revision, isFurtherReview(brief) ? READ_TO_END : READ_AS_NEEDED),
   ];
 }
 
 /** Whether this review can build on the previous one. A reviewer that has escalated may not have read the change. */
-function isFurtherReview({ revision, task }: ReviewBrief): boolean {
-  return revision !== undefined && task.evidence?.reviews.at(-1)?.verdict !== 'escalate';
+export function isFurtherReview({ revision, task }: ReviewBrief): boolean {
+  const { coverage, verdict } = task.evidence?.reviews.at(-1) ?? {};
+  return revision !== undefined && verdict !== 'escalate' && coverage !== 'partial';
 }
 
 function roundText(brief: ReviewBrief): string {

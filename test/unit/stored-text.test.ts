@@ -5,8 +5,10 @@ import { heldBackReason } from '#base/errors/reasons.ts';
 import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { baseFailureNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
+import type { Review } from '#consensus/tasks/task/evidence.ts';
 import { noteKind } from '#consensus/tasks/task/legacy-text.ts';
 import { grantNote } from '#consensus/tasks/task/note.ts';
+import { markedSummary, withCoverage } from '#consensus/tasks/task/review-coverage.ts';
 import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.ts';
 import { asBlock, hasBlock } from '#prompts/blocks.ts';
@@ -167,4 +169,13 @@ test('a reason names the kind of limit to remove, and whose it is', () => {
     (owner) => failureCauseOf({ ...TASK, reason: unenforcedBudget('token', owner, words).reason })?.limit,
   );
   expect(limits).toEqual([{ kind: 'token' }, undefined]);
+});
+
+test.each([
+  { summary: '(partial review) Fine.', coverage: 'partial' },
+  { summary: '(may be a partial review) Fine.', coverage: 'unknown' },
+  { summary: 'Fine.', coverage: undefined },
+])('the summary $summary has the coverage $coverage', ({ coverage, summary }) => {
+  const review = withCoverage({ summary } as Review);
+  expect([review, markedSummary(review)]).toEqual([{ summary: 'Fine.', coverage }, summary]);
 });

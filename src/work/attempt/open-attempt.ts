@@ -216,7 +216,8 @@ function reviewerOf(attempt: Omit<ActiveAttempt, 'reviewer'>, task: WorktreeTask
         onStall: () => attempt.timeline?.('stall')(),
       });
       const patient = outlastingOutages(withTimedWaits(watched, attempt.timeline), { show });
-      return { ...agent, executor: { name: executor.name, ...withinHardBudget(patient, host.hardBudget) } };
+      const facts = { name: executor.name, ...present({ streams: executor.streams }) };
+      return { ...agent, executor: { ...facts, ...withinHardBudget(patient, host.hardBudget) } };
     },
     task: () => lease.task(),
     level: () => lease.level(),

@@ -22,6 +22,8 @@ export interface ExecutorDescriptor {
   readonly ignoresSettings?: true;
   /** The executor's rules for reading paths that `readRestrictions` does not evaluate. `unknown` if they cannot be found. */
   readonly pathRules?: PathRules | 'unknown';
+  /** The first and last line that a tool has read, if the executor reports that instead of their text. */
+  linesRead?(call: Readonly<Record<'tool' | 'result', string>>): readonly [number, number] | undefined;
 }
 
 /** The settings in which a client may have rules for reading paths. */

@@ -119,7 +119,10 @@ function filesNamedIn(request: string): string[] {
   return [`${name}-before/lib/notes.txt`, ...parts];
 }
 
-/** Reviews a large change, and checks that the model has received all of it, and a line that only the earlier file has. */
+/**
+ * Reviews a large change, which the model first approves unread. Checks that it has then received all of it, and a line that
+ * only the earlier file has.
+ */
 async function expectWholeRead(executor: string, configure: (home: string) => object, requests: () => string) {
   const repository = TestRepository.withFiles({ 'lib/notes.txt': `Outside the diff.${'\n'.repeat(9)}` });
   const project = openProject();
@@ -128,18 +131,20 @@ async function expectWholeRead(executor: string, configure: (home: string) => ob
   Object.assign(project.env, configure(home));
   const run = `echo new >> lib/notes.txt; seq -f 'const value%g = compute(left, right);' ${LARGE_LINES} > large.js`;
   const plan = { workspace: 'worktree', review: { executor }, tasks: [{ id: 'large', run }] };
-  const args = ['run', project.write('plan.json', JSON.stringify(plan)), '--agents', '1'];
+  const args = ['run', project.write('plan.json', JSON.stringify(plan)), '--agents', '1', '--json'];
   const { exitCode, stderr, stdout } = await project.run(args, { cwd: repository.top });
   expect(exitCode, stdout + stderr).toBe(0);
+  const [task] = (JSON.parse(stdout) as { tasks: TaskJson[] }).tasks;
+  expect(task?.evidence?.reviews.map(({ coverage }) => coverage)).toEqual([undefined]);
   expect(requests().includes('Outside the diff.')).toBe(true);
   expect(new Set(requests().match(/\+const value\d+ =/g)).size).toBe(LARGE_LINES);
 }
 
-test('Claude Code reads an earlier version, and a large diff to its end', async () => {
+test('Claude Code is sent back to read a large diff, and can read an earlier version', async () => {
   const reads = ({ body }: ApiRequest) =>
     wants(...filesNamedIn(JSON.stringify(body)).map((path) => use('Read', { file_path: path })));
-  const verdict = wants(use('StructuredOutput', { ...APPROVAL, concerns: [] }));
-  const api = await startClaudeApi([reads, verdict], () => undefined);
+  const verdict = () => wants(use('StructuredOutput', { ...APPROVAL, concerns: [] }));
+  const api = await startClaudeApi([verdict, reads, verdict], () => undefined);
   await expectWholeRead(
     'claude-code',
     (home) => claudeVariables(api, home),
@@ -152,20 +157,29 @@ function readInRanges(path: string): Turn[] {
   return ['1,200', '201,400', '401,600', '601,$'].map((range) => CODEX.run(`sed -n '${range}p' '${path}'`));
 }
 
+/** Gemini CLI reports the range of a read in place of its text, and nothing for a whole file. */
+function readInHalves(path: string): Turn[] {
+  const ranges = path.endsWith('-1.txt') ? [{ end_line: 300 }, { start_line: 301 }] : [{}];
+  return ranges.map((range) => ({ calls: { read_file: { file_path: path, ...range } } }));
+}
+
 test.each([
   { executor: 'codex', client: CODEX, read: readInRanges },
-  { executor: 'gemini', client: GEMINI, read: (path: string) => ({ calls: { read_file: { file_path: path } } }) },
+  { executor: 'gemini', client: GEMINI, read: readInHalves },
   { executor: 'opencode', client: OPENCODE, read: (filePath: string) => ({ calls: { read: { filePath } } }) },
-])('$executor reads an earlier version, and a large diff to its end', async ({ client, executor, read }) => {
-  let turn = 0;
-  const api = await startModelApi(client.format, async (body) => {
-    const reads = filesNamedIn(body).flatMap<Turn>(read);
-    const marker = /VERDICT \w+:/.exec(body)?.[0] ?? '';
-    return reads[turn++] ?? { says: marker + JSON.stringify(APPROVAL) };
-  });
-  await expectWholeRead(
-    executor,
-    (home) => client.configure(api, home),
-    () => api.requests.join(),
-  );
-});
+])(
+  '$executor is sent back to read a large diff, and can read an earlier version',
+  async ({ client, executor, read }) => {
+    let turn = 0;
+    const api = await startModelApi(client.format, async (body) => {
+      const reads = filesNamedIn(body).flatMap<Turn>(read);
+      const marker = /VERDICT \w+:/.exec(body)?.[0] ?? '';
+      return [undefined, ...reads][turn++] ?? { says: marker + JSON.stringify(APPROVAL) };
+    });
+    await expectWholeRead(
+      executor,
+      (home) => client.configure(api, home),
+      () => api.requests.join(),
+    );
+  },
+);

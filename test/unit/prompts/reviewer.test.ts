@@ -92,6 +92,12 @@ test.each([
   { why: 'a first review', task: {}, isWhole: true },
   { why: 'after a request', task: requested(1), revision: NO_DIFF, isWhole: false },
   { why: 'the reviewed commit is gone', task: requested(1), isWhole: true },
+  {
+    why: 'after a partial review',
+    task: { evidence: { reviews: [{ coverage: 'partial' }] } },
+    revision: NO_DIFF,
+    isWhole: true,
+  },
   { why: 'after an escalation', task: reviewed('escalate'), revision: NO_DIFF, isWhole: true },
 ])('asks for the whole diff unless an earlier review has covered it: $why', ({ isWhole, revision, task }) => {
   const message = messageOf({}, {}, task, { diff: { ...NO_DIFF, parts: { prefix: '/d', count: 9 } }, revision });

@@ -156,7 +156,7 @@ export interface Review {
   readonly scope?: 'holds';
   /**
    * How much the reviewer has read of a diff that was too long for its message. `partial`: it has left some unread.
-   * `unknown`: its client does not show that. Absent if it has seen the whole diff, and below log level 11.
+   * `unknown`: its client does not show that. Absent if it has seen the whole diff. From log level 11.
    */
   readonly coverage?: (typeof REVIEW_COVERAGES)[number];
   readonly agent: string;

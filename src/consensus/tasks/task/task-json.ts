@@ -1,10 +1,12 @@
 /** Turns the record of a task into the flat JSON that clients read. */
+
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
 import type { Attempt } from './attempt-record.ts';
 import type { Evidence } from './evidence.ts';
 import { hasMessageAfter, messagesIn } from './note.ts';
+import { withCoverage } from './review-coverage.ts';
 import type { PendingReview } from './review-record.ts';
 import {
   type AttemptJson,
@@ -133,7 +135,7 @@ function evidenceOf(record: TaskRecord, last: Attempt | undefined): Evidence | u
   const approvalWithdrawn = (approvals.length > 0 && approvedCommitOf(record) === undefined) || undefined;
   return (checks ?? reviewDropped) === undefined && approvals.length + reviews.length === 0
     ? undefined
-    : { ...checks, reviews, approvals, ...present({ approvalWithdrawn, reviewDropped }) };
+    : { ...checks, reviews: reviews.map(withCoverage), approvals, ...present({ approvalWithdrawn, reviewDropped }) };
 }
 
 function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson, 'reviewUsage' | 'usage' | 'turn'> {

@@ -1,42 +1,30 @@
 /** One call of a reviewer agent, with a fresh context and no access to the swarm. */
 
 import { randomBytes } from 'node:crypto';
-import { isAbsolute, join, posix } from 'node:path';
+import { isAbsolute, posix } from 'node:path';
 import { DEFAULT_REVIEW_TIMEOUT_MS } from '#base/limits/tasks.ts';
-import { rm } from '#base/shell/files.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { microsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import { commandLineOf, isPlainProgram } from '#definitions/agents/executor-name.ts';
-import type { Environment } from '#definitions/hooks/environment.ts';
+import { commandLineOf } from '#definitions/agents/executor-name.ts';
 import { verdictFormat } from '#prompts/passages.ts';
-import { REVIEW_RULES, type ReviewBrief, reviewMessage } from '#prompts/reviewer.ts';
+import { isFurtherReview, REVIEW_RULES, reviewMessage } from '#prompts/reviewer.ts';
 import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
 import type { TaskHistory } from '../../executors/history.ts';
-import type { Execution, ExecutionResult } from '../../executors/port.ts';
-import type { RunPlace, Worktree } from '../../git/place.ts';
-import { readDiff, readRevision } from '../../worktree/diff/review-diff.ts';
+import type { Worktree } from '../../git/place.ts';
 import { enterDirectory } from '../../worktree/files/directory.ts';
 import { cargoVariables } from '../../worktree/isolation/cargo.ts';
 import { type Confinement, guardSubmodules } from '../../worktree/isolation/confinement.ts';
 import { withReviewCheckout } from '../../worktree/open/review-checkout.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
-import { type ConsultedAgent, consultationOf } from './consultation.ts';
-import { copyEarlierFiles } from './earlier-files.ts';
-import type { ReviewOrder } from './port.ts';
+import { type Consultation, consultationOf } from './consultation.ts';
+import { type ReviewPlace, type ReviewSubject, requiredLines, writeMaterial } from './material.ts';
+import { type InformedAnswer, readToEnd } from './read-to-end.ts';
 import { VERDICT_SCHEMA } from './verdict.ts';
 
-/** The longest diff in a reviewer's message: about 25,000 tokens. */
-const MAX_DIFF_CHARS = 96 * 1024;
-const MAX_REVISION_CHARS = 32 * 1024;
-
 /** The settings that all calls of the reviewer in one attempt share. */
-export interface CallSetting {
-  readonly place: RunPlace;
-  readonly spec: WorktreeSpec;
-  /** The user's environment, which locates their client settings. */
-  readonly host: { readonly environment: Environment };
+export interface CallSetting extends ReviewPlace {
   readonly fence: number;
   readonly signal: AbortSignal;
   readonly swarmBudget: UsageLimits;
@@ -50,12 +38,7 @@ export interface CallSetting {
   onOutput(text: string): void;
 }
 
-export interface ReviewCall {
-  /** Identifies the call in the log and in its verdict marker; see `newCallId`. */
-  readonly id: string;
-  readonly agent: ConsultedAgent;
-  readonly order: ReviewOrder;
-  readonly task: TaskDetail;
+export interface ReviewCall extends ReviewSubject {
   /** What counts against the task's budget so far. */
   readonly spent: Usage;
   /** Why the answer of the previous call was rejected. */
@@ -70,42 +53,23 @@ export function newCallId(): string {
 }
 
 /** Lets the reviewer read the change in a disposable checkout, and returns its answer. */
-export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<ExecutionResult> {
+export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<InformedAnswer> {
   const { confinement, place, signal, spec } = setting;
-  const { agent, order } = call;
+  const { agent, id, order, task } = call;
   const request = { commit: order.commit, base: spec.base, trusted: filesNamedIn(agent.executor.name, spec), signal };
   return withReviewCheckout(place, request, async ({ checkout, restored }) => {
     const cwd = enterDirectory(checkout, spec.directory);
     const material = await writeMaterial(setting, call, cwd);
-    const message = reviewMessage({ ...call, ...material, checkout: checkout.path, restored, spec });
-    const execution = await executionOf(setting, call, { checkout, cwd, message });
+    const brief = { ...call, ...material, checkout: checkout.path, restored, spec };
+    const lines = await requiredLines(place, brief);
+    const execution = await executionOf(setting, call, { checkout, cwd, message: reviewMessage(brief) });
     const sandbox = confinement && { sandbox: confinement.policyIn(checkout.path) };
-    const review = () =>
-      guardSubmodules(checkout, confinement, () => agent.executor.execute({ ...execution, ...sandbox }));
-    return guardSharedState(checkout, 'client', review);
+    const review = () => readToEnd(agent.executor, { ...execution, ...sandbox }, { id, lines });
+    const answer = await guardSharedState(checkout, 'client', () => guardSubmodules(checkout, confinement, review));
+    // A review is no more complete than the one that it relies on.
+    const basis = isFurtherReview(brief) && brief.diff.parts.count > 0 ? task.evidence?.reviews.at(-1) : undefined;
+    return { ...answer, coverage: answer.coverage ?? basis?.coverage };
   });
-}
-
-/** Reads the diffs for the message, and writes what it lacks below `cwd`, where every client may read. */
-async function writeMaterial(
-  { host: { environment }, place, spec }: CallSetting,
-  { agent, id, order, task }: ReviewCall,
-  cwd: string,
-): Promise<Pick<ReviewBrief, 'copies' | 'diff' | 'isProgram' | 'revision'>> {
-  const name = join(cwd, `review-${id}`);
-  const [file, folder] = [`${name}-diff.txt`, `${name}-before`];
-  const isProgram = isPlainProgram(agent.executor.name);
-  const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS, prefix: `${name}-diff` });
-  // A model that finds the whole diff reads it a second time.
-  if (!isProgram || diff.parts.count === 0) await rm(file, { force: true });
-  const earlier = task.evidence?.reviews.at(-1);
-  const excerpt = { maxChars: MAX_REVISION_CHARS, prefix: `${name}-revision` };
-  const revision = earlier && (await readRevision(place, { earlier, later: order, ...excerpt }));
-  const rules = { agentFiles: [agent.definition.source.path], cwd: join(place.repository, spec.directory ?? '') };
-  const reader = { ...rules, environment, executor: agent.executor.name };
-  // A program can run git, and one that searches the checkout would take the copies for the task's work.
-  const hasCopies = !isProgram && (await copyEarlierFiles(place, order, { ...reader, folder })) > 0;
-  return { copies: hasCopies ? folder : undefined, diff, isProgram, revision };
 }
 
 /** The repository's files that an executor's command line may name. A task must not be reviewed by a script it has edited. */
@@ -121,7 +85,7 @@ async function executionOf(
   { environmentIn, fence, history, onOutput, signal, swarmBudget }: CallSetting,
   { agent, id, onUsage, spent, task }: ReviewCall,
   { checkout, cwd, message }: { readonly checkout: Worktree; readonly cwd: string; readonly message: string },
-): Promise<Execution> {
+): Promise<Consultation> {
   // Without the fence, a program cannot complete or fail the task by mistake.
   const { FENCE: _fence, ...environment } = environmentIn(checkout);
   const variables = { ...environment, ...(await cargoVariables(checkout, { cwd, environment })), RAFT_REVIEW_ID: id };

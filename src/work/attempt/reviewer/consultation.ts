@@ -12,6 +12,9 @@ export interface ConsultedAgent {
   readonly model: string | undefined;
 }
 
+/** An execution that asks a question. */
+export type Consultation = Execution & Required<Pick<Execution, 'consultation'>>;
+
 interface Question extends NonNullable<Execution['consultation']> {
   readonly schema: JsonSchema;
   /** The disposable checkout in which the agent works. */

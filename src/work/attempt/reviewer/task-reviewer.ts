@@ -8,7 +8,9 @@ import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { review as reviewSchema } from '#consensus/tasks/commands/evidence-schema.ts';
+import { FINDING_LEVEL } from '#consensus/tasks/findings/finding.ts';
 import { RESTATED_CONCERNS_LEVEL, type Review } from '#consensus/tasks/task/evidence.ts';
+import { markedSummary } from '#consensus/tasks/task/review-coverage.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
@@ -24,9 +26,11 @@ import { diffId, isRestackOf } from '../../worktree/diff/review-diff.ts';
 import type { AttemptCapacity } from '../lease/capacity.ts';
 import type { AttemptOutcome, FailedAttempt } from '../outcome.ts';
 import { budgetOf, type CallSetting, callReviewer, newCallId, type ReviewCall } from './call.ts';
+import { bearsOnHolds } from './changed-files.ts';
 import type { ConsultedAgent } from './consultation.ts';
 import type { Reviewer, ReviewOrder, ReviewOutcome } from './port.ts';
-import { readVerdict } from './verdict.ts';
+import type { InformedAnswer } from './read-to-end.ts';
+import { type ReviewerVerdict, readVerdict } from './verdict.ts';
 
 /** The most calls for one verdict. Only a call that gave no verdict is repeated. */
 const MAX_CALLS = 2;
@@ -178,18 +182,29 @@ export class TaskReviewer implements Reviewer {
       () => callReviewer({ ...this.#options, fence: claim.fence }, call),
       ({ reason: error, usage: used }) => ({ error, usage: used }),
     );
-    const { usage } = answer;
-    const verdict = answer.outcome === 'completed' ? readVerdict(answer, id) : failureOf(answer);
+    const { coverage, usage } = answer;
+    const verdict = verdictOf(answer, call);
     if ('error' in verdict) {
       if (usage !== undefined) await this.#record({ call: id, usage });
       signal.throwIfAborted();
       const { hold, isSuspended } = answer;
       if ((hold ?? isSuspended) !== undefined && this.#options.onHold === 'release')
         throw new ReviewerUnavailable({ kind: 'handed-back', reason: verdict.error, ...present({ hold }) });
-      return answer.outcome === 'completed' ? { ...verdict, answer: answer.output } : verdict;
+      return verdict;
     }
     const model = present({ model: usage?.model ?? agent.model });
-    const { concerns, ...review } = reviewSchema.parse({ diff, start, commit, ...verdict, ...by, ...model, holds });
+    const read = { summary: verdict.summary, ...present({ coverage }) };
+    const marked = (await this.#options.level()) >= FINDING_LEVEL ? read : { summary: markedSummary(read) };
+    const { concerns, ...review } = reviewSchema.parse({
+      diff,
+      start,
+      commit,
+      ...verdict,
+      ...marked,
+      ...by,
+      ...model,
+      holds,
+    });
     const hasEarlier = request.task.evidence?.reviews.at(-1)?.concerns !== undefined;
     const kept = concerns && (await this.#options.level()) >= UNATTENDED_LEVEL && { concerns };
     const restates = hasEarlier && (await this.#options.level()) >= RESTATED_CONCERNS_LEVEL;
@@ -222,6 +237,16 @@ export class TaskReviewer implements Reviewer {
   }
 }
 
+/** The verdict in an answer. An approval accepts the holds, so it counts only if the reviewer has read what they are about. */
+function verdictOf(answer: InformedAnswer, { id, order }: ReviewCall): ReviewerVerdict | NoVerdict {
+  if (answer.outcome !== 'completed') return failureOf(answer);
+  const verdict = readVerdict(answer, id);
+  if ('error' in verdict) return { ...verdict, answer: answer.output };
+  if (verdict.verdict !== 'approve' || order.holds.length === 0) return verdict;
+  const unread = [...new Set(answer.unread.map(({ file }) => file))].find((file) => bearsOnHolds(file, order));
+  return unread === undefined ? verdict : { error: `it has accepted the holds without reading the diff of ${unread}` };
+}
+
 /** Why a failed call gave no verdict. A further call would be a new conversation. */
 function failureOf(answer: ExecutionResult): NoVerdict {
   const { cause, code, hold, next = 'retry', outcome, reason = outcome } = answer;
@@ -246,8 +271,9 @@ function reasonLine(text: string): string {
 }
 
 /** The verdict for the task's progress output and transcript. */
-function verdictText({ comments, summary, verdict }: Review): string {
-  return [verdictHeading(verdict, summary), ...comments.map((comment) => `- ${commentText(comment)}`), ''].join('\n');
+function verdictText(review: Review): string {
+  const heading = verdictHeading(review.verdict, markedSummary(review));
+  return [heading, ...review.comments.map((comment) => `- ${commentText(comment)}`), ''].join('\n');
 }
 
 /** The summary and comments in one line. */

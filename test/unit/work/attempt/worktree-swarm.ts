@@ -39,6 +39,8 @@ interface Plan {
   readonly agents?: number;
   /** The name of each agent's executor. Default: `scripted`. */
   readonly executors?: readonly string[];
+  /** Whether the executors claim to report their tool calls. */
+  readonly streams?: true | undefined;
   readonly history?: 'linear' | 'merge';
   readonly batch?: number;
   readonly maxFileBytes?: number;
@@ -92,6 +94,7 @@ export class WorktreeSwarm {
     preHook,
     denied,
     executors = [],
+    streams,
     goal,
     isShared,
     hasOwnRun,
@@ -115,7 +118,7 @@ export class WorktreeSwarm {
     this.#spec = { run: 'r1', base, ...remote, ...steps };
     for (let agent = 1; agent <= agents; agent++) {
       const top = machines === 'one' || agent === 1 ? this.repository.top : this.#clone(agent);
-      this.#workers.set(`agent-${agent}`, this.#employ(`agent-${agent}`, top, executors[agent - 1]));
+      this.#workers.set(`agent-${agent}`, this.#employ(`agent-${agent}`, top, executors[agent - 1], streams));
     }
   }
 
@@ -175,7 +178,7 @@ export class WorktreeSwarm {
     return result.value as never;
   };
 
-  #employ(instanceId: string, workspace: string, executorName?: string): Worker {
+  #employ(instanceId: string, workspace: string, executorName?: string, streams?: true): Worker {
     const { machine } = this.log;
     const session = { execute: this.execute } as never;
     const definition = agentOf(`---\nname: coder\ndescription: writes code\n${this.#agentKeys}---\nWrite code.\n`);
@@ -183,7 +186,7 @@ export class WorktreeSwarm {
       instanceId,
       definition,
       machine,
-      executor: { ...this.#executor, ...present({ name: executorName }) },
+      executor: { ...this.#executor, ...present({ name: executorName, streams }) },
       swarmName: 's',
       swarmRoot: '/s',
       life: 'first',

@@ -39,6 +39,11 @@ export const GEMINI: ClientDescriptor = {
   resumeCommand: 'gemini --resume',
   models: /^gemini-/i,
   hasCoarseRules: true,
+  linesRead({ result, tool }) {
+    // The result is empty for a whole file.
+    const [match, first = 1, last = Infinity] = /^$|^Read lines (\d+)-(\d+) of /.exec(result) ?? [];
+    return tool === 'read_file' && match !== undefined ? [Number(first), Number(last)] : undefined;
+  },
   files: {
     directory: '.gemini',
     passive: ['GEMINI.md'],
