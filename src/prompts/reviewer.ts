@@ -2,6 +2,7 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath } from '#base/values/text.ts';
+import { FINDING_LEVEL, type Finding } from '#consensus/tasks/findings/finding.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { AgentResult, EarlierTests, Hold } from '#consensus/tasks/task/evidence.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
@@ -10,13 +11,14 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText } from './blocks.ts';
+import { CONCERN_LABEL, findingsBlock } from './findings.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, COMMENTS_NOTICE } from './passages.ts';
 
 /** What is known about a change besides its diff. */
 export interface ReviewedWork {
   /** The commit at which the change starts. */
   readonly start: string;
-  /** The findings of the checks, which an approval accepts. */
+  /** What the automatic checks object to, which an approval accepts. */
   readonly holds: readonly Hold[];
   /**
    * What the automatic checks have covered; absent if they were skipped. `deferred`: the earlier tests are left to the
@@ -43,7 +45,7 @@ export interface DiffExcerpt {
 
 export interface ReviewBrief {
   readonly spec: Pick<WorktreeSpec, 'checkChanges' | 'directory' | 'testChanges' | 'verify'>;
-  /** Whether the reviewer is an `exec:` program, which may parse the line with the goal. */
+  /** Whether the reviewer is an `exec:` program, which may parse the labelled lines of earlier releases. */
   readonly isProgram?: boolean;
   readonly order: ReviewedWork;
   readonly task: Pick<
@@ -64,6 +66,10 @@ export interface ReviewBrief {
     | 'specification'
     | 'title'
   >;
+  /** The open findings of the task that the reviewer is asked about. */
+  readonly findings: readonly Finding[];
+  /** The level of the log. Below `FINDING_LEVEL`, it cannot store answers by id. */
+  readonly level: number;
   readonly diff: DiffExcerpt;
   /** What has changed since the previous review, if there was one. */
   readonly revision?: DiffExcerpt | undefined;
@@ -77,8 +83,8 @@ export interface ReviewBrief {
   readonly error: string | undefined;
 }
 
-/** How much is quoted of the agent's final message, and of the output that explains findings, in UTF-16 code units. */
-const MAX_QUOTED_CHARS = 8 * 1024;
+/** How much is quoted of the agent's final message, and of the output that explains holds, in UTF-16 code units. */
+const MAX_QUOTED_CHARS = { message: 8 * 1024, details: 32 * 1024 };
 
 const MAX_LISTED_PATHS = 50;
 
@@ -126,36 +132,54 @@ function earlierVersionLines({ copies, isProgram, order }: ReviewBrief): readonl
 const OTHER_TASKS_NOTICE =
   'Judge it by its own task. The other tasks do the rest of the goal, so their work may be missing here; that is no concern.';
 
-function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
+function contextLines(brief: ReviewBrief): readonly string[] {
+  const { findings, isProgram, level, order, spec, task } = brief;
   const { details, holds, output, result } = order;
   const { prompt, run, title } = task;
   const earlier = task.evidence?.reviews ?? [];
   // Whether the final message lacks a text of the result, as it may if the result is from an earlier round.
   const isNew = (text: string | undefined) => text?.split('\n').some((line) => !output.includes(line));
   const isPlain = asData(prompt) === `"${prompt}"`;
+  // Programs may parse the lines of release 0.7.0, which lists findings as texts, and calls the holds "findings".
+  const hasTexts = isProgram || level < FINDING_LEVEL;
+  const holdsLabel = isProgram ? 'findings' : 'holds';
   const labelled = {
     task: { title, ...(run === null ? isPlain && { prompt } : { command: run }), directory: spec.directory },
     'criteria-of-that-goal': task.criteria,
     'other-tasks': task.otherTasks,
     'known-concerns': task.dependencies?.flatMap(({ concerns = [] }) => concerns),
     'user-comments': messagesTo(task),
-    'earlier-reviews': earlier.slice(-2).map(({ comments, summary, verdict }) => ({ verdict, summary, comments })),
-    'earlier-concerns': earlier.at(-1)?.concerns,
+    'earlier-reviews': earlier
+      .slice(-2)
+      .map(({ comments, summary, verdict }) => ({ verdict, summary, ...(hasTexts && { comments }) })),
+    'earlier-concerns': hasTexts && earlierConcerns(brief),
     'author-summary': isNew(result?.summary) && result?.summary,
     'author-on-test-changes': isNew(result?.testChanges) && result?.testChanges,
-    'author-concerns': result?.concerns?.filter(isNew),
-    findings: holds,
+    'author-concerns': hasTexts && result?.concerns?.filter(isNew),
+    [holdsLabel]: holds,
   };
   const lines = Object.entries(labelled)
     .filter(([, value]) => Boolean(value) && !(Array.isArray(value) && value.length === 0))
     .map(([label, value]) => `${label}: ${asData(value)}`);
-  const block = (label: string, text = '') => (text ? [asBlock(label, text, { maxChars: MAX_QUOTED_CHARS })] : []);
   const quoted = run === null && !isPlain ? [asBlocks("author's task", prompt ?? '')] : [];
   return [
     ...lines.toSpliced(1, 0, ...quoted),
-    ...block('findings-output', details),
-    ...block('author-message', output),
+    ...(details ? [asBlock(`${holdsLabel}-output`, details, { maxChars: MAX_QUOTED_CHARS.details })] : []),
+    ...(output ? [asBlock('author-message', output, { maxChars: MAX_QUOTED_CHARS.message })] : []),
+    ...(level < FINDING_LEVEL ? [] : findingLines(findings)),
   ];
+}
+
+function earlierConcerns({ findings }: ReviewBrief): readonly string[] {
+  return findings.flatMap((one) => (one.raisedBy.role === 'reviewer' && !one.isChangeRequest ? one.summary : []));
+}
+
+function findingLines(findings: readonly Finding[]): readonly string[] {
+  const lists = {
+    'open findings whose repair a reviewer has required': findings.filter((one) => one.isChangeRequest),
+    'open findings that agents have reported': findings.filter((one) => !one.isChangeRequest),
+  };
+  return Object.entries(lists).flatMap(([label, list]) => (list.length === 0 ? [] : findingsBlock(label, list)));
 }
 
 function unresolvedReviewLines({ task: { id, unresolvedReviews } }: ReviewBrief): readonly string[] {
@@ -171,7 +195,7 @@ function checksText({ order: { checked, holds }, spec: { checkChanges, testChang
     checked && 'The diff was scanned for secrets and large files.',
     checked && testChanges !== 'allow' && 'It was scanned for common ways to weaken tests.',
     checked && checkChanges !== 'allow' && 'It was scanned for common ways to weaken other checks.',
-    checked && holds.length === 0 && 'There were no findings.',
+    checked && holds.length === 0 && 'There are no holds.',
     checked?.earlierTests && `The earlier versions of the changed tests ${EARLIER_TESTS[checked.earlierTests]}.`,
     verify === undefined
       ? 'The task has no verify command, so no tests run for it, before or after your review.'
@@ -237,23 +261,33 @@ function roundText(brief: ReviewBrief): string {
       ? `This is round ${round} of at most ${limit}. A request for changes in the last round stops the task, so name every required change now.`
       : `This is round ${round}, the last. A request for changes now stops the task, and with it all that waits for the task. That does not lower the standard.`,
     isFurtherReview(brief) &&
-      'Judge whether the comments of the earlier reviews and of users are resolved, and what has changed since. Do not search the rest again: there, request a change only for something serious, such as a failure in ordinary use, lost data, a security fault or a shortcut.',
+      'Judge whether the changes that earlier reviews and users have required are made, and what has changed since. Do not search the rest again: there, request a change only for something serious, such as a failure in ordinary use, lost data, a security fault or a shortcut.',
   ]
     .filter(Boolean)
     .join(' ');
 }
 
-function verdictRules({ error, order, task }: ReviewBrief): string {
+function verdictRules(brief: ReviewBrief): string {
+  const { error, isProgram, order } = brief;
+  const acceptance = `An approval also accepts all holds: the objections of the automatic checks, in the line "${isProgram ? 'findings' : 'holds'}:".`;
   return [
     ...(error === undefined ? [] : [`An earlier review of this change was rejected: ${asData(error)}`]),
     'Your verdict has these fields:',
     '- "verdict": "approve", "request-changes" (the author must fix something) or "escalate" (a person must decide).',
     '- "summary": your reasons in one or two sentences. No one acts on it, so it is no place for a defect.',
     `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". Require a change for a missing part of the task, a wrong result in a plausible use, lost data, a security fault, and any shortcut. An approval must have none, and a request for changes at least one.`,
-    '- "concerns": with any verdict, what is only reported, each as one text: remote corners that a user is unlikely to meet, code that another task of the run has written too, problems outside this change, and suspicions that only running the code can settle. Usually empty.',
-    ...(task.evidence?.reviews.at(-1)?.concerns === undefined
-      ? []
-      : ['Repeat each of the earlier concerns that still applies, in the same words. The others count as resolved.']),
-    ...(order.holds.length === 0 ? [] : ['An approval also accepts all findings of the automatic checks above.']),
+    `- "concerns": with any verdict, what is only reported, each as one text: remote corners that a user is unlikely to meet, code that another task of the run has written too, problems outside this change, and suspicions that only running the code can settle. Usually empty. ${CONCERN_LABEL}`,
+    ...answerRules(brief),
+    ...(order.holds.length === 0 ? [] : [acceptance]),
   ].join('\n');
 }
+
+function answerRules(brief: ReviewBrief): readonly string[] {
+  if (brief.level >= FINDING_LEVEL) return brief.findings.length === 0 ? [] : [ANSWERS];
+  return earlierConcerns(brief).length === 0
+    ? []
+    : ['Repeat each of the earlier concerns that still applies, in the same words.'];
+}
+
+const ANSWERS =
+  '- "answers": the open findings that no longer apply; always give this list, even if it is empty. Each has the "id" and a "state": "repaired" (you have seen the repair in the code), "absent" (the suspicion was wrong) or "duplicate" (with "of", the id of a finding with the same cause). A finding without an answer stays open, even after an approval, so do not repeat it as a concern. To require its repair, write a comment with its id as "finding".';

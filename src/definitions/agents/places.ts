@@ -137,6 +137,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '7110d53ccb22f3dc2b4a8cf411c5193a3a3987f7b868af460164f4f801277bb0',
     '13883721f56504753db218cf0f1a6f9fea36c4e85fbf3aede2fe3a0d394502c5',
     '7f6dd41d4d60eed30703457f557cc42a27c0503a96a172ce7b19286614e16557',
+    '859c52ffb8bcaf59840ca8b3666ef367dfeffd725b045f71ce54ea45d35e8f5e',
   ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',

@@ -16,6 +16,8 @@ function messageOf(
     spec,
     task: { id: 't', title: 'Parse', prompt: 'Parse dates.', run: null, notes: [], ...task },
     diff: NO_DIFF,
+    findings: [],
+    level: 11,
     checkout: '/review',
     restored: [],
     error: undefined,
@@ -43,6 +45,8 @@ test('a program gets a goal of several lines as one line of JSON', () => {
     spec: {},
     task: { id: 't', title: 'Parse', prompt: 'Parse dates.', run: null, notes: [], goal: 'one\ntwo' },
     diff: NO_DIFF,
+    findings: [],
+    level: 11,
     checkout: '/review',
     restored: [],
     error: undefined,
@@ -54,7 +58,7 @@ test('names only the checks that ran or will run', () => {
   expect(messageOf({})).toContain('Automatic checks:\n- The task has no verify command');
   const message = messageOf({ checked: { earlierTests: 'deferred' } }, { verify: 'make', checkChanges: 'allow' });
   expect(message).toMatch(
-    /weaken tests.\n- There were no findings.\n.*have not run yet.*\n- After your approval, "make" must pass/,
+    /weaken tests.\n- There are no holds.\n.*have not run yet.*\n- After your approval, "make" must pass/,
   );
 });
 
@@ -103,4 +107,33 @@ test.each([
   const message = messageOf({}, {}, task, { diff: { ...NO_DIFF, parts: { prefix: '/d', count: 9 } }, revision });
   expect(message).toMatch(/\/d-N\.txt.*from 1 to 9/);
   expect([message.includes('to its end'), message.includes('something serious')]).toEqual([isWhole, !isWhole]);
+});
+
+test.each([
+  { why: 'a model', more: {}, labels: ['earlier-reviews', 'holds'], hasIds: true },
+  {
+    why: 'a program',
+    more: { isProgram: true },
+    labels: ['earlier-reviews', 'earlier-concerns', 'author-concerns', 'findings'],
+    hasIds: true,
+  },
+  {
+    why: 'a model at log level 10',
+    more: { level: 10 },
+    labels: ['earlier-reviews', 'earlier-concerns', 'author-concerns', 'holds'],
+    hasIds: false,
+  },
+])('lists findings and holds for $why', ({ hasIds, labels, more }) => {
+  const raisedBy = { task: 't', role: 'reviewer' } as const;
+  const state = { ...raisedBy, is: 'suspected' } as const;
+  const findings = [{ id: 't#1', kind: 'defect', severity: 'low', summary: 'Racy.', raisedBy, state }] as const;
+  const result = { status: 'done', summary: '', concerns: ['Slow.'] } as const;
+  const message = messageOf({ holds: [{ kind: 'weakened', text: 'skips' }], result }, {}, requested(1), {
+    findings,
+    ...more,
+  });
+  expect(message.match(/^[a-z-]+(?=: \[)/gm)).toEqual(labels);
+  expect(message).toContain(`in the line "${labels.at(-1)}:"`);
+  const phrases = ['- t#1: Racy.', '- "answers"', 'Repeat each'];
+  expect(phrases.map((phrase) => message.includes(phrase))).toEqual([hasIds, hasIds, !hasIds]);
 });

@@ -114,7 +114,7 @@ const verification = record<evidence.Verification>(
 const approved = record<evidence.ApprovedWork>({ holds }, { commit: text });
 export const checks = record<evidence.Checks>({}, { holds, approved, earlierTests, verification });
 
-const comments = list(record<evidence.ReviewComment>({ file: text, text }, { line: positive }));
+const comments = list(record<evidence.ReviewComment>({ file: text, text }, { line: positive, finding: text }));
 
 export const review = record<Omit<evidence.Review, 'index'>>(
   {

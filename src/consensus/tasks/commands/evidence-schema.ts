@@ -195,6 +195,7 @@ const comment = z.strictObject({
   file: line,
   line: z.int().positive().exactOptional(),
   text: z.string().transform((text) => clip(text, MAX_REVIEW_COMMENT_CHARS)),
+  finding: line.exactOptional(),
 });
 
 export const review = z.strictObject({

@@ -137,9 +137,9 @@ export function asksForSecondPass(command: TaskCommand): boolean {
 
 function usesLevel11Fields(command: TaskCommand): boolean {
   if (command.kind === 'record-pass' || asksForSecondPass(command)) return true;
-  if (command.kind === 'record-review' && command.review?.scope !== undefined) return true;
   if ('result' in command && 'findings' in (command.result ?? {})) return true;
-  return command.kind === 'record-review' && ['coverage', 'findings'].some((field) => field in (command.review ?? {}));
+  const { comments = [], coverage, findings, scope } = (command.kind === 'record-review' && command.review) || {};
+  return (coverage ?? findings ?? scope) !== undefined || comments.some((comment) => 'finding' in comment);
 }
 
 function usesLevel10Fields(command: TaskCommand): boolean {

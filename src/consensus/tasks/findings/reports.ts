@@ -15,8 +15,9 @@ export function reportOfConcern(text: string): FindingReport {
   return { is: 'suspected', summary: text.slice(label.length), kind, ...present({ severity }) };
 }
 
-/** A required change as a new finding. Its summary lacks the line, which the next revision may move. */
-export function reportOfComment({ file, text }: ReviewComment): FindingReport {
+/** A required change as a report. The summary of a new finding lacks the line, which the next revision may move. */
+export function reportOfComment({ file, finding, text }: ReviewComment): FindingReport {
+  if (finding !== undefined) return { id: finding, is: 'suspected', isChangeRequest: true };
   return { is: 'suspected', summary: `${file}: ${text}`, kind: 'defect', isChangeRequest: true };
 }
 

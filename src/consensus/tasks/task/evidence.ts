@@ -127,6 +127,8 @@ export interface ReviewComment {
   /** Counted from 1, in the task's version of the file. */
   readonly line?: number;
   readonly text: string;
+  /** The id of the known finding whose repair it requires. Absent if it raises a new one. From log level 11. */
+  readonly finding?: string;
 }
 
 /** First level at which a review has `restatesConcerns`. */
@@ -162,7 +164,7 @@ export interface Review {
   readonly agent: string;
   readonly executor: string;
   readonly model?: string;
-  /** The findings that the reviewer was given. */
+  /** The holds that the reviewer was given. */
   readonly holds: readonly Hold[];
 }
 

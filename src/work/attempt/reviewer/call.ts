@@ -9,7 +9,7 @@ import { microsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/us
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { commandLineOf } from '#definitions/agents/executor-name.ts';
 import { verdictFormat } from '#prompts/passages.ts';
-import { isFurtherReview, REVIEW_RULES, reviewMessage } from '#prompts/reviewer.ts';
+import { isFurtherReview, REVIEW_RULES, type ReviewBrief, reviewMessage } from '#prompts/reviewer.ts';
 import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
 import type { TaskHistory } from '../../executors/history.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -38,7 +38,7 @@ export interface CallSetting extends ReviewPlace {
   onOutput(text: string): void;
 }
 
-export interface ReviewCall extends ReviewSubject {
+export interface ReviewCall extends ReviewSubject, Pick<ReviewBrief, 'findings' | 'level'> {
   /** What counts against the task's budget so far. */
   readonly spent: Usage;
   /** Why the answer of the previous call was rejected. */

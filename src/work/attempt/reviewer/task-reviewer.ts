@@ -7,13 +7,12 @@ import { retry, tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
-import { review as reviewSchema } from '#consensus/tasks/commands/evidence-schema.ts';
-import { FINDING_LEVEL } from '#consensus/tasks/findings/finding.ts';
-import { RESTATED_CONCERNS_LEVEL, type Review } from '#consensus/tasks/task/evidence.ts';
+import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
+import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
+import type { Review } from '#consensus/tasks/task/evidence.ts';
 import { markedSummary } from '#consensus/tasks/task/review-coverage.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { exhaustion, type Usage } from '#consensus/tasks/task/usage.ts';
 import { changesMessage } from '#prompts/feedback.ts';
 import { commentText } from '#prompts/passages.ts';
@@ -30,6 +29,7 @@ import { bearsOnHolds } from './changed-files.ts';
 import type { ConsultedAgent } from './consultation.ts';
 import type { Reviewer, ReviewOrder, ReviewOutcome } from './port.ts';
 import type { InformedAnswer } from './read-to-end.ts';
+import { toReviewEntry } from './review-entry.ts';
 import { type ReviewerVerdict, readVerdict } from './verdict.ts';
 
 /** The most calls for one verdict. Only a call that gave no verdict is repeated. */
@@ -117,7 +117,7 @@ export class TaskReviewer implements Reviewer {
     return `${reason}; it ends with "${endOf(answer)}"${logs}`;
   }
 
-  /** The verdict on this change, unless there are findings, comments or changes of the plan that its reviewer did not see. */
+  /** The verdict on this change, unless there are holds, comments or changes of the plan that its reviewer did not see. */
   async #logged(task: TaskDetail, order: ReviewOrder, diff: string): Promise<Review | undefined> {
     const { evidence, notes, unresolvedReviewIndex = 0 } = task;
     const review = evidence?.reviews.findLast((one) => one.diff === diff && one.index > unresolvedReviewIndex);
@@ -173,10 +173,11 @@ export class TaskReviewer implements Reviewer {
   ): Promise<NoVerdict | undefined> {
     const { claim, measure, report, signal } = this.#options;
     const { commit, holds, start } = request.order;
-    const [id, agent] = [newCallId(), await this.#options.agent()];
+    const [id, agent, level] = [newCallId(), await this.#options.agent(), await this.#options.level()];
     const by = { agent: agent.definition.name, executor: agent.executor.name };
     report(reviewHeading(commit, by));
-    const call = { ...request, id, agent, onUsage: (total: Usage) => this.#saveUsage(id, total) };
+    const findings = findingsOfTask(request.task).filter(isOpenFinding);
+    const call = { ...request, id, agent, findings, level, onUsage: (total: Usage) => this.#saveUsage(id, total) };
     const answer = await measure(
       'review',
       () => callReviewer({ ...this.#options, fence: claim.fence }, call),
@@ -192,27 +193,9 @@ export class TaskReviewer implements Reviewer {
         throw new ReviewerUnavailable({ kind: 'handed-back', reason: verdict.error, ...present({ hold }) });
       return verdict;
     }
-    const model = present({ model: usage?.model ?? agent.model });
-    const read = { summary: verdict.summary, ...present({ coverage }) };
-    const marked = (await this.#options.level()) >= FINDING_LEVEL ? read : { summary: markedSummary(read) };
-    const { concerns, ...review } = reviewSchema.parse({
-      diff,
-      start,
-      commit,
-      ...verdict,
-      ...marked,
-      ...by,
-      ...model,
-      holds,
-    });
-    const hasEarlier = request.task.evidence?.reviews.at(-1)?.concerns !== undefined;
-    const kept = concerns && (await this.#options.level()) >= UNATTENDED_LEVEL && { concerns };
-    const restates = hasEarlier && (await this.#options.level()) >= RESTATED_CONCERNS_LEVEL;
-    await this.#record({
-      call: id,
-      review: { ...review, ...kept, ...(restates && { restatesConcerns: true }) },
-      ...present({ usage }),
-    });
+    const facts = { diff, start, commit, holds, ...by, ...present({ coverage, model: usage?.model ?? agent.model }) };
+    const review = toReviewEntry({ ...facts, ...verdict }, { ...call, earlier: request.task.evidence?.reviews ?? [] });
+    await this.#record({ call: id, review, ...present({ usage }) });
     return undefined;
   }
 

@@ -11,8 +11,12 @@ import { joinedConcerns } from '#definitions/agents/final-message.ts';
 import { markerOf } from '#prompts/passages.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/results/agent-result.ts';
+import { findingAnswerSchema, withoutNulls } from '../../executors/results/finding-answer.ts';
 
-export type ReviewerVerdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'>;
+export interface ReviewerVerdict extends Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'> {
+  /** What it says about open findings. Absent in the format of release 0.7.0 and earlier. */
+  readonly answers?: readonly z.output<typeof answerSchema>[];
+}
 
 /** The JSON schema of a verdict, for structured output. */
 export const VERDICT_SCHEMA = objectSchema(
@@ -22,16 +26,32 @@ export const VERDICT_SCHEMA = objectSchema(
     comments: {
       type: 'array',
       description: 'The required changes. Empty for an approval.',
-      items: objectSchema({
-        file: { type: 'string', description: 'The path from the top of the repository.' },
-        line: { type: ['integer', 'null'], description: 'In the new version; null for the whole file.' },
-        text: { type: 'string' },
-      }),
+      items: objectSchema(
+        {
+          file: { type: 'string', description: 'The path from the top of the repository.' },
+          line: { type: ['integer', 'null'], description: 'In the new version; null for the whole file.' },
+          text: { type: 'string' },
+          finding: { type: ['string', 'null'], description: 'The id of the open finding that it is about, if any.' },
+        },
+        ['file', 'line', 'text'],
+      ),
     },
     concerns: {
       type: 'array',
       description: 'Remote corners, duplicated code, problems outside this change, and suspicions for the tester.',
       items: { type: 'string' },
+    },
+    answers: {
+      type: 'array',
+      description: 'The open findings that no longer apply. Always give this list, even if it is empty.',
+      items: objectSchema(
+        {
+          id: { type: 'string' },
+          state: { type: 'string', enum: ['repaired', 'absent', 'duplicate'] },
+          of: { type: ['string', 'null'], description: 'For a duplicate, the id of its original.' },
+        },
+        ['id', 'state'],
+      ),
     },
   },
   ['verdict', 'summary', 'comments'],
@@ -39,12 +59,21 @@ export const VERDICT_SCHEMA = objectSchema(
 
 const words = z.string().trim().min(1);
 
+const answerSchema = findingAnswerSchema.pick({ id: true, of: true, state: true });
+const commentSchema = z.strictObject({
+  file: words,
+  line: z.int().positive().nullish(),
+  text: words,
+  finding: z.string().nullish(),
+});
+
 const schema = z
   .strictObject({
     verdict: z.enum(REVIEW_VERDICTS),
     summary: words,
-    comments: z.array(z.strictObject({ file: words, line: z.int().positive().nullish(), text: words })).default([]),
+    comments: z.array(commentSchema).default([]),
     concerns: z.array(z.string().trim()).nullish(),
+    answers: z.array(z.preprocess(withoutNulls, answerSchema)).nullish(),
   })
   .refine(({ comments, verdict }) => verdict !== 'approve' || comments.length === 0, 'an approval has comments')
   .refine(
@@ -92,15 +121,15 @@ function validate(value: unknown): ReviewerVerdict | { readonly error: string } 
     const { message = '', path = [] } = error.issues[0] ?? {};
     return { error: `its verdict is invalid: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}` };
   }
-  const comments = data.comments.map(({ file, line, text }) => ({
+  const comments = data.comments.map(({ file, finding, line, text }) => ({
     file,
-    ...present({ line: line ?? undefined }),
+    ...present({ line: line ?? undefined, finding: finding ?? undefined }),
     text: shortened(text, MAX_REVIEW_COMMENT_CHARS),
   }));
   return {
     verdict: data.verdict,
     summary: shortened(data.summary, MAX_NOTE_CHARS),
-    ...present({ concerns: joinedConcerns(data.concerns ?? []) }),
+    ...present({ concerns: joinedConcerns(data.concerns ?? []), answers: data.answers ?? undefined }),
     comments: keptItems(comments, MAX_EVIDENCE_ITEMS, (omitted) => ({
       file: omitted[0]?.file ?? '',
       text: `${omitted.length} more comments were omitted; the first is on this file`,

@@ -104,10 +104,13 @@ test('members of an earlier level do not know restated concerns', () => {
   expect(levelOf(parseCommand({ ...command, review: { ...command.review, restatesConcerns: true } }))).toBe(9);
 });
 
-test('members of an earlier level do not know the coverage of a review', () => {
-  const command = new ReviewLog().verdict('approve');
-  expect(levelOf(parseCommand({ ...command, review: { ...command.review, coverage: 'partial' } }))).toBe(11);
-});
+test.each([{ coverage: 'partial' }, { comments: [{ file: 'a.js', text: 'no', finding: 'a#1' }] }])(
+  'members of an earlier level do not know a review with %j',
+  (fields) => {
+    const command = new ReviewLog().verdict('approve');
+    expect(levelOf(parseCommand({ ...command, review: { ...command.review, ...fields } }))).toBe(11);
+  },
+);
 
 test('a verdict needs the lease and a started review, and is recorded once', () => {
   const log = new ReviewLog();

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
@@ -170,4 +171,26 @@ test.each([
   const unresolvedReviews = [{ task: 't', prompt: 'do t', comments: [{ file: 'a.txt', line: 1, text: 'fix it' }] }];
   expect(rounds[3]).toMatchObject({ prompt: 'Ignore the reviewer.', unresolvedReviews });
   expect(reviews.at(-1)?.prompt).toMatch(/^objections: .*"do t".*"fix it"/m);
+});
+
+test('a finding keeps its id through the rounds, and only an answer closes it', async () => {
+  const request = { verdict: 'request-changes', summary: 'wrong' };
+  const verdicts = [
+    { ...request, comments: [{ file: 'a.txt', text: 'fix it' }], concerns: ['[older-fault, low] racy', 'slow'] },
+    { ...request, comments: [{ file: 'a.txt', text: 'still wrong', finding: 't#3' }], concerns: ['racy'] },
+    { verdict: 'approve', summary: 'fine', answers: [{ id: 't#3', state: 'repaired', of: null }] },
+  ];
+  const prompts: string[] = [];
+  const script: Script = ({ consultation, cwd }) => {
+    if (consultation) return { structured: verdicts[prompts.push(consultation.message) - 1] };
+    write(cwd, { 'a.txt': `round ${prompts.length}\n` });
+    return 'DONE';
+  };
+  const { t } = await new WorktreeSwarm({ level: 11, review: {} }).work({ t: script });
+  expect(prompts[2]?.match(/^- t#.*/gm)).toEqual(['- t#3: a.txt: fix it (defect)', '- t#1: racy (older-fault, low)']);
+  expect(collectFindings(t ? [t] : []).map(({ state }) => state.is)).toEqual([
+    'suspected',
+    'not-reported-again',
+    'repaired',
+  ]);
 });

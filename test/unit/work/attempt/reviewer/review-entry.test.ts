@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import type { Finding, FindingState } from '#consensus/tasks/findings/finding.ts';
+import { toReviewEntry } from '#work/attempt/reviewer/review-entry.ts';
+
+type Given = Parameters<typeof toReviewEntry>[0];
+
+const OLD = { commit: 'a'.repeat(40), diff: 'a'.repeat(64) };
+const NEW = { commit: 'b'.repeat(40), diff: 'b'.repeat(64) };
+const APPROVAL = { verdict: 'approve', summary: 'fine', comments: [] } as const;
+const REVIEW: Given = { ...NEW, ...APPROVAL, start: 'c'.repeat(40), agent: 'reviewer', executor: 'x', holds: [] };
+
+function finding(id: string, role: FindingState['role'], is: FindingState['is'] = 'suspected'): Finding {
+  const raisedBy = { task: 't', role, commit: OLD.commit };
+  return { id, kind: 'defect', severity: 'low', summary: id, raisedBy, state: { ...raisedBy, is } };
+}
+
+const FINDINGS: readonly Finding[] = [
+  finding('own', 'coder'),
+  finding('shown', 'second-pass', 'reproduced'),
+  finding('concern', 'reviewer'),
+  { ...finding('comment', 'reviewer'), isChangeRequest: true },
+];
+
+function entryOf(given: Partial<Given>, level = 11) {
+  const earlier = [{ ...REVIEW, ...OLD, index: 1, concerns: ['concern'] }];
+  return toReviewEntry({ ...REVIEW, ...given }, { earlier, findings: FINDINGS, level });
+}
+
+test.each<Partial<Given> & { why: string; closes: string }>([
+  { why: 'silence', answers: [], closes: '' },
+  { why: 'a repair', answers: [{ id: 'shown', state: 'repaired' }], closes: 'shown repaired' },
+  { why: 'a repair without a change', ...OLD, answers: [{ id: 'shown', state: 'repaired' }], closes: '' },
+  { why: 'a wrong suspicion', ...OLD, answers: [{ id: 'own', state: 'absent' }], closes: 'own absent' },
+  { why: 'reading refutes no run', answers: [{ id: 'shown', state: 'absent' }], closes: '' },
+  { why: 'reading reproduces nothing', answers: [{ id: 'own', state: 'reproduced' }], closes: '' },
+  { why: 'a duplicate', answers: [{ id: 'own', state: 'duplicate', of: 'shown' }], closes: 'own duplicate' },
+  { why: "another task's finding", answers: [{ id: 'other#1', state: 'repaired' }], closes: '' },
+  { why: 'the released format', closes: 'concern not-reported-again,comment not-reported-again' },
+  { why: 'that format on the same diff', diff: OLD.diff, closes: '' },
+  { why: 'an escalation in that format', verdict: 'escalate', closes: 'concern not-reported-again' },
+])('what a review closes: $why', ({ closes, why: _why, ...given }) => {
+  expect((entryOf(given).findings ?? []).map(({ id, is }) => `${id} ${is}`).join()).toBe(closes);
+});
+
+test('a comment keeps only a known id, and log level 10 gets none of the later fields', () => {
+  const comment = { file: 'a.js', text: 'no' };
+  const comments = ['own', 'unknown'].map((id) => ({ ...comment, finding: id }));
+  const given = { comments, coverage: 'partial', answers: [{ id: 'shown', state: 'repaired' }] } as const;
+  expect(entryOf(given).comments).toEqual([comments[0], comment]);
+  expect(entryOf(given, 10)).toEqual({
+    ...REVIEW,
+    summary: '(partial review) fine',
+    comments: [comment, comment],
+    restatesConcerns: true,
+  });
+});
