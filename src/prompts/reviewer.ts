@@ -18,6 +18,8 @@ import { ASSUMPTIONS_NOTICE, baseMessageLines, COMMENTS_NOTICE } from './passage
 export interface ReviewedWork {
   /** The commit at which the change starts. */
   readonly start: string;
+  /** `holds`: a second pass has searched the change, so the packaged reviewer judges only holds and earlier objections. */
+  readonly scope?: 'holds' | undefined;
   /** What the automatic checks object to, which an approval accepts. */
   readonly holds: readonly Hold[];
   /**
@@ -70,7 +72,10 @@ export interface ReviewBrief {
   readonly findings: readonly Finding[];
   /** The level of the log. Below `FINDING_LEVEL`, it cannot store answers by id. */
   readonly level: number;
+  /** The change, or under the scope `holds` its files that bear on them. */
   readonly diff: DiffExcerpt;
+  /** Under that scope, the files with the whole diff. */
+  readonly whole?: DiffExcerpt['parts'] | undefined;
   /** What has changed since the previous review, if there was one. */
   readonly revision?: DiffExcerpt | undefined;
   /** The absolute path of the checkout. */
@@ -96,16 +101,47 @@ export const REVIEW_RULES: readonly string[] = [
   'No one is available to answer questions. Escalate if a person must decide.',
 ];
 
+/** Replaces the method of the packaged reviewer under the scope `holds`. */
+export const HOLDS_METHOD = `# Reviewer of holds
+
+A second pass has run this change and searched it for defects, so do not search it again. But no agent may waive the checks
+of its own work. You judge only the holds of the automatic checks, and the objections of any earlier reviews. You
+cannot edit files or run tests.
+
+1. **Judge each hold against the task.** Accept it only if the task or a user requires that change, or if what was checked
+   before is still checked. Do not rely on the author's explanation.
+2. **For a test that fails or is gone, find out what it protected.** If that behavior should have stayed, the code is wrong,
+   and not the test. Watch for loosened assertions, and for expected values copied from wrong output.
+3. **Check in the code that each required change was made**, and that any question of an earlier escalation is settled.
+4. **Read more where you need it**: the code under test, and the earlier versions of files.
+
+Request changes for a hold that you do not accept, and for a required change that is missing. Name all of them at once. Otherwise
+approve. Escalate if the decision needs a person, for example because the task is ambiguous.`;
+
+/** What a reviewer requires a change for, and what it only reports, in each scope. */
+const DUTIES = {
+  full: {
+    comments:
+      'a missing part of the task, a wrong result in a plausible use, lost data, a security fault, and any shortcut',
+    concerns:
+      'remote corners that a user is unlikely to meet, code that another task of the run has written too, problems outside this change, and suspicions that only running the code can settle',
+  },
+  holds: {
+    comments: 'a hold that you do not accept, and an earlier request that is not met',
+    concerns: 'any other problem that you happen to notice',
+  },
+} as const;
+
 /** Builds the one message that a reviewer receives: the task, the checks, the diff and the rules for the verdict. */
 export function reviewMessage(brief: ReviewBrief): string {
-  const { checkout, diff, restored, task } = brief;
+  const { checkout, diff, order, restored, task } = brief;
   const goal = wholeGoal({ specification: task.specification, text: task.goal });
   const restoredNote = `These files configure agents, so the checkout has the user's versions. The task's changes to them are in the diff: ${asData(restored.slice(0, MAX_LISTED_PATHS))}`;
   return [
     // These are the same for all reviews of a run, so they come first, for the prompt cache.
     ...(goal === undefined ? [] : [goalText('goal-of-all-tasks', goal, brief)]),
     ...(task.assumptions === undefined ? [] : [`${ASSUMPTIONS_NOTICE}\nassumptions: ${asData(task.assumptions)}`]),
-    `Review the following change before it is merged. ${asPath(checkout)} is a checkout with the change applied.`,
+    `${order.scope === 'holds' ? 'Judge the holds and earlier requests on' : 'Review'} the following change before it is merged. ${asPath(checkout)} is a checkout with the change applied.`,
     ...earlierVersionLines(brief),
     ...(task.otherTasks === undefined ? [] : [OTHER_TASKS_NOTICE]),
     ...(restored.length === 0 ? [] : [restoredNote]),
@@ -114,6 +150,7 @@ export function reviewMessage(brief: ReviewBrief): string {
     ...contextLines(brief),
     ...unresolvedReviewLines(brief),
     checksText(brief),
+    ...wholeDiffLines(brief),
     ...diffLines('diff', diff, isFurtherReview(brief) ? READ_AS_NEEDED : READ_TO_END),
     ...revisionLines(brief),
     roundText(brief),
@@ -213,6 +250,13 @@ const EARLIER_TESTS = {
   deferred: 'have not run yet; they must pass after your approval',
 } as const;
 
+function wholeDiffLines({ whole }: ReviewBrief): readonly string[] {
+  if (whole === undefined || whole.count === 0) return [];
+  return [
+    `The diff below has only the changed tests and settings, and the files that holds name. If you need more, the diff of all files is in ${asPath(`${whole.prefix}-N.txt`)}, for N from 1 to ${whole.count}.`,
+  ];
+}
+
 /** The block with a diff, after a note on the parts that it lacks. `duty` says which of them to read. */
 function diffLines(label: string, { files, omitted, parts }: DiffExcerpt, duty: string): readonly string[] {
   const note = `The next block is incomplete. The rest is in the parts ${asPath(`${parts.prefix}-N.txt`)}, for N from 1 to ${parts.count}, which do not belong to the change. ${duty} Long lines are folded with a backslash. The first of their diffs start here: ${asData(omitted)}`;
@@ -228,7 +272,7 @@ export function unreadMessage(unread: readonly { part: string; number: number }[
   const ranges: Record<string, { from: number; to: number }> = {};
   for (const { number, part } of unread) ranges[part] = { from: ranges[part]?.from ?? number, to: number };
   return [
-    'Your verdict was rejected, because you have not read the whole diff. Read the following lines of its parts, in smaller ranges if a read is refused or cut. Then give your whole verdict again, in the same format, including all that still applies of the first.',
+    'Your verdict was rejected, because you have left parts of the diff unread. Read the following lines, in smaller ranges if a read is refused or cut. Then give your whole verdict again, in the same format, including all that still applies of the first.',
     `unread-lines: ${asData(ranges)}`,
     `first-verdict: ${asData(verdict)}`,
   ].join('\n\n');
@@ -247,9 +291,10 @@ function revisionLines(brief: ReviewBrief): readonly string[] {
 }
 
 /** Whether this review can build on the previous one. A reviewer that has escalated may not have read the change. */
-export function isFurtherReview({ revision, task }: ReviewBrief): boolean {
-  const { coverage, verdict } = task.evidence?.reviews.at(-1) ?? {};
-  return revision !== undefined && verdict !== 'escalate' && coverage !== 'partial';
+export function isFurtherReview({ order, revision, task }: ReviewBrief): boolean {
+  const { coverage, scope, verdict } = task.evidence?.reviews.at(-1) ?? {};
+  const areFull = order.scope === undefined && scope === undefined;
+  return revision !== undefined && areFull && verdict !== 'escalate' && coverage !== 'partial';
 }
 
 function roundText(brief: ReviewBrief): string {
@@ -269,14 +314,15 @@ function roundText(brief: ReviewBrief): string {
 
 function verdictRules(brief: ReviewBrief): string {
   const { error, isProgram, order } = brief;
+  const duties = DUTIES[order.scope ?? 'full'];
   const acceptance = `An approval also accepts all holds: the objections of the automatic checks, in the line "${isProgram ? 'findings' : 'holds'}:".`;
   return [
     ...(error === undefined ? [] : [`An earlier review of this change was rejected: ${asData(error)}`]),
     'Your verdict has these fields:',
     '- "verdict": "approve", "request-changes" (the author must fix something) or "escalate" (a person must decide).',
     '- "summary": your reasons in one or two sentences. No one acts on it, so it is no place for a defect.',
-    `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". Require a change for a missing part of the task, a wrong result in a plausible use, lost data, a security fault, and any shortcut. An approval must have none, and a request for changes at least one.`,
-    `- "concerns": with any verdict, what is only reported, each as one text: remote corners that a user is unlikely to meet, code that another task of the run has written too, problems outside this change, and suspicions that only running the code can settle. Usually empty. ${CONCERN_LABEL}`,
+    `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". Require a change for ${duties.comments}. An approval must have none, and a request for changes at least one.`,
+    `- "concerns": with any verdict, what is only reported, each as one text: ${duties.concerns}. Usually empty. ${CONCERN_LABEL}`,
     ...answerRules(brief),
     ...(order.holds.length === 0 ? [] : [acceptance]),
   ].join('\n');

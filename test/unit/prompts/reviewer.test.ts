@@ -102,6 +102,12 @@ test.each([
     revision: NO_DIFF,
     isWhole: true,
   },
+  {
+    why: 'after a review of holds',
+    task: { evidence: { reviews: [{ scope: 'holds' }] } },
+    revision: NO_DIFF,
+    isWhole: true,
+  },
   { why: 'after an escalation', task: reviewed('escalate'), revision: NO_DIFF, isWhole: true },
 ])('asks for the whole diff unless an earlier review has covered it: $why', ({ isWhole, revision, task }) => {
   const message = messageOf({}, {}, task, { diff: { ...NO_DIFF, parts: { prefix: '/d', count: 9 } }, revision });

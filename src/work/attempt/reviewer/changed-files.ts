@@ -29,6 +29,12 @@ export async function findGeneratedFiles(place: RunPlace, { commit, start }: Ran
   return new Set(generated.map(({ path }) => path));
 }
 
+/** The changed files that bear on the holds. */
+export async function findFilesForHolds(place: RunPlace, order: ReviewOrder): Promise<readonly string[]> {
+  const changes = await new Objects(place, undefined).changes(order.start, order.commit);
+  return changes.map(({ path }) => path).filter((path) => bearsOnHolds(path, order));
+}
+
 /** Whether a changed file bears on the holds: it has tests or settings, or a hold names it. */
 export function bearsOnHolds(path: string, { holds }: Pick<ReviewOrder, 'holds'>): boolean {
   return (

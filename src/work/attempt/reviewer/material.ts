@@ -10,7 +10,7 @@ import { isFurtherReview, type ReviewBrief } from '#prompts/reviewer.ts';
 import type { RunPlace } from '../../git/place.ts';
 import { type PartLine, readPartLines } from '../../worktree/diff/diff-parts.ts';
 import { readDiff, readRevision } from '../../worktree/diff/review-diff.ts';
-import { findGeneratedFiles } from './changed-files.ts';
+import { findFilesForHolds, findGeneratedFiles } from './changed-files.ts';
 import type { ConsultedAgent } from './consultation.ts';
 import { copyEarlierFiles } from './earlier-files.ts';
 import type { ReviewOrder } from './port.ts';
@@ -41,11 +41,13 @@ export async function writeMaterial(
   { host: { environment }, place, spec }: ReviewPlace,
   { agent, id, order, task }: ReviewSubject,
   cwd: string,
-): Promise<Pick<ReviewBrief, 'copies' | 'diff' | 'isProgram' | 'revision'>> {
+): Promise<Pick<ReviewBrief, 'copies' | 'diff' | 'isProgram' | 'revision' | 'whole'>> {
   const name = join(cwd, `review-${id}`);
   const [file, folder] = [`${name}-diff.txt`, `${name}-before`];
   const isProgram = isPlainProgram(agent.executor.name);
-  const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS, prefix: `${name}-diff` });
+  const paths = order.scope && (await findFilesForHolds(place, order));
+  const whole = paths && (await readDiff(place, order, { file, maxChars: 0, prefix: `${name}-all` })).parts;
+  const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS, paths, prefix: `${name}-diff` });
   // A model that finds the whole diff reads it a second time.
   if (!isProgram || diff.parts.count === 0) await rm(file, { force: true });
   const earlier = task.evidence?.reviews.at(-1);
@@ -55,7 +57,7 @@ export async function writeMaterial(
   const reader = { ...rules, environment, executor: agent.executor.name };
   // A program can run git, and one that searches the checkout would take the copies for the task's work.
   const hasCopies = !isProgram && (await copyEarlierFiles(place, order, { ...reader, folder })) > 0;
-  return { copies: hasCopies ? folder : undefined, diff, isProgram, revision };
+  return { copies: hasCopies ? folder : undefined, diff, isProgram, revision, whole };
 }
 
 /** The lines that the reviewer must read besides its message. */

@@ -8,8 +8,6 @@ import type { ReviewedWork } from '#prompts/reviewer.ts';
 /** One change to review: the difference between `start` and `commit`. */
 export interface ReviewOrder extends ReviewedWork {
   readonly commit: string;
-  /** `holds`: a second pass has searched the change, so the packaged reviewer judges only holds and earlier objections. */
-  readonly scope?: 'holds' | undefined;
   /** The total usage of the task's agent in this attempt. */
   readonly usage?: Usage | undefined;
 }

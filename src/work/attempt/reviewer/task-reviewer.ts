@@ -7,8 +7,6 @@ import { retry, tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
-import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
 import { markedSummary } from '#consensus/tasks/task/review-coverage.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
@@ -30,6 +28,7 @@ import type { ConsultedAgent } from './consultation.ts';
 import type { Reviewer, ReviewOrder, ReviewOutcome } from './port.ts';
 import type { InformedAnswer } from './read-to-end.ts';
 import { toReviewEntry } from './review-entry.ts';
+import { withScope } from './scope.ts';
 import { type ReviewerVerdict, readVerdict } from './verdict.ts';
 
 /** The most calls for one verdict. Only a call that gave no verdict is repeated. */
@@ -117,11 +116,12 @@ export class TaskReviewer implements Reviewer {
     return `${reason}; it ends with "${endOf(answer)}"${logs}`;
   }
 
-  /** The verdict on this change, unless there are holds, comments or changes of the plan that its reviewer did not see. */
+  /** The verdict on this change, unless its scope is too narrow, or its reviewer has missed later holds, comments or plans. */
   async #logged(task: TaskDetail, order: ReviewOrder, diff: string): Promise<Review | undefined> {
     const { evidence, notes, unresolvedReviewIndex = 0 } = task;
     const review = evidence?.reviews.findLast((one) => one.diff === diff && one.index > unresolvedReviewIndex);
     if (review === undefined || notes.some(({ index, isAnswer }) => isAnswer && index > review.index)) return undefined;
+    if (review.scope !== undefined && order.scope === undefined) return undefined;
     const hasSeenAll = order.holds
       .slice(0, MAX_EVIDENCE_ITEMS)
       .every(({ kind, text }) => review.holds.some((seen) => seen.kind === kind && seen.text === text));
@@ -176,8 +176,8 @@ export class TaskReviewer implements Reviewer {
     const [id, agent, level] = [newCallId(), await this.#options.agent(), await this.#options.level()];
     const by = { agent: agent.definition.name, executor: agent.executor.name };
     report(reviewHeading(commit, by));
-    const findings = findingsOfTask(request.task).filter(isOpenFinding);
-    const call = { ...request, id, agent, findings, level, onUsage: (total: Usage) => this.#saveUsage(id, total) };
+    const subject = withScope({ ...request, agent });
+    const call = { ...request, ...subject, id, level, onUsage: (total: Usage) => this.#saveUsage(id, total) };
     const answer = await measure(
       'review',
       () => callReviewer({ ...this.#options, fence: claim.fence }, call),
@@ -193,7 +193,8 @@ export class TaskReviewer implements Reviewer {
         throw new ReviewerUnavailable({ kind: 'handed-back', reason: verdict.error, ...present({ hold }) });
       return verdict;
     }
-    const facts = { diff, start, commit, holds, ...by, ...present({ coverage, model: usage?.model ?? agent.model }) };
+    const extent = present({ coverage, scope: subject.order.scope });
+    const facts = { diff, start, commit, holds, ...by, ...extent, ...present({ model: usage?.model ?? agent.model }) };
     const review = toReviewEntry({ ...facts, ...verdict }, { ...call, earlier: request.task.evidence?.reviews ?? [] });
     await this.#record({ call: id, review, ...present({ usage }) });
     return undefined;

@@ -38,7 +38,7 @@ export const VERDICT_SCHEMA = objectSchema(
     },
     concerns: {
       type: 'array',
-      description: 'Remote corners, duplicated code, problems outside this change, and suspicions for the tester.',
+      description: 'Problems that are only reported, and require no change.',
       items: { type: 'string' },
     },
     answers: {

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
-import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
+import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
 import { withEscapes } from '#prompts/blocks.ts';
 import type { DiffExcerpt } from '#prompts/reviewer.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
@@ -97,9 +97,6 @@ export async function readDiff(
   return { files: [...files, section].filter(Boolean), omitted, parts: { prefix, count: parts.count } };
 }
 
-/** The most paths that are passed to git as a filter, which keeps the command line short. */
-const MAX_PATHS = 500;
-
 /**
  * How a change differs from an earlier version of it, as `readDiff` returns it. If the start has moved, it has only the files
  * that either version changes. Undefined if git no longer has the earlier commits.
@@ -112,8 +109,8 @@ export async function readRevision(
     (await gitAt(place, ['diff-tree', '-r', '-z', '--name-only', start, commit, '--'])).stdout.split('\0').slice(0, -1);
   const folder = await makeTemporaryFolder();
   try {
-    const own = earlier.start === later.start ? [] : [...(await pathsIn(earlier)), ...(await pathsIn(later))];
-    const options = { ...excerpt, file: join(folder, 'diff'), paths: own.length > MAX_PATHS ? [] : own };
+    const own = earlier.start === later.start ? undefined : [...(await pathsIn(earlier)), ...(await pathsIn(later))];
+    const options = { ...excerpt, file: join(folder, 'diff'), paths: own };
     return await readDiff(place, { start: earlier.commit, commit: later.commit }, options);
   } catch (error) {
     return ifCode('BAD_INPUT')(error);
@@ -132,10 +129,13 @@ async function* linesWithLockFilesLast(file: string): AsyncGenerator<string> {
   }
 }
 
+/** The most paths that are passed to git as a filter, which keeps the command line short. */
+const MAX_PATHS = 500;
+
 interface DiffOptions {
   readonly file: string;
   readonly flags: readonly string[];
-  /** The only paths to compare. All files are compared if this is absent or empty. */
+  /** The only paths to compare. All files are compared if this is absent, or has more than `MAX_PATHS`. */
   readonly paths?: readonly string[] | undefined;
 }
 
@@ -146,10 +146,11 @@ interface DiffOptions {
 async function writeDiff(
   place: Repository,
   { commit, start }: Range,
-  { file, flags, paths = [] }: DiffOptions,
+  { file, flags, paths }: DiffOptions,
 ): Promise<void> {
+  if (paths?.length === 0) return writeFile(file, '');
   const args = ['diff-tree', '-r', '-p', '--find-renames', '--ignore-submodules=none', ...flags, `--output=${file}`];
-  const pathspecs = paths.map((path) => `:(top,literal)${path}`);
+  const pathspecs = paths === undefined || paths.length > MAX_PATHS ? [] : paths.map((path) => `:(top,literal)${path}`);
   await gitAt(place, [...args, start, commit, '--', ...pathspecs], { settings: ['core.quotePath=false'] });
 }
 

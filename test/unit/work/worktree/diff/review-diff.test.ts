@@ -62,6 +62,8 @@ test('a long file is named instead of shown, and attributes of the change hide n
     parts: { prefix: file, count: 1 },
   });
   expect(read(file)).toContain('+long\n'.repeat(200));
+  const none = await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000, paths: [], prefix: file });
+  expect(none.files).toEqual([]);
 });
 
 test('lock files come last and are omitted first, and terminal sequences stay visible', async () => {

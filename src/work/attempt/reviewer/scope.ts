@@ -1,0 +1,28 @@
+/** Decides how much of a change its reviewer judges. */
+
+import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
+import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
+import { RELEASED_AGENTS } from '#definitions/agents/places.ts';
+import { HOLDS_METHOD } from '#prompts/reviewer.ts';
+import type { ReviewCall } from './call.ts';
+
+type Subject = Pick<ReviewCall, 'agent' | 'order' | 'task'>;
+
+/**
+ * The subject with the scope, method and open findings of its review. Only the packaged reviewer, or an unedited copy of it,
+ * is limited to the holds: a user's own file or program may look for anything.
+ */
+export function withScope({ agent, order, task }: Subject): Subject & Pick<ReviewCall, 'findings'> {
+  const { definition, executor } = agent;
+  const findings = findingsOfTask(task).filter(isOpenFinding);
+  const isPackaged =
+    RELEASED_AGENTS['reviewer.md']?.includes(definition.source.sha256) && !isPlainProgram(executor.name);
+  if (order.scope === undefined || !isPackaged) return { agent, findings, order: { ...order, scope: undefined }, task };
+  return {
+    agent: { ...agent, definition: { ...definition, body: HOLDS_METHOD } },
+    findings: findings.filter(({ isChangeRequest }) => isChangeRequest),
+    order,
+    task,
+  };
+}
