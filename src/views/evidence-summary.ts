@@ -19,6 +19,9 @@ import {
 
 type Task = CheckedTask & Pick<TaskJson, 'abandoned' | 'endedAt' | 'id'>;
 
+/** With more names, a count of tasks would not fit on one line. */
+const MAX_NAMED_TASKS = 3;
+
 /** The tasks that passed one `verify` command. */
 interface VerifiedGroup {
   readonly command: string;
@@ -51,8 +54,8 @@ export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
   return { verified: verifiedGroups(tasks), totals, notes: notesOf(tasks) };
 }
 
-/** What was not checked in the result: a count of tasks for each missing check, then the words of the second passes. */
-export function uncheckedWork(all: readonly Task[]): readonly { label?: string; text: string; isUrgent?: true }[] {
+/** What was not checked in the result, as a count of tasks for each missing check. */
+export function uncheckedWork(all: readonly Task[]): readonly string[] {
   const tasks = all.filter(isInResult);
   const gaps = new Map<string, string[]>();
   for (const task of tasks) {
@@ -61,17 +64,9 @@ export function uncheckedWork(all: readonly Task[]): readonly { label?: string; 
       gaps.get(gap)?.push(task.id);
     }
   }
-  const names = (ids: readonly string[]): string => (ids.length < tasks.length ? ` (${namesText(ids, 3)})` : '');
-  return [
-    ...[...gaps].map(([gap, ids]) => ({
-      text: `${counted(ids.length, 'task')} ${gap}${names(ids)}`,
-      isUrgent: true as const,
-    })),
-    ...tasks.flatMap(({ id: label, secondPass: pass }) => {
-      if (pass?.state === 'not-done') return { label, text: `no second pass: ${pass.reason}` };
-      return pass?.state === 'done' && pass.notSearched ? { label, text: `not searched: ${pass.notSearched}` } : [];
-    }),
-  ];
+  const names = (ids: readonly string[]): string =>
+    ids.length < tasks.length ? ` (${namesText(ids, MAX_NAMED_TASKS)})` : '';
+  return [...gaps].map(([gap, ids]) => `${counted(ids.length, 'task')} ${gap}${names(ids)}`);
 }
 
 function missingChecks(task: Task): readonly string[] {

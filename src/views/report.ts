@@ -5,6 +5,7 @@ import { collectFindings, findingsOfTask } from '#consensus/tasks/findings/colle
 import { type Finding, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { summarizeEvidence, uncheckedWork } from './evidence-summary.ts';
 import { commandText } from './evidence-text.ts';
 import {
@@ -62,6 +63,9 @@ export interface ReportParts {
   readonly folded: readonly ReportSection[];
 }
 
+/** More notes of second passes than these are folded. */
+const MAX_UNFOLDED_NOTES = 5;
+
 export function reportParts(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): ReportParts {
   const { assumptions = [], check, criteria = [], isInRepair, isOutdated, status } = goal ?? {};
   const findings = byImportance(collectFindings(tasks));
@@ -72,6 +76,9 @@ export function reportParts(goal: GoalJson | undefined, tasks: readonly Reported
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
     `${count} ${count === 1 ? 'criterion' : 'criteria'} ${words}`;
+  const gaps = uncheckedWork(tasks).map((text) => ({ text, isUrgent: true }));
+  const notes = secondPassNotes(tasks);
+  const [shownNotes, foldedNotes] = notes.length > MAX_UNFOLDED_NOTES ? [[], notes] : [notes, []];
   return {
     problems: [
       ...section('unmet', `criteria not met${age}${overridden}`, withVerdict('unmet', 'blocked')),
@@ -80,8 +87,9 @@ export function reportParts(goal: GoalJson | undefined, tasks: readonly Reported
       ...section('behavior', 'changes for existing users', group('behavior')),
       ...section('serious', 'serious older faults', group('serious')),
     ],
-    unchecked: section('unchecked', 'not checked', uncheckedWork(tasks)),
+    unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),
     folded: [
+      ...fold('unchecked', (count) => `${count} notes on what was not searched`, foldedNotes),
       ...fold('repaired', (count) => `${counted(count, 'finding')} repaired`, group('repaired')),
       ...fold(
         'not-reported-again',
@@ -154,6 +162,14 @@ function findingItem(finding: Finding): ReportItem {
 
 function criterionItem({ id, ...verdict }: GoalJson['criteria'][number]): ReportItem {
   return { label: id, ...verdict };
+}
+
+/** What each second pass has not searched, or why there was none. */
+function secondPassNotes(tasks: readonly ReportedTask[]): readonly ReportItem[] {
+  return tasks.filter(isInResult).flatMap(({ id: label, secondPass: pass }) => {
+    if (pass?.state === 'not-done') return { label, text: `no second pass: ${pass.reason}` };
+    return pass?.state === 'done' && pass.notSearched ? { label, text: `not searched: ${pass.notSearched}` } : [];
+  });
 }
 
 function abandonedRepairs(tasks: readonly ReportedTask[]): readonly ReportItem[] {

@@ -81,7 +81,9 @@ test.each(Object.entries(SURFACES))('%s answers the questions in order', (name, 
 });
 
 test('a pull request folds the details', () => {
-  expect(SURFACES.github().replace(/<details>.*?<\/details>/gs, '')).not.toMatch(/try-0|HEAD|Uploads|Forged|ticket-1/);
+  const body = bodyOf({ ...WORK, tasks: nightRun(32).tasks }, 'acme/app');
+  expect(body).toContain('bodies above 32 GB');
+  expect(body.replace(/<details>.*?<\/details>/gs, '')).not.toMatch(/try-0|HEAD|Uploads|Forged|ticket-1|GB/);
 });
 
 test('what needs the user precedes the findings', () => {

@@ -12,7 +12,7 @@ import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { judgeApprovals } from '#views/approvals.ts';
 import { type CostRow, costRows, totalOf } from '#views/cost-rows.ts';
 import { endingLines } from '#views/evidence-text.ts';
-import { goalTitle } from '#views/goal-report.ts';
+import { goalTitle, reproducedFaults } from '#views/goal-report.ts';
 import { reportSections } from '#views/report.ts';
 import { isWorkDone } from '#views/run-result.ts';
 import { wholeCostText } from '#views/whole-cost.ts';
@@ -34,7 +34,7 @@ export function runPage(run: RunPage): string {
   const { coordinator, elections, landing, name, swarm, tasks } = run;
   const title = goalTitle(run.run.goal) ?? name;
   const outcome = outcomeOf(run);
-  const isDone = isWorkDone(run.run, tasks);
+  const doneClass = reproducedFaults(tasks) === '' ? 'good' : 'wait';
   const usage = totalOf([{ swarm, spending: tasks.flatMap(spendingOf) }]);
   const span = spanOf(tasks);
   const cost = tokensOf(usage) + usage.costMicros === 0 ? [] : [costText(usage)];
@@ -47,7 +47,7 @@ export function runPage(run: RunPage): string {
   const result = (landing?.lines ?? []).map((line) => html`<li>${line}</li>`);
   const body = html`<header>
 <h1>${title}</h1>
-<p class="${isDone ? 'good' : 'bad'}"><strong>${outcome}</strong></p>
+<p class="${isWorkDone(run.run, tasks) ? doneClass : 'bad'}"><strong>${outcome}</strong></p>
 <p class="muted">${facts.join(' · ')}</p>
 ${result.length === 0 ? undefined : html`<ul>${result}</ul>`}
 </header>
