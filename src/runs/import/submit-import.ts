@@ -35,6 +35,7 @@ import { resultBranch } from '#work/git/place.ts';
 import { receivingRun } from '../act/submit.ts';
 import { Project } from '../project/project.ts';
 import type { RunContext } from '../record/context.ts';
+import { withSecondPassFallback } from '../record/second-pass-fallback.ts';
 import {
   checkLevelForChecks,
   checkNotLoosened,
@@ -164,13 +165,16 @@ async function importInto(target: SubmitTarget, job: Import): Promise<ImportResu
   if (isFromTask(context)) {
     checkNotLoosened([...planned.added, ...planned.changed], await defaultsFor(target, context, projectKeys), context);
   }
-  const plan = request.dryRun ? planned : await applyImport(client, parsed, placement, planned);
+  const aboutLevel: string[] = [];
+  const submitter = withSecondPassFallback(client, (text) => aboutLevel.push(text));
+  const plan = request.dryRun ? planned : await applyImport(submitter, parsed, placement, planned);
   const touched = [...plan.added, ...plan.changed];
   const branch = touched.find(({ worktree }) => worktree !== undefined)?.worktree?.run;
   const isShared = !isChosen && placement.ofNew === undefined && plan.added.length > 0;
   const warnings = [
     ...(branch === undefined ? [] : [...notes, ...placed]),
     ...(isShared ? [sharedCheckoutWarning(context.cwd)] : []),
+    ...aboutLevel,
     ...unusedKeyWarnings(projectKeys, plan.added),
     ...(await otherRunWarnings(context, plan.added, run?.id)),
     ...(request.dryRun ? [secretWarning(touched) ?? []].flat() : await warningsAbout(touched, target, context)),
