@@ -102,12 +102,12 @@ export class PassCalls {
       if (this.#ranCommand === undefined && commands.hasExecuted({ mayBeRefused: true })) this.#logCommand(brief);
     });
     const agent = await withSecondPassMethod(call.agent);
-    // The author of a follow-up task has continued the earlier conversation.
+    // Conversations pass between tasks only from author to author, because a client may keep a session's method.
     const end = await executor.execute({
       ...call,
       agent,
       secondPass: brief,
-      history: { ...history, earlier: () => undefined },
+      history: { ...history, earlier: () => undefined, keep: () => undefined },
     });
     const mayBeRefused = (end.denied ?? end.blockedTools) !== undefined || isCustomExecutor(executor.name);
     // The commands of a plain program cannot be seen.
