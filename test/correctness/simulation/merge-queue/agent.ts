@@ -35,12 +35,14 @@ async function work(lease: SimulatedLease, name: string, feedback: string | unde
   const changesNothing = lease.worktree.draft === undefined && leavesFiles(planned, feedback ?? '');
   const change = { ...effect, name, taskId: claim.taskId, verify: planned.verify };
   if (!changesNothing) lease.worktree.draft = { start, change: { ...change, isPartial: true } };
-  const end = setting.ledger.onAgent(claim, { name, commentsUpTo: inbox.upTo });
+  const isUnprompted = feedback === undefined && !lease.worktree.isRevising && !lease.worktree.isRecordLost;
+  const end = setting.ledger.onAgent(claim, { name, commentsUpTo: inbox.upTo, isPass: lease.isPassDue, isUnprompted });
   await lease.outages.callAgent(feedback).finally(end);
   signal.throwIfAborted();
   const interrupted = setting.host.faults?.agentFailure();
   if (interrupted !== undefined) return interrupted;
   const { worktree } = lease;
+  if (lease.isPassDue && chance.happens(0.25)) return { ...DONE, outcome: 'timed-out', reason: 'timed out' };
   if (planned.asks && !worktree.hasAsked && chance.happens(0.5)) {
     worktree.hasAsked = true;
     return { ...DONE, result: { status: 'question', summary: 'which one?' } };

@@ -15,6 +15,9 @@ interface Round extends TaskFence {
   /** Of the change that it makes. */
   readonly name: string;
   readonly commentsUpTo: number;
+  readonly isPass?: boolean;
+  /** Whether it has neither feedback nor a revision to continue. */
+  readonly isUnprompted?: boolean;
 }
 
 export class QueueLedger {
@@ -31,6 +34,8 @@ export class QueueLedger {
   readonly #revisedAt = new Map<string, number>();
   /** By the name of a change that a user or a reviewer has approved, the kinds of the findings that they have seen. */
   readonly #approved = new Map<string, readonly Hold['kind'][]>();
+  /** The tasks whose pass has ended, until a verdict or a user gives their agent a reason to work. */
+  readonly #finished = new Set<string>();
   readonly #heads = new Set<string>();
   readonly #outdated = new Set<string>();
   #head: string;
@@ -58,6 +63,13 @@ export class QueueLedger {
         new Violation('Submitted work is not redone', `${round.name} repeats work that nobody has returned`),
       );
     }
+    if (
+      this.#finished.has(task.taskId) &&
+      fields.isUnprompted &&
+      leaseOf(this.#task(task.taskId))?.fence === task.fence
+    )
+      this.#world.fail(new Violation('A second pass happens once', `${round.name} repeats finished work`));
+    this.#finished.delete(task.taskId);
     return this.#useCapacity(round);
   }
 
@@ -95,6 +107,7 @@ export class QueueLedger {
     if (command.kind === 'decide-merge') this.#checkDecision(command);
     if (command.kind === 'reject-merge') this.#checkBlame(command);
     this.#noteApproval(command);
+    this.#checkPass(command);
     const recalled = recalledBy(command);
     if (recalled !== undefined) this.#submitted.delete(recalled);
     if (events.length === 0) return;
@@ -127,6 +140,17 @@ export class QueueLedger {
     if (commentsUpTo >= (this.#commentedAt.get(taskId) ?? 0)) this.#submitted.set(taskId, this.#task(taskId));
   }
 
+  #checkPass(command: TaskCommand): void {
+    const isJudged = command.kind === 'enqueue' || command.kind === 'record-review' || command.kind === 'fail';
+    this.#finished.delete(isJudged ? command.taskId : (recalledBy(command) ?? ''));
+    if (command.kind !== 'record-pass' || command.finished === undefined) return;
+    const { finished, pass, taskId } = command;
+    const { name } = this.#world.repository.changeOf(finished.commit);
+    if (this.#rounds.get(name)?.isPass !== (pass.state === 'done'))
+      throw new Violation('A second pass happens once', `a pass that is ${pass.state} delivers ${name}`);
+    if (finished.commentsUpTo >= (this.#commentedAt.get(taskId) ?? 0)) this.#finished.add(taskId);
+  }
+
   #noteApproval(command: TaskCommand): void {
     const review = command.kind === 'record-review' && command.review?.verdict === 'approve' && command.review;
     const approval = command.kind === 'approve' ? this.#task(command.taskId).approvals?.at(-1) : review;
@@ -143,8 +167,10 @@ export class QueueLedger {
     const latest = draft?.change ?? repository.changeOf(tip);
     if (latest !== change) throw new Violation('No work is destroyed', `${name} lands instead of ${latest.name}`);
     if (isPartial) throw new Violation('Only finished work lands', `the agent was interrupted during ${name}`);
-    const { review } = this.#task(taskId).spec.worktree ?? {};
-    const needsApproval = weakens || earlierTests === 'fail' || (review !== undefined && review.when !== 'findings');
+    const { review, secondPass } = this.#task(taskId).spec.worktree ?? {};
+    const isUnsearched = secondPass && this.#task(taskId).secondPass?.state !== 'done';
+    const needsApproval =
+      weakens || earlierTests === 'fail' || (review !== undefined && (review.when !== 'findings' || isUnsearched));
     if (needsApproval && !this.#approved.has(name)) {
       throw new Violation('What lands is what was verified', `nobody has approved ${name}`);
     }

@@ -43,6 +43,8 @@ export interface PlannedTask {
   /** It is added after the user has committed, and starts from that commit. */
   readonly isLate: boolean;
   readonly hasReviewer?: boolean;
+  /** It has a second pass, which sometimes fails. Its reviewer, if any, is for findings. */
+  readonly hasSecondPass?: boolean;
   /** Its agent may stop once with a question, and leave partial work. */
   readonly asks?: boolean;
 }
@@ -152,11 +154,13 @@ export function withAddedTests(plan: QueuePlan, chance: Chance): QueuePlan {
 export function withDecisions(drawn: QueuePlan, chance: Chance): QueuePlan {
   if (chance.happens(0.5)) return drawn;
   const plan = chance.happens(0.5) ? withAddedTests(drawn, chance) : drawn;
+  const passChance = chance.stream('second pass');
   const tasks = plan.tasks.map((task) => ({
     ...task,
     effect: chance.happens(0.25) ? { ...task.effect, weakens: true as const } : task.effect,
     hasReviewer: chance.happens(0.3),
     asks: chance.happens(0.2),
+    hasSecondPass: passChance.happens(0.3),
   }));
   return { ...plan, hasChecks: true, hasRepairTurns: true, tasks };
 }

@@ -53,6 +53,8 @@ export class SimulatedLease {
   readonly outages: OutageSteps;
   readonly capacity: AttemptCapacity;
   readonly inbox: AttemptInbox;
+  /** Whether the agent's next round belongs to the search of a second pass. */
+  isPassDue: boolean;
 
   constructor(setting: Setting, { changes, fence, queues, record, signal }: AssignedTask) {
     const { host, machine, world } = setting;
@@ -64,6 +66,7 @@ export class SimulatedLease {
     this.claim = claim;
     this.planned = planned;
     this.spec = spec;
+    this.isPassDue = record.secondPass?.state === 'due';
     this.signal = signal;
     this.log = log;
     this.outages = new OutageSteps({ ...setting, claim, log, signal });

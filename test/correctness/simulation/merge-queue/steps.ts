@@ -1,10 +1,13 @@
 /** The steps of an attempt on the model of git. They decide nothing: the real state machine does. */
 
+import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { Hold } from '#consensus/tasks/task/evidence.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
+import type { PassUpdate } from '#consensus/tasks/task/second-pass-record.ts';
 import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
+import { commentsIn } from '#work/attempt/lease/comments.ts';
 import type { ReviewOutcome } from '#work/attempt/reviewer/port.ts';
 import type { AttemptEffect, AttemptSteps, GateFindings } from '#work/attempt/steps.ts';
 import { MAX_AGENT_MS } from './outage-steps.ts';
@@ -40,10 +43,12 @@ export class ModelSteps implements AttemptSteps {
     return { result, isDeclared: !isStop(result) };
   }
 
-  async commit() {
+  async commit({ isBeforePass }: AttemptEffect<'commit'>) {
     const { capacity, outages } = this.#lease;
-    await capacity.beginChecks();
-    capacity.releaseAfter(this.#world.chance.pick([0, MAX_AGENT_MS / 2]));
+    if (!isBeforePass) {
+      await capacity.beginChecks();
+      capacity.releaseAfter(this.#world.chance.pick([0, MAX_AGENT_MS / 2]));
+    }
     await outages.run('git');
     const { worktree } = this.#lease;
     const { draft } = worktree;
@@ -63,19 +68,46 @@ export class ModelSteps implements AttemptSteps {
     throw new Error('the model of the agent always has a change');
   }
 
-  async screen({ tip: commit }: AttemptEffect<'screen'>) {
+  async screen({ isBeforePass, tip: commit }: AttemptEffect<'screen'>) {
     const { chance, plan } = this.#world;
-    await this.#lease.capacity.beginChecks();
+    if (!isBeforePass) await this.#lease.capacity.beginChecks();
     const warning =
       plan.hasChecks && chance.happens(0.1) ? { reason: 'a large file', message: 'delete it' } : undefined;
     return { commit, start: this.#lease.worktree.start ?? commit, ...present({ warning }) };
   }
 
-  async publish({ commit, remote, start }: AttemptEffect<'publish'>) {
+  async publish({ commit, isBeforePass, remote, start }: AttemptEffect<'publish'>) {
     const { capacity, claim, outages, spec } = this.#lease;
-    if (spec.review === undefined) await capacity.release();
+    if (spec.review === undefined && !isBeforePass) await capacity.release();
     if (remote !== undefined) await outages.run('git');
     return { commit, start, work: { branch: claim.taskId, commit, merged: false, verified: false } };
+  }
+
+  async recordPass({ change: { commit, start }, pass }: AttemptEffect<'recordPass'>) {
+    const report = { result: { status: 'done', summary: '' }, commentsUpTo: this.#lease.inbox.upTo } as const;
+    await this.#logPass(
+      pass.state === 'due'
+        ? { pass, author: { ...report, start } }
+        : { pass, finished: { ...report, commit, output: '' } },
+    );
+  }
+
+  async abandonPass({ reason }: AttemptEffect<'abandonPass'>) {
+    const { claim, inbox, setting, worktree } = this.#lease;
+    const { authorWork, notes = [], secondPass } = setting.machine.tasks.get(claim.taskId) ?? {};
+    if (authorWork === undefined || secondPass?.state !== 'due') throw new SwarmError('STALE_FENCE', 'no pass is due');
+    const [commit, { commentsUpTo, start }] = [secondPass.authorCommit, authorWork];
+    Object.assign(worktree, { start, tip: commit, draft: undefined, isRevising: false, isUnfinished: false });
+    await this.#logPass({ pass: { state: 'not-done', reason }, finished: { commit, output: '', commentsUpTo } });
+    const comments = commentsIn(notes.filter(({ index }) => index > commentsUpTo && index <= inbox.upTo));
+    return { commit, comments, round: { output: '' } };
+  }
+
+  async #logPass(update: Omit<PassUpdate, 'fence' | 'taskId'>): Promise<void> {
+    const lease = this.#lease;
+    await lease.persist(() => lease.log.execute({ kind: 'record-pass', ...lease.claim, ...update }));
+    lease.isPassDue = update.pass.state === 'due';
+    this.#world.note(lease.setting.host.id, `second pass ${update.pass.state}`);
   }
 
   async fingerprint() {
@@ -95,7 +127,11 @@ export class ModelSteps implements AttemptSteps {
     return { holds: kinds.flatMap((kind): Hold[] => (kind ? [{ kind, text: kind }] : [])), details: '' };
   }
 
-  async review({ change: { commit, start }, findings: { holds } }: AttemptEffect<'review'>): Promise<ReviewOutcome> {
+  async review({
+    change: { commit, start },
+    findings: { holds },
+    scope,
+  }: AttemptEffect<'review'>): Promise<ReviewOutcome> {
     const lease = this.#lease;
     const { capacity, claim, inbox, log, setting, signal } = lease;
     const pending = { commit, output: '', commentsUpTo: inbox.upTo };
@@ -113,6 +149,7 @@ export class ModelSteps implements AttemptSteps {
       start,
       commit,
       verdict,
+      ...present({ scope }),
       holds,
       summary: 'seen',
       comments: [],

@@ -107,11 +107,17 @@ export class QueueSwarm {
     this.#submit([task]);
   }
 
-  #specOf({ dependsOn, hasReviewer, id, verify }: PlannedTask): TaskSpec {
+  #specOf({ dependsOn, hasReviewer, hasSecondPass, id, verify }: PlannedTask): TaskSpec {
     const { batch, remote } = this.#world.plan;
     const place = { run: QUEUE, base: this.#clone.target, ...present({ batch, remote, verify }) };
     const strict = this.#world.plan.hasStrictReviewer && { review: { when: 'findings' as const } };
-    const worktree = { ...place, ...(hasReviewer && { review: {} }), ...strict };
+    const review = hasSecondPass ? { when: 'findings' as const } : {};
+    const worktree = {
+      ...place,
+      ...(hasSecondPass && { secondPass: true as const }),
+      ...(hasReviewer && { review }),
+      ...strict,
+    };
     const variables = verify === SECRET_VERIFY && { envFrom: ['TOKEN'] };
     return { ...PLAIN_TASK, id, title: id, prompt: 'work', dependsOn, worktree, ...variables };
   }
