@@ -120,6 +120,12 @@ const COMMANDS = [
   { kind: 'report-capacity', ...fence, use: 'none' },
   { kind: 'report-queue', queue: 'r', fence: 2, verifyTime: { taskId: 'a', durationMs: 0 } },
   { kind: 'report-phase', ...fence, phase: 'setup', waitsFor: 'a lock' },
+  {
+    kind: 'record-pass',
+    ...fence,
+    pass: { state: 'due', authorCommit: to },
+    author: { start: from, result: { status: 'done', summary: 's' }, commentsUpTo: 0 },
+  },
   { kind: 'start-review', ...fence, commit: to, output: 'done', commentsUpTo: 0 },
   {
     kind: 'record-review',

@@ -17,8 +17,9 @@ const costing = (costMicros: number) => ({ ...NO_USAGE, costMicros });
 
 /** A log whose task `a` has a reviewer. */
 class ReviewLog extends MergeLog {
-  constructor(review = {}, worktree = {}) {
+  constructor(review = {}, worktree = {}, level?: number) {
     super();
+    if (level !== undefined) this.ok({ kind: 'raise-level', level });
     this.add('a', { review, ...worktree });
   }
 
@@ -192,4 +193,61 @@ test("a usage limit during a review pauses the reviewer's account", () => {
   log.startReview();
   log.ok({ kind: 'release', ...log.held('a'), hold: { code: 'USAGE_LIMIT', until: log.at + 1, reason: 'limit' } });
   expect(log.machine.holds).toMatchObject([{ account: 'codex' }]);
+});
+
+const PASSES = {
+  due: {
+    pass: { state: 'due', authorCommit: COMMIT },
+    author: { start: BASE, result: { status: 'done', summary: '' }, commentsUpTo: 0 },
+  },
+  done: { pass: { state: 'done', authorCommit: COMMIT, commit: COMMIT } },
+  failed: { pass: { state: 'not-done', reason: 'it failed' } },
+};
+
+function afterPass(states: readonly string[], review: object = { when: 'findings' }): ReviewLog {
+  const log = new ReviewLog(review, { secondPass: true }, 11);
+  for (const state of states) log.code({ kind: 'record-pass', ...log.held('a'), ...PASSES[state] });
+  return log;
+}
+
+test.each([
+  { why: 'no pass', states: [], code: 'WRONG_STATE' },
+  { why: 'a running pass', states: ['due'], code: 'WRONG_STATE' },
+  { why: 'a pass that never began', states: ['done'], code: 'WRONG_STATE' },
+  { why: 'a finished pass', states: ['due', 'done'], code: 'ok' },
+  { why: 'a late beginning', states: ['due', 'done', 'due'], code: 'ok' },
+  { why: 'another pass after a failed one', states: ['due', 'failed', 'due', 'done'], code: 'WRONG_STATE' },
+  { why: 'a failed pass and a full review', states: ['due', 'failed'], approved: {}, code: 'ok' },
+  {
+    why: 'a failed pass and a review of holds',
+    states: ['due', 'failed'],
+    approved: { scope: 'holds' },
+    code: 'WRONG_STATE',
+  },
+  { why: 'a finished pass and a review of holds', states: ['due', 'done'], approved: { scope: 'holds' }, code: 'ok' },
+  {
+    why: 'the same under `review: true`',
+    states: ['due', 'done'],
+    review: {},
+    approved: { scope: 'holds' },
+    code: 'WRONG_STATE',
+  },
+])('with `secondPass`, enqueue after $why: $code', ({ approved, code, review, states }) => {
+  const log = afterPass(states, review);
+  if (approved) {
+    log.startReview();
+    const command = log.verdict('approve');
+    log.ok({ ...command, review: { ...command.review, ...approved } });
+  }
+  expect(log.enqueueCode({ reviewed: DIFF })).toBe(code);
+});
+
+test('a finished pass outlasts a revision of settings, but not other work', () => {
+  const log = afterPass(['due', 'done']);
+  const { taskId } = log.held('a');
+  const after = (change: object) => {
+    log.ok({ kind: 'revise', task: { ...log.machine.tasks.get(taskId)?.spec, ...change } });
+    return log.machine.tasks.get(taskId)?.secondPass?.state;
+  };
+  expect([after({ retries: 5 }), after({ prompt: 'other work' })]).toEqual(['done', undefined]);
 });

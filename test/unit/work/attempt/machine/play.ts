@@ -80,6 +80,8 @@ function usualValue(step: Exclude<AttemptStep, { readonly kind: 'end' }>): unkno
       return { start: 'base', commit: step.tip };
     case 'publish':
       return { ...step, work: { ...WORK, commit: step.commit } };
+    case 'abandonPass':
+      return { commit: 'author', round: { output: '' } };
     case 'inspect':
       return CLEAN;
     case 'prepareSubmission':
