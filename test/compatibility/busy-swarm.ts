@@ -25,6 +25,7 @@ import { useLevel6 } from './level-6.ts';
 import { useLevel7 } from './level-7.ts';
 import { useLevel8 } from './level-8.ts';
 import { useLevel9 } from './level-9.ts';
+import { useLevel10 } from './level-10.ts';
 import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
@@ -85,6 +86,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     await useLevel8(swarm, state);
     hashes.push(await hashOf(swarm));
     await useLevel9(swarm, state);
+    hashes.push(await hashOf(swarm));
+    await useLevel10(swarm, state);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));

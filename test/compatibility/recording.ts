@@ -7,7 +7,15 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 const RECORDINGS = join(import.meta.dirname, 'recordings');
 
 /** Commits of the recorded releases, oldest first. */
-export const RELEASES: readonly string[] = ['4b2187c', 'e84d1b42', 'c80cb853', '1b5be141', '93847ef0', '077b648a'];
+export const RELEASES: readonly string[] = [
+  '4b2187c',
+  'e84d1b42',
+  'c80cb853',
+  '1b5be141',
+  '93847ef0',
+  '077b648a',
+  '747eaaad',
+];
 
 /** The newest recording, whose stories with processes run in the gate. Those of the others run with `--full`. */
 export const PREVIOUS_RELEASE = RELEASES.slice(-1);
