@@ -164,6 +164,8 @@ export interface GoalMarks {
     readonly index: number;
     readonly state: 'completed' | 'failed' | 'parked';
     readonly reason: string;
+    /** Present if it is a check of a repair of defects, which has broken something. From log level 11. */
+    readonly isCorrection?: true;
   };
   /**
    * The planner has added or changed it: for unmet criteria, for a task that could not be completed, or for defects. The

@@ -19,6 +19,7 @@ import { newRecord } from '../task/submission.ts';
 import { isPrompt, leaseOf, type TaskRecord, withoutSecondPass } from '../task/task.ts';
 import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
+import { CORRECTION_LEVEL, isCorrectionDue } from './correction.ts';
 import { type AgentChoice, type GoalMarks, LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
 import { checkRounds, isCheck, roundOf } from './round.ts';
@@ -39,11 +40,10 @@ export function referIfDue(change: Change, record: TaskRecord, failure?: Command
   if (phase.state !== 'failed' && phase.state !== 'parked') return;
   if ((runExhaustion(state, run) ?? taskExhaustion(record)) !== undefined) return;
   const tasks = tasksOfRun(state, run.id);
-  // A repair of defects that breaks a criterion is abandoned instead.
-  if (isCheck(record) && state.queues.get(run.id)?.fallback !== undefined) return;
+  const referral = { planner: goal.planner, reason, state: phase.state };
   const subject = withUnresolvedReview(change, record);
-  if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : failure && needsOtherPlan(subject, failure))) return;
-  refer(change, subject, { planner: goal.planner, reason, state: phase.state });
+  if (isCheck(record)) referCheckIfDue(change, record, { goal, referral, tasks });
+  else if (failure && needsOtherPlan(subject, failure)) refer(change, subject, referral);
 }
 
 /**
@@ -58,17 +58,14 @@ function discardIncompleteFallback(change: Change, record: TaskRecord): void {
   if (round.some((tester) => unbuiltParts(reportOf(tester)).length > 0)) putQueue(change, ended);
 }
 
-type Referral = NonNullable<GoalMarks['referral']>;
+/** How a task has ended, and the planner to which it goes. */
+type Referral = Omit<NonNullable<GoalMarks['referral']>, 'index'> & { readonly planner: AgentChoice };
 
 /** Adds a task for the planner, and lets `record` wait for it. */
-export function refer(
-  change: Change,
-  record: TaskRecord,
-  { planner, reason, state }: Omit<Referral, 'index'> & { readonly planner: AgentChoice },
-): void {
+export function refer(change: Change, record: TaskRecord, { isCorrection, planner, reason, state }: Referral): void {
   const { runId = '' } = record;
   const subject = bareId(record.id);
-  const waiting = { ...record, referral: { index: change.index, state, reason } };
+  const waiting = { ...record, referral: { index: change.index, state, reason, ...present({ isCorrection }) } };
   const purpose = purposeOf(waiting);
   const id = qualifiedId(runId, unusedId('replan', tasksOfRun(change.state, runId)));
   const title = {
@@ -86,19 +83,36 @@ export function refer(
 /** Why `subject` has gone to the planner. */
 export function purposeOf(subject: TaskRecord): NonNullable<GoalMarks['replannedFor']> {
   if (!isCheck(subject)) return 'task';
-  return subject.referral?.state === 'completed' ? 'defects' : 'criteria';
+  return subject.referral?.state === 'completed' || subject.referral?.isCorrection ? 'defects' : 'criteria';
 }
 
-/** Whether the planner gets another round to repair unmet criteria. A user's new message allows an extra round. */
-function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): boolean {
-  const round = roundOf(check, tasks);
-  const report = verdictOf(round, goal);
-  if (!verdictsIn(goal, report).some(({ status }) => status === 'unmet')) return false;
+/** Sends unmet criteria to the planner, as long as its rounds make progress. */
+function referCheckIfDue(
+  change: Change,
+  check: TaskRecord,
+  {
+    goal,
+    referral,
+    tasks,
+  }: { readonly goal: RunGoal; readonly referral: Referral; readonly tasks: readonly TaskRecord[] },
+): void {
+  const { level, queues } = change.state;
+  if (!verdictsIn(goal, verdictOf(roundOf(check, tasks), goal)).some(({ status }) => status === 'unmet')) return;
   // Unfinished or newly merged tasks may meet the unmet criteria, and the check is repeated after them.
   const others = tasks.filter(({ id }) => id !== check.id).map(toJson);
   const startedAt = check.last?.fence ?? 0;
-  if (!isFinal(others) || others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt))
-    return false;
+  if (!isFinal(others) || others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt)) return;
+  const mayCorrect = level >= CORRECTION_LEVEL && isCorrectionDue(check, goal, tasks);
+  // A repair of defects that breaks a criterion is corrected, or else abandoned.
+  if (queues.get(check.runId ?? '')?.fallback !== undefined) {
+    if (mayCorrect) refer(change, check, { ...referral, isCorrection: true });
+  } else if (mayCorrect || hasRoundLeft(check, goal, tasks)) refer(change, check, referral);
+}
+
+/** Whether fewer criteria are open than before, and a round is left. A user's new message allows an extra round. */
+function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): boolean {
+  const round = roundOf(check, tasks);
+  const report = verdictOf(round, goal);
   const referredAt = Math.max(...round.map(({ referral }) => referral?.index ?? 0));
   if (round.some(({ notes }) => hasMessageAfter(notes, referredAt))) return true;
   const previous = checkRounds(tasks).findLast(([first]) => first.id !== round[0].id);

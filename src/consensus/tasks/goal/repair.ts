@@ -1,10 +1,12 @@
 /**
- * The one round in which a run repairs the defects of a result that meets its criteria. The merge queue remembers that
- * result as its `fallback`, and returns to it if the repair does not end with a check that passes.
+ * The repair of the defects of a result that meets its criteria. The merge queue remembers that result as its `fallback`,
+ * and returns to it unless the repair ends with a check that passes and finds no damage.
  */
+
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import { clip, counted } from '#base/values/text.ts';
+import { clip, counted, oneLine } from '#base/values/text.ts';
+import type { Finding } from '../findings/finding.ts';
 import { type Change, keepNetChanges, putQueue, putTask } from '../machine/change.ts';
 import { isInQueue, type QueueRecord } from '../queue/queue-record.ts';
 import { canProgress, isActive, isFinal } from '../run/completion.ts';
@@ -14,6 +16,7 @@ import { finishTask } from '../task/lease.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
+import { CORRECTION_LEVEL, findDamage, isCorrectionDue } from './correction.ts';
 import { isGoalOpen } from './goal.ts';
 import { dismiss, refer } from './referral.ts';
 import { hasArea, isCheck, latestCheck, roundOf } from './round.ts';
@@ -21,19 +24,27 @@ import { verdictOf } from './verdict.ts';
 
 type Repairing = QueueRecord & Required<Pick<QueueRecord, 'fallback'>>;
 
-/** Sends the defects that the round of `check` has found to the planner, once in a run. The round has just passed. */
+/** Sends the defects that the round of `check` has found to the planner, once in a run and for each correction. The round has just passed. */
 export function startRepairIfDue(change: Change, check: TaskRecord): void {
   const { state } = change;
   const [run, queue] = [state.runs.get(check.runId ?? ''), state.queues.get(check.runId ?? '')];
   if (run?.plan.goal?.planner === undefined || runExhaustion(state, run) !== undefined) return;
   const tasks = tasksOfRun(state, run.id);
   const { commit, defects = [] } = verdictOf(roundOf(check, tasks), run.plan.goal) ?? {};
-  if (defects.length === 0 || tasks.some(({ replannedFor }) => replannedFor === 'defects')) return;
+  const isFirst = !tasks.some(({ replannedFor }) => replannedFor === 'defects');
+  if (defects.length === 0) return;
+  if (!isFirst && (state.level < CORRECTION_LEVEL || !isCorrectionDue(check, run.plan.goal, tasks))) return;
   // Other work changes the result, and the check is repeated after it.
   if (queue === undefined || queue.head !== commit || !isFinal(tasks.map(toJson))) return;
-  putQueue(change, { ...queue, fallback: { head: queue.head, verified: queue.verified, index: change.index } });
+  const { fallback = { head: queue.head, verified: queue.verified, index: change.index } } = queue;
+  putQueue(change, { ...queue, fallback });
   const reason = `every criterion is met, with ${counted(defects.length, 'defect')}`;
-  refer(change, check, { planner: run.plan.goal.planner, reason, state: 'completed' });
+  refer(change, check, {
+    planner: run.plan.goal.planner,
+    reason,
+    state: 'completed',
+    ...(queue.fallback && { isCorrection: true }),
+  });
   keepNetChanges(change.events);
 }
 
@@ -54,8 +65,9 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   const exhausted = runExhaustion(state, run);
   if (tasks.some(({ merge, phase }) => isActive(phase.state) || isInQueue(merge))) return;
   if (exhausted === undefined && canProgress(tasks.map(toJson))) return;
-  const isOfRepair = ({ replannedFor, spec, submittedIndex }: TaskRecord): boolean =>
-    replannedFor === 'defects' || (spec.role !== undefined && submittedIndex > queue.fallback.index);
+  const isOfRepair = ({ changedIndex = 0, replannedFor, spec, submittedIndex }: TaskRecord): boolean =>
+    (replannedFor === 'defects' && changedIndex >= queue.fallback.index) ||
+    (spec.role !== undefined && submittedIndex > queue.fallback.index);
   // A task of the user may build on the repair. The first check is unfinished only while it waits for its planner.
   if (!isFinal(tasks.filter((task) => !isOfRepair(task) && !isCheck(task)).map(toJson))) return;
   const repair = tasks.filter(isOfRepair);
@@ -63,8 +75,10 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   // Dropping a check is a request not to land.
   const isDropped = latestCheck(tasks)?.phase.state === 'cancelled';
   const { fallback: _ended, ...ended } = queue;
-  if (isDropped || (stopped === undefined && !isGoalOpen(goalOfRun(state, run)))) return putQueue(change, ended);
-  const cause = exhausted === undefined ? stopped && whyStopped(stopped) : `the budget is exhausted (${exhausted})`;
+  const hasPassed = stopped === undefined && !isGoalOpen(goalOfRun(state, run));
+  const damage = hasPassed && state.level >= CORRECTION_LEVEL ? findDamage(tasks, isOfRepair) : undefined;
+  if (isDropped || (hasPassed && damage === undefined)) return putQueue(change, ended);
+  const cause = whyAbandoned({ damage, exhausted, stopped });
   // Without a cause, the host has yet to add the second check.
   if (cause === undefined) return;
   const reason = clip(`the repair of the defects was abandoned: ${cause}`, MAX_LINE_CHARS);
@@ -73,7 +87,18 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   keepNetChanges(change.events);
 }
 
-function whyStopped({ id, phase, reason }: TaskRecord): string {
+/** What can end a repair: a finding that it has caused, the run's budget, or one of its tasks. */
+interface Obstacles {
+  readonly damage: Finding | undefined;
+  readonly exhausted: string | undefined;
+  readonly stopped: TaskRecord | undefined;
+}
+
+function whyAbandoned({ damage, exhausted, stopped }: Obstacles): string | undefined {
+  if (damage !== undefined) return `it caused a regression: ${oneLine(damage.summary)}`;
+  if (exhausted !== undefined) return `the budget is exhausted (${exhausted})`;
+  if (stopped === undefined) return undefined;
+  const { id, phase, reason } = stopped;
   return `${bareId(id)} ${phase.state === 'cancelled' ? 'was dropped' : 'did not pass'}: ${reason}`;
 }
 
@@ -82,8 +107,9 @@ function abandon(change: Change, id: string, reason: string): void {
   const record = change.state.tasks.get(id);
   if (record === undefined) return;
   const { last, phase, spec } = record;
-  // The report of a single area must not outlast its round.
-  if (spec.role !== undefined && phase.state === 'completed' && !hasArea(record)) return;
+  // The report of a check must not outlast the repair. Below the level, only that of a single area could.
+  const hasReport = change.state.level >= CORRECTION_LEVEL ? isCheck(record) : hasArea(record);
+  if (spec.role !== undefined && phase.state === 'completed' && !hasReport) return;
   if (spec.role !== undefined) return dismiss(change, { ...record, abandoned: true }, reason);
   const unmerged = last?.work === undefined ? last : { ...last, work: { ...last.work, merged: false } };
   const abandoned = { ...record, abandoned: true, last: unmerged } as const;
