@@ -1,7 +1,14 @@
 /** What the planner of a running run is told when it must repair a failed task or a goal check. */
 
 import { asPath, shortened } from '#base/values/text.ts';
-import { openConcerns } from '#consensus/tasks/findings/released.ts';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import {
+  bySeverity,
+  type Finding,
+  isOpenFinding,
+  isTriedAgain,
+  needsRepair,
+} from '#consensus/tasks/findings/finding.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
@@ -13,10 +20,10 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
+import { findingsBlock } from './findings.ts';
 import {
   ASSUMPTIONS_NOTICE,
   commentText,
-  defectText,
   OUTDATED_TESTS,
   type RoleFacts,
   type RuntimeVersions,
@@ -31,7 +38,7 @@ interface RepairBrief extends RoleFacts {
   readonly runtimes: RuntimeVersions;
 }
 
-/** The longest block that the planner's message quotes, except the goal. The defects of each area get as much. */
+/** The longest block that the planner's message quotes, except the goal. */
 const MAX_BLOCK_CHARS = 48 * 1024;
 
 const MAX_EARLIER_PROMPT_CHARS = 1024;
@@ -47,8 +54,7 @@ export const REPAIR_RULES = [
 export function repairMessage({ agents, checkout, goal, record: planner, runtimes, tasks }: RepairBrief): string {
   const subject = subjectOf({ planner, tasks }) ?? planner;
   const name = bareId(subject.id);
-  const round = roundOf(subject, tasks);
-  const check = verdictOf(round, goal);
+  const check = verdictOf(roundOf(subject, tasks), goal);
   const work = tasks.filter(({ spec }) => spec.role === undefined);
   const criteria = verdictsIn(goal, check).map(({ evidence, id, status, text }) =>
     status === 'unchecked'
@@ -56,26 +62,26 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
       : `${id} (${status}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`,
   );
   const messages = tasks.filter((task) => task === subject || isCheck(task)).flatMap(({ notes }) => notes);
+  const findings = bySeverity(collectFindings(tasks.map(toJson)));
   const purpose = purposeOf(subject);
   const failedHooks = (subject.last?.hooks ?? []).filter(
     ({ outcome }) => outcome === 'failed' || outcome === 'timed-out',
   );
   const opening = {
     criteria:
-      'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair any defects, with tests. Concerns and findings that no criterion covers are only reported to the user: plan nothing for one unless it is why a criterion is unmet. The tester then checks all criteria again.',
+      'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair any defects, with tests. Older faults and the other concerns are only reported to the user: plan nothing for one unless the goal asks for that very use. The tester then checks all criteria again.',
     defects:
-      'A tester has run the merged result. It meets all criteria, but has defects. Find their causes in the code, and add the fewest tasks that repair them, with tests. Change nothing else. There is one round: if a task fails or breaks a criterion, the result lands without any of these tasks.',
+      'A tester has run the merged result. It meets all criteria, but has defects. Find their causes in the code, and add the fewest tasks that repair them, with tests. Change nothing else, and leave older faults alone. If a task fails, or the repair breaks something for good, the result lands without any of these tasks.',
     task: `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, and keeps its changes so far. Tasks that you add run first, unless they depend on it.`,
   };
   return [
-    opening[purpose],
+    subject.referral?.isCorrection ? CORRECTION_OPENING : opening[purpose],
     ...block('comments of the reviewer', subject.unresolvedReview?.comments.map(commentText) ?? []).map(
       (text) => `${UNRESOLVED_REVIEW_NOTICE}\n${text}`,
     ),
     ...block('goal', [wholeGoal(goal) ?? ''], Number.POSITIVE_INFINITY),
     ...block('criteria', criteria),
-    ...block('defects', check?.defects?.map(defectText) ?? [], round.length * MAX_BLOCK_CHARS),
-    ...block('findings that no criterion covers', purpose === 'defects' ? [] : (check?.uncovered ?? [])),
+    ...findingBlocks(findings),
     ...block('assumptions of the plan', goal.assumptions).map((text) => `${ASSUMPTIONS_NOTICE}\n${text}`),
     ...resultComments(resultMessages(work.map(toJson))),
     ...block(
@@ -86,15 +92,11 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
       ? []
       : block(`how ${name} ended`, [subject.referral?.reason ?? '', subject.last?.output ?? ''])),
     ...failedHooks.flatMap(({ hook, stderr, stdout }) => block(`output of the failed ${hook} hook`, [stdout, stderr])),
-    ...block(
-      'concerns',
-      openConcerns(work.map(toJson), { check: check ?? null }).map(({ task, text }) => `${task}: ${text}`),
-    ),
     ...block('what the user has said since', [
       ...new Set(messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : []))),
     ]),
     ...block('command that must pass after each task', [planner.spec.worktree?.verify ?? '']),
-    'Plan the least change that removes each cause, and do not enlarge the goal. One fault has one owner: never split it between tasks. Faults in the same code go to one task, and so do several small ones. Plan no rewrite, and no task that unifies code which the tasks of this run have written twice; name such code in your summary.',
+    'Plan the least change that removes each cause, and do not enlarge the goal. Where an earlier repair has broken something, undoing it may be the least change. One fault has one owner: never split it between tasks. Faults in the same code go to one task, and so do several small ones. Plan no rewrite, and no task that unifies code which the tasks of this run have written twice; name such code in your summary.',
     OUTDATED_TESTS,
     `The merged work is checked out in ${asPath(checkout)}. Use no absolute paths: this checkout will be gone. A coder receives the goal, the criteria and its own prompt, but not the findings above.`,
     'Return only new tasks, and under the same id those marked as replaceable that need another prompt. Keep the restrictions in the prompts unless they make the goal impossible, and name in your summary any that you lift. Return none if only the user can help, as when a criterion is wrong or access is missing, or if the user has dropped the work that is needed.',
@@ -102,6 +104,19 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ...runtimeParagraphs(runtimes),
   ].join('\n\n');
 }
+
+/** The defects to repair, the repairs that must not be undone, and the findings that are only reported. */
+function findingBlocks(findings: readonly Finding[]): readonly string[] {
+  const lists = {
+    defects: findings.filter(needsRepair),
+    'earlier defects, which must not return': findings.filter((one) => isTriedAgain(one) && !needsRepair(one)),
+    concerns: findings.filter((one) => isOpenFinding(one) && !needsRepair(one)),
+  };
+  return Object.entries(lists).flatMap(([label, list]) => (list.length === 0 ? [] : findingsBlock(label, list)));
+}
+
+const CORRECTION_OPENING =
+  'The result met all criteria before its defects were repaired. A tester has now confirmed a repair, but found that it broke something: an unmet criterion, or a defect that is marked as caused by a repair. Add the fewest tasks that correct or undo the part that did the damage, with tests. Change nothing else. If you return no task, or the damage remains, the result lands without any of the repairs.';
 
 const UNRESOLVED_REVIEW_NOTICE =
   "Its reviewer has stopped it with the comments below. Its changes are not in your checkout. Find out why the author's fixes have failed, and rewrite its prompt, under the same id, with an approach that resolves the comments. You cannot waive a comment or a part of the task: the reviewer keeps the original prompt and the comments, reviews this task twice more, and must approve every task that you write. If the reviewer is wrong, return no tasks, and tell the user why.";

@@ -44,6 +44,8 @@ export function findingsOfTask(task: ReportingTask): readonly Finding[] {
 function withoutRepair(task: ReportingTask): ReportingTask {
   const findingReports = (task.findingReports ?? [])
     .filter(({ role, summary }) => role === 'tester' && summary !== undefined)
+    // An answer in a released format does not say what the repair has caused.
+    .filter(({ isChangeRequest, kind }) => !isChangeRequest && kind !== 'unclassified')
     .filter(({ isFromRepair, kind }) => !isFromRepair && kind !== 'behavior-change')
     .map(({ duplicates: _duplicates, ...report }): LoggedReport => ({ ...report, is: 'suspected' }));
   return { ...task, findingReports };

@@ -123,6 +123,13 @@ export function needsRepair(finding: Finding): boolean {
   return finding.state.is === 'reproduced' && deservesRepair(finding);
 }
 
+/** Whether every further goal check must try the finding. That includes a repaired one, which a later repair can bring back. */
+export function isTriedAgain(finding: Finding): boolean {
+  const { is, role } = finding.state;
+  const wasReproduced = role === 'tester' && (is === 'repaired' || is === 'not-reported-again');
+  return needsRepair(finding) || (wasReproduced && deservesRepair(finding));
+}
+
 /** Sorts the most severe items first, and otherwise keeps their order. An unrated item counts as `medium`. */
 export function bySeverity<Item extends { readonly severity?: Finding['severity'] | undefined }>(
   items: readonly Item[],

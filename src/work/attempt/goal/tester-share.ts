@@ -1,10 +1,13 @@
-/** Divides the criteria and concerns of a goal check among its testers. */
+/** Divides the criteria and findings of a goal check among its testers. */
 
-import { concernsOfRun } from '#consensus/tasks/findings/released.ts';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { ownerOf, recipientsOf, shareOf } from '#consensus/tasks/goal/areas.ts';
-import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
 import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';
+import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { TesterShare } from '#prompts/tester.ts';
 import type { RoleSetting } from './port.ts';
@@ -17,29 +20,18 @@ export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): Te
   const earlier = (reportOf(record) === undefined ? previous : [record])
     .filter(({ spec }) => isOwn(ownerOf(spec.role?.area, round)))
     .flatMap((tester) => reportOf(tester) ?? []);
-  const answered = concernsIn(previous.flatMap((tester) => reportOf(tester) ?? []));
-  const answeredHere = concernsIn(earlier);
-  // A concern that a tester has answered stays with that tester's area.
-  const concerns = concernsOfRun(tasks.map(toJson)).filter(
-    (one) => answeredHere.has(one.id) || (!answered.has(one.id) && recipientsOf(one, round, goal).some(isOwn)),
-  );
+  const byId = new Map(tasks.map((task) => [bareId(task.id), task]));
+  // A finding that a tester has answered stays with that tester's area.
+  const recipients = ({ raisedBy, state }: Finding): readonly TaskRecord[] =>
+    state.role === 'tester'
+      ? [ownerOf(byId.get(state.task)?.spec.role?.area, round)]
+      : recipientsOf(raisedBy, round, goal);
+  const reporters = tasks.filter((task) => isOwn(task) || !round.includes(task));
+  const findings = collectFindings(markReverted(reporters.map(toJson))).filter((one) => recipients(one).some(isOwn));
   const others = round
     .filter((one) => !isOwn(one))
     .map((one) => ({ area: one.spec.role?.area, criteria: shareOf(one, round, goal).criteria }));
-  const sharedConcerns = concerns
-    .filter((one) => !answered.has(one.id) && recipientsOf(one, round, goal).length > 1)
-    .map(({ id }) => id);
+  const shared = findings.filter((one) => recipients(one).length > 1);
   const { criteria } = shareOf(record, round, goal);
-  return { criteria, concerns, earlier, others, hasRemainder: isOwn(round[0]), sharedConcerns };
-}
-
-/** The ids of the concerns that the reports have resolved, confirmed or listed as defects. */
-function concernsIn(reports: readonly GoalCheck[]): ReadonlySet<string> {
-  return new Set(
-    reports.flatMap(({ confirmedConcerns = [], defects = [], resolvedConcerns }) => [
-      ...resolvedConcerns,
-      ...confirmedConcerns.flat(),
-      ...defects.flatMap(({ concerns = [] }) => concerns),
-    ]),
-  );
+  return { criteria, findings, earlier, others, hasRemainder: isOwn(round[0]), shared };
 }

@@ -3,6 +3,7 @@
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData } from '#base/values/text.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { testerMessage, testerRules } from '#prompts/tester.ts';
@@ -10,7 +11,6 @@ import { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
-import { earlierFindings } from './earlier-findings.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { CHECK_SCHEMA, readCheck } from './tester-answer.ts';
 import { testerShare } from './tester-share.ts';
@@ -38,12 +38,11 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
   const { agent, id, sandbox } = setting;
   const share = testerShare(setting);
   const isModel = !isPlainProgram(agent.executor.name) && agent.executor.name !== 'program';
-  // A program repeats all of its cases, so each of its answers is complete.
-  const inherited = isModel ? earlierFindings(share.earlier) : [];
   const commands = new CommandWatch();
+  let answers = 0;
   return {
     rules: testerRules(sandbox),
-    message: testerMessage({ ...setting, ...share, inherited, tasks: setting.tasks() }),
+    message: testerMessage({ ...setting, ...share, isModel, tasks: setting.tasks() }),
     schema: CHECK_SCHEMA,
     textFormat: verdictFormat(id),
     variables: { RAFT_REVIEW_ID: id },
@@ -60,7 +59,10 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
           : `tracked files or instructions were changed during the check, which must be repeated on the restored files: ${asData(modified.slice(0, MAX_EVIDENCE_ITEMS))}`;
       const remedy = instructions.length === 0 ? '' : `. ${INSTRUCTIONS_REMEDY}`;
       const whyUnproven = isModel && !hasExecuted ? cause + remedy : undefined;
-      return readCheck(answer, { ...setting, ...share, inherited, whyUnproven });
+      answers += 1;
+      const needsAllAnswers = isModel && hasExecuted && answers === 1;
+      const task = bareId(setting.record.id);
+      return readCheck(answer, { ...setting, ...share, isModel, needsAllAnswers, task, whyUnproven });
     },
   };
 }

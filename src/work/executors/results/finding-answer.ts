@@ -1,6 +1,6 @@
 /** The fields of an answer in which an agent raises findings (`findings`) and answers known ones by id (`answers`). */
 import * as z from 'zod';
-import { MAX_LINE_CHARS, MAX_NEW_FINDINGS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { MAX_NEW_FINDINGS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { keptItems, shortened } from '#base/values/text.ts';
 import {
@@ -44,11 +44,12 @@ export function withoutNulls(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== null));
 }
 
-/** The reports of new findings, the most severe first. One that was `reproduced` without evidence is only suspected. */
+/** The reports of new findings, the most severe first. A defect or regression that was `reproduced` without evidence is only suspected. */
 export function reportNewFindings(drafts: readonly DraftReport[]): readonly FindingReport[] {
   const reports = bySeverity(drafts.filter(({ evidence, summary }) => summary || evidence)).map((draft) => {
     const { evidence, is, summary } = draft;
-    const isShown = is !== 'reproduced' || (summary && evidence);
+    const isShown =
+      is !== 'reproduced' || (draft.kind !== 'defect' && draft.kind !== 'regression') || (summary && evidence);
     return toReport({
       ...draft,
       summary: summary || evidence,
@@ -87,12 +88,12 @@ export function reportAnswers(answers: readonly FindingAnswer[], given: readonly
 export function toReport(draft: DraftReport): FindingReport {
   const { duplicates, evidence, id, is, isChangeRequest, isFromRepair, of, summary } = draft;
   // JSON can encode lone surrogates, and the log cannot store them.
-  const limited = (whole: string | undefined, max: number) =>
-    whole ? shortened(whole.replaceAll(/\p{Cs}/gu, '\uFFFD'), max) : undefined;
+  const limited = (whole: string | undefined) =>
+    whole ? shortened(whole.replaceAll(/\p{Cs}/gu, '\uFFFD'), MAX_STATEMENT_CHARS) : undefined;
   return {
     is,
     ...present({ id, of, kind: draft.kind, severity: draft.severity, isChangeRequest, isFromRepair }),
-    ...present({ summary: limited(summary, MAX_LINE_CHARS), evidence: limited(evidence, MAX_STATEMENT_CHARS) }),
+    ...present({ summary: limited(summary), evidence: limited(evidence) }),
     ...(duplicates?.length && { duplicates }),
   };
 }

@@ -23,7 +23,7 @@ test('the planner gets the evidence of unmet criteria', () => {
 
 test('the planner gets the evidence of defects', () => {
   const { message } = questionAfter((log) => log.findDefect());
-  expect(message).toMatch(/has defects.*No default\.\nEvidence: ran it without a name/s);
+  expect(message).toMatch(/has defects.*No default\..*\n {2}Evidence: ran it without a name/s);
 });
 
 test('the planner gets the output of a failed hook', () => {
@@ -43,7 +43,7 @@ test('the planner gets the prompt, last words and concerns of a blocked task', (
       result: { status: 'blocked', summary: '', concerns: ['No tests.'] },
     });
   });
-  for (const text of ['a (replaceable)', 'Extend <Parser>.', 'There is no parser.', 'a: No tests.'])
+  for (const text of ['a (replaceable)', 'Extend <Parser>.', 'There is no parser.', 'a#1: No tests.'])
     expect(message).toContain(text);
 });
 

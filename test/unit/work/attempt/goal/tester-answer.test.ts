@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
-import { earlierFindings } from '#work/attempt/goal/earlier-findings.ts';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { CHECK_SCHEMA, readCheck } from '#work/attempt/goal/tester-answer.ts';
 import { keptAnswer } from '#work/executors/results/agent-result.ts';
+
+const AUTHOR = { id: 'x', result: { concerns: ['slow'] } };
+const after = (check) => collectFindings([AUTHOR, { id: 'check', submittedIndex: 1, result: { check } }]);
 
 const ASKED = {
   id: 'f00',
@@ -9,7 +12,9 @@ const ASKED = {
   commit: 'c',
   tree: 't',
   criteria: [{ id: 'a', text: 'It works.' }],
-  concerns: [{ id: 'x#1', task: 'x', by: 'coder', text: 'slow' }],
+  task: 'check',
+  isModel: true,
+  findings: collectFindings([AUTHOR]),
   whyUnproven: undefined,
 } as const;
 const MET = { id: 'a', status: 'met', evidence: 'ran it' };
@@ -66,7 +71,7 @@ test.each([
 });
 
 test('in the fields of earlier releases, defects are merged by summary, need evidence, and take their concerns with them', () => {
-  const concerns = ['x#1', 'x#2', 'x#3', 'x#4'].map((id) => ({ ...ASKED.concerns[0], id }));
+  const findings = ['x#1', 'x#2', 'x#3', 'x#4'].map((id) => ({ ...ASKED.findings[0], id }));
   const structured = {
     criteria: [MET],
     defects: [
@@ -83,7 +88,7 @@ test('in the fields of earlier releases, defects are merged by summary, need evi
     confirmedConcerns: [['x#2', 'x#3'], ['x#4']],
     resolvedConcerns: [],
   };
-  expect(readCheck({ output: '', structured }, { ...ASKED, concerns })).toMatchObject({
+  expect(readCheck({ output: '', structured }, { ...ASKED, findings })).toMatchObject({
     kind: 'completed',
     result: { summary: '1 of 1 criteria met, but with 1 defect', check },
   });
@@ -132,14 +137,15 @@ test.each([
   });
 });
 
-test('the schema offers one list of findings, and suits strict structured output', () => {
-  expect(Object.keys(CHECK_SCHEMA.properties)).toEqual(['criteria', 'findings']);
+test('the schema offers findings and answers, and suits strict structured output', () => {
+  expect(Object.keys(CHECK_SCHEMA.properties)).toEqual(['criteria', 'findings', 'answers']);
   expect(CHECK_SCHEMA.additionalProperties).not.toBe(false);
   expect(CHECK_SCHEMA).toMatchObject({
     required: ['criteria'],
     properties: {
       criteria: { items: { additionalProperties: false, required: ['id', 'status', 'evidence'] } },
-      findings: { items: { additionalProperties: false, required: ['summary', 'evidence', 'concerns', 'status'] } },
+      findings: { items: { required: ['summary', 'evidence'] } },
+      answers: { items: { additionalProperties: false, required: ['id', 'state'] } },
     },
   });
 });
@@ -157,7 +163,7 @@ test('the limit of defects keeps the serious ones, and an unknown severity count
 });
 
 const CORNER = { summary: 'Corner', evidence: 'ran it', status: 'outside-goal', severity: 'low' };
-const RESOLVED = { status: 'resolved', concerns: ['finding-1'] };
+const RESOLVED = { status: 'resolved', concerns: ['check#1'] };
 
 test.each([
   { why: 'stays if it is not mentioned', findings: [], uncovered: ['Corner\nran it'] },
@@ -165,8 +171,8 @@ test.each([
   { why: 'stays if nothing was executed', findings: [RESOLVED], whyUnproven: 'idle', uncovered: ['Corner\nran it'] },
   { why: 'appears once if it is repeated', findings: [{ ...CORNER, evidence: 'again' }], uncovered: ['Corner\nagain'] },
 ])('a finding of the earlier check $why', ({ findings, uncovered, whyUnproven }) => {
-  const inherited = earlierFindings([checkWith([CORNER])]);
-  expect(checkWith(findings, { inherited, whyUnproven }).uncovered).toEqual(uncovered);
+  const earlier = after(checkWith([CORNER]));
+  expect(checkWith(findings, { findings: earlier, whyUnproven }).uncovered).toEqual(uncovered);
 });
 
 test('a later check keeps confirmed concerns and severities', () => {
@@ -175,5 +181,5 @@ test('a later check keeps confirmed concerns and severities', () => {
     { finding: 'x#1', severity: 'high' },
     { finding: 'Corner', severity: 'low' },
   ]);
-  expect(checkWith([], { inherited: earlierFindings([first]) })).toEqual(first);
+  expect(checkWith([], { findings: after(first) })).toEqual(first);
 });

@@ -13,7 +13,7 @@ function sharesOf(log: AreaLog, covered: readonly string[] = []) {
   return log.testers.map((record) => {
     const setting = { checkout: '/c', goal: { ...planned, criteria }, record, tasks };
     const share = testerShare(setting);
-    const message = testerMessage({ ...setting, ...share, tasks: tasks(), commit: 'c', inherited: [], restored: [] });
+    const message = testerMessage({ ...setting, ...share, tasks: tasks(), commit: 'c', isModel: true, restored: [] });
     return { ...share, message };
   });
 }
@@ -31,7 +31,7 @@ test.each([
   { why: 'one area: only that', covered: ['c3', 'c4'], counts: [0, 1, 0] },
   { why: 'two areas: both', covered: ['c3', 'c5'], counts: [0, 1, 1] },
 ])('who gets the concern of a task that covers $why', ({ counts, covered }) => {
-  expect(sharesOf(new AreaLog(), covered).map(({ concerns }) => concerns.length)).toEqual(counts);
+  expect(sharesOf(new AreaLog(), covered).map(({ findings }) => findings.length)).toEqual(counts);
 });
 
 test('after a repair, a tester gets the earlier report on its own area', () => {
@@ -55,6 +55,6 @@ test('after a repair, a shared concern goes only to the area that has answered i
   log.work('fix');
   log.addRound();
   const shares = sharesOf(log, ['c3', 'c5']);
-  expect(shares.map(({ concerns }) => concerns.length)).toEqual([0, 0, 1]);
-  expect(shares[2].sharedConcerns).toEqual([]);
+  expect(shares.map(({ findings }) => findings.length)).toEqual([0, 0, 1]);
+  expect(shares[2].shared).toEqual([]);
 });

@@ -18,7 +18,7 @@ function textsWith(changes: Partial<TaskRecord>) {
   const goal = log.run('r').plannedGoal ?? expect.unreachable();
   const setting = { checkout: '/checkout', goal, record: log.task('r/replan'), tasks };
   const agent = { executor: { name: 'claude-code' } } as never;
-  const check = { id: 'f00', level: 10, commit: 'c', tree: 't', agent, sandbox: undefined, restored: [] };
+  const check = { id: 'f00', level: 10, commit: log.view.head, tree: 't', agent, sandbox: undefined, restored: [] };
   return {
     tester: testerQuestion({ ...setting, ...check }).message,
     planner: replanQuestion(setting, offerOf([])).message,
@@ -54,5 +54,27 @@ test('the tester is told which concerns a later review has dropped', () => {
     { ...REVIEW, concerns: ['Slow.', 'Racy.'] },
     { ...REVIEW, diff: 'revised', concerns: ['Racy.'], restatesConcerns: true as const },
   ];
-  expect(textsWith({ reviews }).tester).toMatch(/- dates#1: \(superseded.*\) Slow\.\n- dates#2: Racy\./);
+  expect(textsWith({ reviews }).tester).toMatch(/- dates#1: Slow\. \(not reported again\)\n- dates#2: Racy\./);
+});
+
+test('the tester searches only what no second pass has searched', () => {
+  const secondPass = { state: 'done', authorCommit: 'a1', commit: 'b2', notSearched: 'Leap years.' };
+  const report = {
+    id: 'dates#1',
+    role: 'second-pass',
+    index: 1,
+    kind: 'regression',
+    summary: 'Slow.',
+    evidence: 'time it',
+  };
+  const findingReports = [
+    { ...report, is: 'repaired' },
+    { ...report, id: 'dates#2', is: 'reproduced' },
+  ];
+  const last = { outcome: 'completed', work: { commit: 'c3', merged: true } };
+  const { tester } = textsWith({ findingReports, last, secondPass });
+  expect(tester).toMatch(/Do not repeat that search.*author: a1\n {2}not searched: Leap years/s);
+  expect(tester).toMatch(/BEGIN defects.*dates#2.*BEGIN repairs.*dates#1.*time it/s);
+  expect(tester).not.toContain('Search all');
+  expect(textsWith({ last, secondPass: { state: 'not-done', reason: 'it failed' } }).tester).toContain('Search all');
 });

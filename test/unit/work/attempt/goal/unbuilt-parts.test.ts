@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { levelOf } from '#consensus/tasks/commands/level.ts';
+import { levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
 import { SPECIFICATION_LEVEL } from '#consensus/tasks/goal/specification.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { reportParts } from '#views/report.ts';
@@ -33,7 +33,11 @@ function check(log: GoalLog, findings: readonly object[], name = log.addCheck())
   const { message, read } = testerQuestion({ ...settingOf(log, name), ...call });
   const end = read({ output: '', denied: [], structured: { criteria, findings } } as never);
   if ('errors' in end) throw new Error(end.errors.join());
-  const command = { ...end, ...log.held(name), kind: end.kind === 'failed' ? 'fail' : 'complete' } as never;
+  const command = {
+    ...resultAt(call.level, end),
+    ...log.held(name),
+    kind: end.kind === 'failed' ? 'fail' : 'complete',
+  } as never;
   log.ok(command);
   return { message, level: levelOf(command) };
 }

@@ -1,0 +1,39 @@
+/** Tells a tester which work others have searched for defects, and so how far its own search goes. */
+import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { asBlock } from './blocks.ts';
+
+/** The longest list of tasks: about 8,000 tokens. */
+const MAX_LIST_CHARS = 32 * 1024;
+
+/** The paragraphs on the depth of a check. `searched` is an earlier check of another commit, if there is one. */
+export function searchParagraphs(tasks: readonly TaskJson[], searched: GoalCheck | undefined): readonly string[] {
+  if (searched !== undefined) {
+    return [
+      `An earlier check has covered commit ${searched.commit}, so do not search again. Try each criterion with a few cases, read what has changed since that commit, and try what those changes may have broken. Give a new finding "fromRepair": true if a repair has caused it, so that it does not occur in that commit. Test in depth only what that check could not try, because it was blocked or not yet built.`,
+    ];
+  }
+  const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined);
+  const passes = merged.flatMap(passText);
+  if (passes.length === 0) return ['No one has searched this work for defects by running it. Search all of it.'];
+  const rest = merged.filter(({ secondPass }) => secondPass?.state !== 'done').map(taskText);
+  const list = (label: string, items: readonly string[]) =>
+    asBlock(label, items.join('\n'), { maxChars: MAX_LIST_CHARS });
+  return [
+    `A second pass has run each of these tasks beside its base, and repaired it. Do not repeat that search. Show each criterion with a few cases, and look for unbuilt parts. Then search only what no pass could see or has searched: the places where tasks meet, the code that was written after the author's commit, and what is listed as not searched. \`git diff AUTHOR MERGED\` shows that code, along with the work of tasks that were merged meanwhile.\n${list('searched tasks', passes)}`,
+    ...(rest.length === 0
+      ? []
+      : [`No one has searched these tasks. Search all of their work.\n${list('unsearched tasks', rest)}`]),
+  ];
+}
+
+function taskText({ commit, id, title }: TaskJson): string {
+  return `- ${bareId(id)}: ${title}\n  merged: ${commit}`;
+}
+
+function passText(task: TaskJson): readonly string[] {
+  if (task.secondPass?.state !== 'done') return [];
+  const { authorCommit, notSearched } = task.secondPass;
+  return [`${taskText(task)}\n  author: ${authorCommit}${notSearched ? `\n  not searched: ${notSearched}` : ''}`];
+}

@@ -1,0 +1,115 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { needsRepair } from '#consensus/tasks/findings/finding.ts';
+import { FindingSet } from '#consensus/tasks/findings/finding-set.ts';
+import { reportOfConcern } from '#consensus/tasks/findings/reports.ts';
+import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
+
+const RELEASED = { summary: 'Lost', evidence: 'try Lost', status: 'defect' };
+const said = (state, id = 'check#1') => ({ answers: [{ id, state }] });
+
+test.each([
+  { text: '[regression, high] Slow.', read: { kind: 'regression', severity: 'high', summary: 'Slow.' } },
+  { text: '[Older fault]: Slow.', read: { kind: 'older-fault', summary: 'Slow.' } },
+  { text: '[parser, low] Slow.', read: { summary: '[parser, low] Slow.' } },
+  { text: '[defect, low]', read: { summary: '[defect, low]' } },
+])('the label of the concern $text', ({ read, text }) => {
+  expect(reportOfConcern(text)).toEqual({ is: 'suspected', ...read });
+});
+
+test('a concern stays one record from its author to its repair, and its duplicate is not repaired again', () => {
+  const log = new CheckedLog({ concerns: ['[defect, low] Slow.', 'Not fast.'] });
+  const shown = { id: 'a#1', state: 'reproduced', kind: 'regression', severity: 'high', evidence: 'time it', of: null };
+  log.answer({ answers: [shown, { id: 'a#2', state: 'duplicate', of: 'a#1' }, { id: 'b#1', state: 'absent' }] });
+  expect(log.goal.check.defects).toEqual([{ summary: 'Slow.', evidence: 'time it', concerns: ['a#1', 'a#2'] }]);
+  log.repair().answer({ answers: [{ id: 'a#1', state: 'repaired', evidence: 'fine now' }] });
+  expect(log.findings).toMatchObject([
+    {
+      id: 'a#1',
+      kind: 'regression',
+      severity: 'high',
+      evidence: 'time it',
+      raisedBy: { role: 'coder', task: 'a' },
+      state: { is: 'repaired', role: 'tester', task: 'check-2', commit: log.view.head },
+    },
+    { id: 'a#2', state: { is: 'duplicate', of: 'a#1' } },
+  ]);
+  expect(log.goal.check.resolvedConcerns).toEqual(['a#1', 'a#2']);
+});
+
+test('a tester that is silent about a defect is asked once more, and the defect stays', () => {
+  const log = new CheckedLog();
+  log.answer({ findings: [found('Lost')] });
+  expect(log.repair().answer({ answers: [] }).errors).toEqual([expect.stringContaining('check#1')]);
+  expect([log.findingStates, log.goal.check.defects.length]).toEqual([{ 'check#1': 'reproduced' }, 1]);
+});
+
+test.each([10, 11])(
+  'at level %i, a defect that a released answer omits is not reported again, and is tried again',
+  (level) => {
+    const log = new CheckedLog({ level });
+    log.answer({ unmet: ['c1', 'c2'], findings: [RELEASED] });
+    log.repair().answer({ unmet: ['c1'] });
+    expect([log.findingStates, log.goal.check.defects]).toEqual([{ 'check#1': 'not-reported-again' }, undefined]);
+    expect(log.repair().answer({ findings: [RELEASED] }).message).toMatch(/BEGIN defects.*\n- check#1: Lost/);
+    expect(log.findingStates).toEqual({ 'check#1': 'reproduced', 'check-3#1': 'duplicate' });
+  },
+);
+
+test('a later tester gets a repaired defect with its command, and can open it again', () => {
+  const log = new CheckedLog();
+  log.answer({ unmet: ['c1', 'c2'], findings: [found('Lost'), found('Old', { kind: 'older-fault' })] });
+  log.repair().answer({ unmet: ['c1'], ...said('repaired') });
+  const { message } = log.repair().answer(said('reproduced'));
+  expect(message).toMatch(/BEGIN defects.*\n- check#1: Lost .*repaired\)\n {2}Evidence: try Lost\n=/);
+  expect(message).toMatch(/do not try.*\n.*BEGIN earlier findings.*\n- check#2: Old/);
+  expect(log.findings.filter(needsRepair)).toMatchObject([{ id: 'check#1', isFromRepair: true }]);
+});
+
+test('findings keep their ids through an upgrade and through an attempt without an answer', () => {
+  const log = new CheckedLog({ level: 10 });
+  const retry = () => log.ok({ kind: 'retry', taskId: 'r/check' });
+  log.resume({ planner: undefined });
+  log.answer({ unmet: ['c1'], findings: [RELEASED] });
+  log.ok({ kind: 'raise-level', level: 11 });
+  retry();
+  log.answer({ unmet: ['c1'], findings: [found('Other')] }, 'check');
+  retry();
+  log.stop('check');
+  expect(log.findings.filter(needsRepair).map(({ id, summary }) => `${id} ${summary}`)).toEqual([
+    'check#1 Lost',
+    'check#2 Other',
+  ]);
+});
+
+test.each([
+  { kind: 'regression', severity: 'low', planner: 'queued' },
+  { kind: 'defect', severity: 'medium', planner: 'queued' },
+  { kind: 'defect', severity: 'high', evidence: '' },
+  { kind: 'defect', severity: 'low' },
+  { kind: 'older-fault', severity: 'high' },
+  { kind: 'behavior-change', severity: 'high' },
+])('whether a $severity $kind goes to the planner: $planner', ({ planner, ...finding }) => {
+  const log = new CheckedLog();
+  log.answer({ findings: [found('It', finding)] });
+  expect([log.states.replan, log.findings.length]).toEqual([planner, 1]);
+});
+
+test('no duplicates, and no answers of another tester of the same commit, hide a reproduced defect', () => {
+  const id = fc.constantFrom('x#1', 'a#1', 'a#2');
+  const report = fc.record({ id, of: id, is: fc.constantFrom('duplicate', 'absent', 'repaired', 'suspected') });
+  const witness = (task, role = 'tester') => ({ task, role, commit: 'c' });
+  fc.assert(
+    fc.property(fc.array(report), (reports) => {
+      const set = new FindingSet();
+      for (const name of ['a#1', 'a#2'])
+        set.apply(
+          { id: name, is: 'suspected', ...found(name, { kind: 'older-fault', severity: 'low' }) },
+          witness('a', 'coder'),
+        );
+      set.apply({ id: 'x#1', is: 'reproduced', ...found('Lost') }, witness('x'));
+      for (const one of reports) set.apply(one, witness('y'));
+      expect(set.all.filter(needsRepair)).toHaveLength(1);
+    }),
+  );
+});
