@@ -9,7 +9,8 @@ executor: claude-code    # or codex, gemini, opencode, claude
 workspace: worktree      # each task has its own branch and checkout
 setup: npm ci            # runs in every new checkout
 verify: npm test         # must pass in a clean checkout before a task is merged
-review: true             # a second agent must approve each change
+secondPass: true         # a new conversation runs and repairs each change
+review: {when: findings} # a reviewer judges changes that weaken tests or checks
 into: main               # receives the result when all tasks are merged
 
 tasks:

@@ -3,9 +3,13 @@
 
 goal: Support discounts, sales tax and other currencies in the shop
 workspace: worktree
+secondPass: true
 verify: node --test
 into: main
 retries: 0
+criteria:
+  - id: receipt
+    text: A receipt in euros shows the total after discount and tax.
 tasks:
   - id: discount
     title: Apply discount codes

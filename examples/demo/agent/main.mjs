@@ -11,4 +11,5 @@ const feedback = /^follow-up: (.*)$/m.exec(prompt)?.[1];
 
 if (script === undefined) console.log('BLOCKED: I am a script, and know only the tasks of the demo.');
 else if (feedback !== undefined && script.revise !== undefined) await script.revise();
+else if (prompt.includes('# Second pass')) await script.secondPass();
 else await script.work();

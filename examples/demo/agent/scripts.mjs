@@ -1,8 +1,12 @@
-// What the agent does for each task of plan.yaml: `work` first, and `revise` if the merge queue returns its change.
+// What the agent does for each task of plan.yaml: `work` as its author, `secondPass` in a new conversation, and `revise`
+// if the merge queue returns the change.
 // The first three tasks wait for the failover, so that the coordinator is always killed in the middle of a task.
 
-import { done, read, runTests, say, waitFor, write } from './tools.mjs';
+import { call, done, read, runTests, say, waitFor, write } from './tools.mjs';
 
+const ITEMS = [{ name: 'Coffee', price: 1250, quantity: 2 }];
+
+// Overlooks an empty code, which its second pass finds and repairs.
 const discount = {
   async work() {
     await say('I will keep the codes in a separate module, and apply them in total().');
@@ -13,6 +17,16 @@ const discount = {
     await write('discount', 'test/discount.test.js');
     await runTests('test/discount.test.js');
     done('total() takes a discount code, and throws for an unknown one.', 'Apply discount codes');
+  },
+  async secondPass() {
+    await say('A form sends an empty code if the customer has none.');
+    const evidence = await call('src/total.js', 'total', ITEMS, { code: '' });
+    await write('discount-repaired', 'src/discount.js');
+    await write('discount-repaired', 'test/discount.test.js');
+    await runTests('test/discount.test.js');
+    const finding = { summary: 'an empty code is rejected', kind: 'defect', severity: 'medium', state: 'repaired' };
+    console.log(`FINDING: ${JSON.stringify({ ...finding, evidence })}`);
+    done('An empty code now gives no discount.');
   },
 };
 
@@ -28,6 +42,9 @@ const tax = {
     await waitFor('discount-merged');
     done('total() takes a tax rate.', 'Add sales tax to the total');
   },
+  async secondPass() {
+    done(`Without a rate, the total is still ${await call('src/total.js', 'total', ITEMS)}.`);
+  },
   async revise() {
     await say('Discount codes were merged first, and changed the same lines of total().');
     await read('src/total.js');
@@ -38,7 +55,7 @@ const tax = {
   },
 };
 
-// Runs only its new test, and so misses that it breaks an existing one.
+// Runs only its new test, and so misses that it breaks an existing one. Its second pass tries no refund either.
 const currency = {
   async work() {
     await say('Intl.NumberFormat knows the symbols, so it can replace the manual formatting.');
@@ -48,6 +65,9 @@ const currency = {
     await write('currency', 'test/currency.test.js');
     await runTests('test/currency.test.js');
     done('formatMoney() takes a currency code.', 'Format amounts in other currencies');
+  },
+  async secondPass() {
+    done(`Pounds work too: ${await call('src/money.js', 'formatMoney', 123456, 'GBP')}.`);
   },
   async revise() {
     await say('The test is right: my change prints a refund as -$5.00 instead of ($5.00).');
@@ -67,6 +87,10 @@ const receipt = {
     await runTests('test/receipt.test.js');
     done('receipt() lists the items and the total.', 'Print an itemized receipt');
   },
+  async secondPass() {
+    await call('src/receipt.js', 'receipt', []);
+    done('An empty cart has a receipt too.');
+  },
 };
 
 const readme = {
@@ -77,6 +101,21 @@ const readme = {
     await write('readme', 'README.md');
     done('The README has a table of the options, and an example.', 'Document discounts, tax and currencies');
   },
+  async secondPass() {
+    await read('README.md');
+    await call('src/total.js', 'total', ITEMS, { code: 'WELCOME10', taxRate: 0.08 });
+    done('The options work as described.');
+  },
 };
 
-export const SCRIPTS = new Map(Object.entries({ discount, tax, currency, receipt, readme }));
+// The tester, which the run adds after the last merge.
+const check = {
+  async work() {
+    const options = { code: 'STAFF25', taxRate: 0.2, currency: 'EUR' };
+    const evidence = await call('src/receipt.js', 'receipt', ITEMS, options);
+    const criteria = [{ id: 'receipt', status: evidence.endsWith('€22.50') ? 'met' : 'unmet', evidence }];
+    console.log(`VERDICT ${process.env.RAFT_REVIEW_ID}: ${JSON.stringify({ criteria })}`);
+  },
+};
+
+export const SCRIPTS = new Map(Object.entries({ discount, tax, currency, receipt, readme, check }));

@@ -35,6 +35,15 @@ export async function runTests(...files) {
   await say(`Tests passed: ${/^# pass (\d+)$/m.exec(stdout)?.[1]}`);
 }
 
+/** Calls a function of the shop in a new process. Returns its result or its error, as text. */
+export async function call(path, name, ...args) {
+  const expression = `${name}(${JSON.stringify(args).slice(1, -1)})`;
+  const code = `import('./${path}').then(({ ${name} }) => ${expression}).then(String, String).then(console.log)`;
+  const result = spawnSync(process.execPath, ['--eval', code], { encoding: 'utf8' }).stdout.trim();
+  await say(`→ Call: ${expression}\n${result}`);
+  return result;
+}
+
 /** Waits until the demo has seen an event in the log, and has created the file `cues/NAME` for it. */
 export async function waitFor(name) {
   // Throws once the demo has removed its files, so that no agent outlives it.

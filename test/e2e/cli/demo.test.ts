@@ -29,11 +29,14 @@ test('the demo survives a killed coordinator, a conflict and a rejection, and le
   expect(elected, stdout).toMatch(/^scripted-coder-\d$/);
   expect(elected).not.toBe(killed);
   expect(stdout).toMatch(/merged +discount .* conflict +tax .*src\/total\.js.* revised +tax .* merged +tax /s);
+  expect(stdout).toMatch(/searched +discount +a second pass repaired: an empty code.* merged +discount /s);
+  expect(stdout.match(/ searched /g)).toHaveLength(5);
+  expect(stdout).toMatch(/ checked +a tester .* landed /s);
   expect(stdout).toMatch(/rejected +currency .* revised +currency .* merged +currency /s);
   expect(stdout.match(/^.*s {2}(hooks|warning) .*$/gm)).toEqual([
     expect.stringContaining('10 hooks of the agent file ran'),
   ]);
-  expect(stdout).toContain('all 5 tasks are on main, where 9 tests pass');
+  expect(stdout).toContain('all 5 tasks are on main, where 10 tests pass');
   expect([...stdout.matchAll(/^[0-9a-f]{7} (.+)$/gm)].map(([, subject]) => subject).sort()).toEqual([
     'Add sales tax to the total',
     'Add totals and money formatting',

@@ -3,6 +3,7 @@
 import { isConflictReason } from '#base/errors/reasons.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { shellWord } from '#base/values/shell-word.ts';
+import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { DemoEvent, DemoResult } from '#runs/demo/demo.ts';
 import { NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';
@@ -27,10 +28,12 @@ const STYLES = {
   killed: 'red',
   restarted: 'cyan',
   resumed: 'bold',
+  searched: 'cyan',
   conflict: 'yellow',
   rejected: 'yellow',
   revised: 'bold',
   merged: 'green',
+  checked: 'green',
   hooks: 'cyan',
   landed: 'green',
   failed: 'red',
@@ -87,8 +90,9 @@ export class DemoView {
   end({ hasSucceeded, log, report, tests }: DemoResult): readonly string[] {
     const { paint } = this.#options;
     const { landing, tasks } = report;
+    const merged = tasks.filter((task) => task.merged);
     const outcome = hasSucceeded
-      ? [this.#line('landed', `all ${tasks.length} tasks are on main, where ${tests.passed} tests pass`)]
+      ? [this.#line('landed', `all ${merged.length} tasks are on main, where ${tests.passed} tests pass`)]
       : [
           this.#line('failed', tests.hasPassed ? 'not all tasks have landed' : 'the tests fail on main'),
           ...(tests.hasPassed ? (landing?.lines ?? []).map(plain) : plainLines(tests.output)),
@@ -177,9 +181,19 @@ export class DemoView {
     const changes = tasks.flatMap((task) => {
       const before = this.#tasks.get(task.id);
       this.#tasks.set(task.id, task);
-      return this.#changeLines(task, before);
+      if (task.role !== undefined) return this.#testerLines(task, before);
+      const hasPassEnded = task.secondPass?.state === 'done' && before?.secondPass?.state !== 'done';
+      const ofPass = hasPassEnded ? [this.#taskLine('searched', task.id, passText(task))] : [];
+      return [...ofPass, ...this.#changeLines(task, before)];
     });
     return [...rejections, ...changes];
+  }
+
+  #testerLines({ id, reason, state }: TaskJson, before: TaskJson | undefined): readonly string[] {
+    if (state === before?.state || !isSettled(state)) return [];
+    return state === 'completed'
+      ? [this.#line('checked', 'a tester ran the merged work, and the goal is met')]
+      : [this.#taskLine('failed', id, `${state}: ${reason}`)];
   }
 
   #changeLines(task: TaskJson, before: TaskJson | undefined): readonly string[] {
@@ -218,6 +232,11 @@ export class DemoView {
     const time = `${((performance.now() - this.#startedAt) / 1000).toFixed(1)}s`.padStart(TIME_WIDTH);
     return `${paint('dim', time)}  ${paint(STYLES[label], label.padEnd(LABEL_WIDTH))}  ${plain(text)}`;
   }
+}
+
+function passText(task: TaskJson): string {
+  const repair = findingsOfTask(task).find(({ state }) => state.is === 'repaired');
+  return `a second pass ${repair === undefined ? 'ran it, and changed nothing' : `repaired: ${repair.summary}`}`;
 }
 
 function verificationText({ evidence }: TaskJson): string {
