@@ -164,7 +164,9 @@ export function playGoal({ run, write }: AcpAgent): (body: string) => Promise<Tu
       // The agents that need an absolute path tell their model where they work.
       const directory = /working[ a-z]* directory: (\/[^\\]+)\\n/i.exec(body)?.[1] ?? '.';
       const steps = [write(`${directory}/receipt.js`, "console.log('Thank you');\n"), run('npm test')];
-      return steps[results.length] ?? { says: 'Added receipt.js.\n\nDONE\nCOMMIT: Print a receipt' };
+      // A second pass only runs the tests.
+      const skipped = Number(body.includes('# Second pass'));
+      return steps[skipped + results.length] ?? { says: 'Added receipt.js.\n\nDONE\nCOMMIT: Print a receipt' };
     }
     const verdict = (fields: object): Turn => ({ says: `${marker} ${JSON.stringify(fields)}` });
     if (body.includes('request-changes'))

@@ -29,11 +29,16 @@ export async function expectGoalToLand(agent: AcpAgent, sandbox: 'auto' | 'stric
   const project = openProject({ PATH: `${join(folder, 'bin')}:${process.env.PATH}` });
   expect(await project.run(['trust', 'raft-manager.yaml'], { cwd: top })).toMatchObject({ exitCode: 0 });
 
-  const args = ['plan', 'Print a receipt', '--run', '--yes', '--json'];
+  const args = ['plan', 'Print a receipt', '--review', '--run', '--yes', '--json'];
   const { exitCode, stderr, stdout } = await project.run(args, { cwd: top });
   expect(exitCode, `${stderr}${stdout}`).toBe(0);
   expect((JSON.parse(stdout) as { tasks: TaskJson[] }).tasks, stderr).toMatchObject([
-    { id: 'receipt', state: 'completed', evidence: { reviews: [{ verdict: 'approve' }] } },
+    {
+      id: 'receipt',
+      state: 'completed',
+      secondPass: { state: 'done' },
+      evidence: { reviews: [{ verdict: 'approve' }] },
+    },
     { role: 'tester', state: 'completed', result: { check: { criteria: [{ id: 'receipt', status: 'met' }] } } },
   ]);
   expect(

@@ -49,14 +49,14 @@ function openShop(): TestRepository {
   return repository;
 }
 
-/** Plays the planner, the reviewer and the coders. `heard` has the latest conversation of each coder. */
+/** Plays the planner, the reviewer and the coders. `heard` has the latest conversation of each author. */
 function playModel(checkout: string, { begun, killed }: { readonly begun: Gate; readonly killed: Gate }) {
   const heard = new Map<string, string>();
   const commandsOf = (id: string, conversation: string): readonly string[] => {
     if (id === 'install')
       return ['npm install ./vendor/pad-1.0.0.tgz', add(id, 'pad(7)', "'07'", "import pad from 'pad'; ")];
     if (id === 'stray') return [`echo stray > ${checkout}/stray.txt`, add(id, '1')];
-    if (id === 'reviewed') return [add(id, '13'), ...(conversation.includes(REVIEW_COMMENT) ? [add(id, '12')] : [])];
+    if (id === 'reviewed') return [add(id, '13')];
     if (id !== 'steered') return [add(id, '1')];
     const wrong = 'touch src/wrong.js && tail -f /dev/null';
     return conversation.includes(STOP) ? ['rm src/wrong.js', add(id, '1')] : [wrong];
@@ -71,10 +71,15 @@ function playModel(checkout: string, { begun, killed }: { readonly begun: Gate; 
     if (command !== undefined) return wants(use('Bash', { command }));
     return says(`The function ${id} is ready.\nDONE\nCOMMIT: Add ${id}`);
   };
+  const secondPass = (id: string, conversation: string): Reply => {
+    const commands = ['git show --stat', ...(conversation.includes(REVIEW_COMMENT) ? [add(id, '12')] : [])];
+    const command = commands.find((one) => !conversation.includes(JSON.stringify(one)));
+    return command === undefined ? says('It works.\nDONE') : wants(use('Bash', { command }));
+  };
   const answer = async ({ body }: ApiRequest): Promise<Reply> => {
     const conversation = JSON.stringify(body.messages);
     const id = taskIn(conversation);
-    if (id !== undefined) return code(id, conversation);
+    if (id !== undefined) return (JSON.stringify(body).includes('# Second pass') ? secondPass : code)(id, conversation);
     const schema = JSON.stringify(body.tools?.find(({ name }) => name === 'StructuredOutput') ?? '');
     if (schema.includes('"tasks"')) return wants(use('StructuredOutput', { tasks: TASKS }));
     if (!schema.includes('"verdict"')) return says('fine');
@@ -102,7 +107,7 @@ test('a goal becomes six clean commits on main, with a sandbox, a message, a rev
     DISABLE_AUTOUPDATER: '1',
     DISABLE_TELEMETRY: '1',
   });
-  const run = project.start(['plan', GOAL, '--run', '--yes', '--json', '--keep'], { cwd: top });
+  const run = project.start(['plan', GOAL, '--review', '--run', '--yes', '--json', '--keep'], { cwd: top });
 
   await eventually(
     () => `the agent to start on the wrong file; ${run.stderr()}`,
@@ -123,6 +128,7 @@ test('a goal becomes six clean commits on main, with a sandbox, a message, a rev
   const tasks = Object.fromEntries((JSON.parse(stdout) as { tasks: TaskJson[] }).tasks.map((task) => [task.id, task]));
   expect(tasks.steered?.messages).toMatchObject([{ text: STOP, deliveredAt: expect.any(Number) }]);
   expect(tasks.reviewed?.evidence?.reviews.map(({ verdict }) => verdict)).toEqual(['request-changes', 'approve']);
+  expect(IDS.map((id) => tasks[id]?.secondPass?.state)).toEqual(IDS.map(() => 'done'));
   // In the words of bash, or of zsh.
   expect(heard.get('stray')).toMatch(/stray\.txt: Read-only file system|read-only file system: \S+stray\.txt/);
   expect(heard.get('last')).toContain(GOAL);

@@ -62,22 +62,20 @@ function code(id: string, conversation: string, worktrees: string): Reply {
   return wants(...Object.entries(files).map(write));
 }
 
-/** Plays the planner, the coders and the reviewer. */
+function secondPass(conversation: string): Reply {
+  if (!conversation.includes('"name":"Bash"')) return wants(use('Bash', { command: 'node --test | tail' }));
+  return reports({ status: 'done', summary: 'I found nothing to repair.', findings: [], answers: [], notSearched: '' });
+}
+
+/** Plays the planner, the authors and their second passes. */
 function playModel(worktrees: string) {
   return ({ body }: ApiRequest): Reply => {
-    const id = taskIn(JSON.stringify(body.messages));
-    if (id !== undefined) return code(id, JSON.stringify(body.messages), worktrees);
+    const conversation = JSON.stringify(body.messages);
+    if (JSON.stringify(body).includes('# Second pass')) return secondPass(conversation);
+    const id = taskIn(conversation);
+    if (id !== undefined) return code(id, conversation, worktrees);
     const schema = JSON.stringify(body.tools?.find(({ name }) => name === 'StructuredOutput') ?? '');
-    if (schema.includes('"tasks"')) return wants(use('StructuredOutput', { tasks: TASKS }));
-    if (!schema.includes('"verdict"')) return says('fine');
-    return wants(
-      use('StructuredOutput', {
-        verdict: 'approve',
-        summary: 'It does what the task asks.',
-        comments: [],
-        concerns: [],
-      }),
-    );
+    return schema.includes('"tasks"') ? wants(use('StructuredOutput', { tasks: TASKS })) : says('fine');
   };
 }
 

@@ -12,13 +12,14 @@ const PLAN = {
 };
 const MET = { criteria: [{ id: 'greets', status: 'met', evidence: 'it printed hello' }] };
 
-test('under auto the packaged tester of an `acp:` agent runs any command in the sandbox', async () => {
+test('under auto the second pass and the tester of an `acp:` agent run any command in the sandbox', async () => {
   const { top } = TestRepository.withFiles({ 'README.md': 'hello\n' });
   const project = openProject();
   const outside = join(top, 'outside');
   const agent = scriptedAgent(project.folder, {
     roles: {
       'You are the planner': [{ say: JSON.stringify(PLAN) }],
+      '# Second pass': [{ confined: 'sh cli.sh' }, { say: 'DONE' }],
       'You check whether': [
         { confined: `touch ${outside}; sh cli.sh | tr a-z A-Z` },
         { say: `VERDICT {id}: ${JSON.stringify(MET)}` },
@@ -33,6 +34,6 @@ test('under auto the packaged tester of an `acp:` agent runs any command in the 
 
   expect(exitCode, stdout + stderr).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ goal: { status: 'met' } });
-  expect(agent.printed()).toBe('HELLO\n');
+  expect(agent.printed()).toBe('hello\nHELLO\n');
   expect(existsSync(outside)).toBe(false);
 });

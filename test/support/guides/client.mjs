@@ -1,7 +1,7 @@
 /**
  * Stands in for Claude Code and Codex in stories, such as the examples of the guides:
  * `client.mjs claude|codex DIRECTORY ARGS...`. Coders and the planner take their turns from `DIRECTORY/cast.json` (see `Cast`).
- * The reviewer approves everything, and the tester runs the command of each criterion.
+ * A second pass changes nothing, the reviewer approves everything, and the tester runs the command of each criterion.
  */
 import { execSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -62,11 +62,18 @@ async function code(prompt) {
   return { ...turn, answer: { status: 'done', summary: '', reason: '', ...result } };
 }
 
+function secondPass() {
+  const command = 'git show --stat';
+  useTool('Bash', { command }, execSync(command, { encoding: 'utf8' }));
+  return { answer: { status: 'done', summary: 'I found nothing to repair.', reason: '' } };
+}
+
 async function play(prompt, schema) {
   if (cast.isLimited) return { isLimited: true };
   if (schema.includes('"tasks"')) return { answer: nextOf('planner', cast.plans) };
   if (schema.includes('"envFrom"')) return { answer: PROPOSAL };
   if (schema.includes('"criteria"')) return test(prompt);
+  if (schema.includes('"notSearched"')) return secondPass();
   if (!schema.includes('"verdict"')) return code(prompt);
   return { answer: { verdict: 'approve', summary: 'It does what the task asks.', comments: [] } };
 }

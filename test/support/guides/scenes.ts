@@ -2,7 +2,20 @@
 import { COPILOT, installAgent, playGoal } from '../../e2e/agent-clients/acp-agents.ts';
 import { startModelApi } from '../../e2e/agent-clients/model-api.ts';
 import type { GitHubModel } from '../forge/github-model.ts';
-import { type Cast, checkout, discount, type Files, PLAN, planOf, RECEIPT, ROUNDING, SHIPPING, SHOP } from './shop.ts';
+import {
+  CAST,
+  type Cast,
+  checkout,
+  discount,
+  done,
+  type Files,
+  PLAN,
+  planOf,
+  RECEIPT,
+  ROUNDING,
+  SHIPPING,
+  SHOP,
+} from './shop.ts';
 
 /** What happens besides the reader's commands. */
 export interface Stage {
@@ -31,6 +44,7 @@ export interface Scene extends Partial<Cast> {
 }
 
 const PLANNED = { 'plan.yaml': PLAN };
+const PRICING = { id: 'pricing', title: 'Add discount codes and free shipping', prompt: 'Do the whole goal.' };
 const QUESTION = { result: { status: 'question', reason: 'Is the limit of 50 before or after the discount?' } };
 
 const WORKSPACE = { ...JSON.parse(SHOP['package.json'] ?? ''), workspaces: ['packages/web'] };
@@ -77,7 +91,13 @@ export const SCENES: Readonly<Record<string, Scene>> = {
     isFull: true,
   },
   'own-agents.md': { isFull: true },
-  'planning.md': { files: { 'gift-wrap.md': 'Offer gift wrapping for 2.\n' } },
+  'planning.md': {
+    files: { 'gift-wrap.md': 'Offer gift wrapping for 2.\n' },
+    tasks: {
+      pricing: [done(PRICING.title, 'Added both.', { ...discount().files, ...SHIPPING.files, ...checkout().files })],
+    },
+    plans: CAST.plans.with(0, { ...CAST.plans[0], tasks: [PRICING] }),
+  },
   'project.md': { files: MONOREPO },
   'pull-requests.md': {
     files: PLANNED,
