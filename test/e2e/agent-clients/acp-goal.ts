@@ -36,7 +36,7 @@ export async function expectGoalToLand(agent: AcpAgent, sandbox: 'auto' | 'stric
     {
       id: 'receipt',
       state: 'completed',
-      secondPass: { state: 'done' },
+      ...(sandbox === 'strict' && { secondPass: { state: 'done' } }),
       evidence: { reviews: [{ verdict: 'approve' }] },
     },
     { role: 'tester', state: 'completed', result: { check: { criteria: [{ id: 'receipt', status: 'met' }] } } },

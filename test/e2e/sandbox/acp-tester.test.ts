@@ -12,14 +12,13 @@ const PLAN = {
 };
 const MET = { criteria: [{ id: 'greets', status: 'met', evidence: 'it printed hello' }] };
 
-test('under auto the second pass and the tester of an `acp:` agent run any command in the sandbox', async () => {
+test('under auto the packaged tester of an `acp:` agent runs any command in the sandbox', async () => {
   const { top } = TestRepository.withFiles({ 'README.md': 'hello\n' });
   const project = openProject();
   const outside = join(top, 'outside');
   const agent = scriptedAgent(project.folder, {
     roles: {
       'You are the planner': [{ say: JSON.stringify(PLAN) }],
-      '# Second pass': [{ confined: 'sh cli.sh' }, { say: 'DONE' }],
       'You check whether': [
         { confined: `touch ${outside}; sh cli.sh | tr a-z A-Z` },
         { say: `VERDICT {id}: ${JSON.stringify(MET)}` },
@@ -34,6 +33,8 @@ test('under auto the second pass and the tester of an `acp:` agent run any comma
 
   expect(exitCode, stdout + stderr).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ goal: { status: 'met' } });
-  expect(agent.printed()).toBe('hello\nHELLO\n');
+  // The coder has no such sandbox.
+  expect(stdout).not.toContain('secondPass');
+  expect(agent.printed()).toBe('HELLO\n');
   expect(existsSync(outside)).toBe(false);
 });

@@ -10,6 +10,7 @@ import { descriptorOf } from '../../clients/catalog.ts';
 import { loadCoders } from '../../executors/agent-files/role-trust.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import { grantsOf, unsupportedRuleError } from '../../executors/permissions/grants.ts';
+import { confinesUnderAuto } from '../../executors/port.ts';
 import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { pathProblem } from '../../sandbox/confine.ts';
@@ -38,7 +39,7 @@ export async function whyTesterCannotExecute(choice: AgentChoice, setting: Teste
   const agent = await loadRoleAgent({ ...choice, name: 'tester', executor }, { ...setting, coders });
   return whyNoOwnCommands(
     agent,
-    { files: `${agent.source.path} or the workers' agent file`, needs: 'a command' },
+    { files: `${agent.source.path} or the workers' agent file`, role: 'tester' },
     { ...setting, executor },
   );
 }
@@ -53,7 +54,7 @@ export async function whyCodersCannotPass(setting: TesterSetting): Promise<strin
   if (!isExecutorName(executor) || executor === 'command' || isPlainProgram(executor))
     return 'the coder is a program or a function';
   for (const coder of await codersOf(setting)) {
-    const reason = await whyNoOwnCommands(coder, { files: coder.source.path, needs: 'any command' }, setting);
+    const reason = await whyNoOwnCommands(coder, { files: coder.source.path, role: 'coder' }, setting);
     if (reason !== undefined) return reason;
   }
   return undefined;
@@ -64,10 +65,13 @@ async function codersOf(setting: TesterSetting): Promise<readonly AgentDefinitio
   return coders ?? loadCoders(agentFiles, { directory: join(repository, directory), environment });
 }
 
-/** Why the agent cannot run the commands that it `needs`. `files` names the source of its rules. */
+/**
+ * Why the agent can run no command of its own choice. A listed command is enough for a tester, but a coder's second pass
+ * writes its own scripts. `files` names the source of the agent's rules.
+ */
 async function whyNoOwnCommands(
   agent: AgentDefinition,
-  { files, needs }: { readonly files: string; readonly needs: 'a command' | 'any command' },
+  { files, role }: { readonly files: string; readonly role: 'coder' | 'tester' },
   setting: TesterSetting,
 ): Promise<string | undefined> {
   const { executor } = setting;
@@ -77,7 +81,10 @@ async function whyNoOwnCommands(
     return `${files} has a rule that ${executor} cannot enforce`;
   const { commands } = grantsOf({ agent });
   const listsCommand = typeof commands !== 'string' && commands.some((one) => !/^git /.test(one));
-  if (commands === 'all' || (needs === 'a command' && listsCommand) || confinesCommands) return undefined;
+  if (commands === 'all' || (role === 'tester' && listsCommand) || confinesCommands) return undefined;
+  const mode = sandboxModeOf(present({ sandbox: setting.sandbox }), agent);
+  if (role === 'coder' && mode !== 'strict' && !confinesUnderAuto(executor))
+    return 'an `acp:` coder may run any command only with `sandbox: strict`';
   return whyNoSandbox(agent, setting);
 }
 
