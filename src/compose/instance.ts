@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_VERIFY_MS } from '#base/limits/tasks.ts';
+import { isReplacedFile, watchDirectory } from '#base/shell/file-identity.ts';
 import { stateAround } from '#base/state/user-folder.ts';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
@@ -111,6 +112,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     machine,
     addresses,
     blobStore: blobs,
+    onStopped: (error) => (isReplacedFile(error) ? abandon(error) : options.onStopped(error)),
     createWorker: (services) => createWorker({ ...worker, ...attempts, ...services }),
     registry: registryIn(folder, name, life),
     plugins: [
@@ -143,11 +145,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     { folder, name, version, memberId, url: server.url, voter: member.voter, ...state.admission },
     { isFoundLocally: roster.seeds === undefined && node.status().configuration.voters.every(isOwn), onTrouble },
   );
-  const stop: RunningInstance['stop'] = async (manner) => {
-    entry.abandon();
-    await instance.stop(manner);
-    await server.close();
-  };
+  const { abandon, stop } = endingsOf(instance, { entry, server }, options);
   service = new Service({
     node,
     machine,
@@ -163,6 +161,31 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   });
   const isStillNeeded = (): boolean => isNeeded(demandOn({ callers, instance, machine }), isOwn);
   return { url: server.url, instance, entered: entry.entered, isNeeded: isStillNeeded, stop };
+}
+
+/** The two ends of an instance: `stop`, and `abandon` when its files were replaced, which an idle one must notice too. */
+function endingsOf(
+  instance: Instance,
+  { entry, server }: { readonly entry: { abandon(): void }; readonly server: { close(): Promise<void> } },
+  { folder, id, onStopped, onTrouble }: ComposeOptions,
+): Pick<RunningInstance, 'stop'> & { abandon(error: Error): void } {
+  let abandoned: Promise<void> | undefined;
+  const end = async (ending: () => Promise<void>): Promise<void> => {
+    watch.close();
+    entry.abandon();
+    await ending();
+    await server.close();
+  };
+  const abandon = (error: Error): void => {
+    if (abandoned !== undefined) return;
+    abandoned = end(() => instance.abandon()).catch(onTrouble);
+    onStopped(error);
+  };
+  const watch = watchDirectory(folder.wal(id), abandon);
+  return {
+    abandon,
+    stop: (manner) => abandoned ?? end(() => (watch.check() === null ? instance.stop(manner) : instance.abandon())),
+  };
 }
 
 /** One instance for each directory that outlives runs. */

@@ -172,6 +172,19 @@ function isInRepository(link: string): boolean {
   return false;
 }
 
+/**
+ * Resolves all symbolic links in `path`. If the path does not exist yet, its nearest existing folder is resolved.
+ * `resolveReal` also gives the spelling on a disk that ignores case: `realpathSync` alone keeps that of the caller.
+ */
+export function realPathOf(path: string, resolveReal: (path: string) => string = realpathSync.native): string {
+  try {
+    return resolveReal(path);
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    return dirname(path) === path ? path : join(realPathOf(dirname(path), resolveReal), basename(path));
+  }
+}
+
 /** True for `folder` itself and all that lies in it, by the paths alone. */
 export function isWithin(folder: string, path: string): boolean {
   const inside = relative(folder, path);

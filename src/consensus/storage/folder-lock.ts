@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
-import { isCode, isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { ifMissing, isCode, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { parseStored } from '#base/protocol/stored-format.ts';
 import { linkSync, rmSync, truncateSync, utimesSync, writeFileSync } from '#base/shell/files.ts';
 import { processStart } from '#base/shell/processes.ts';
@@ -44,7 +44,7 @@ export function lockFolder(folder: string, ttlMs?: Millis): () => void {
       if (!tryLink(draft, lockPath(folder, number))) continue;
       if (highestLock(folder) === number) {
         removeLocksBelow(folder, number);
-        return hold(lockPath(folder, number), ttlMs);
+        return hold(lockPath(folder, number), own);
       }
       rmSync(lockPath(folder, number), { force: true });
     }
@@ -103,11 +103,12 @@ function removeLocksBelow(folder: string, number: number): void {
 }
 
 /** Renews a lock that expires, until the returned function releases it. */
-function hold(lock: string, ttlMs: Millis | undefined): () => void {
+function hold(lock: string, holder: Holder): () => void {
+  const { ttlMs } = holder;
   const heartbeat = ttlMs === undefined ? undefined : setInterval(() => renew(lock), ttlMs / 10).unref();
   return () => {
     clearInterval(heartbeat);
-    giveBack(lock);
+    giveBack(lock, holder);
   };
 }
 
@@ -120,9 +121,10 @@ function renew(lock: string): void {
   }
 }
 
-function giveBack(lock: string): void {
-  // The folder may have been deleted.
-  if (existsSync(lock)) truncateSync(lock);
+function giveBack(lock: string, holder: Holder): void {
+  // The folder may have been deleted, and another process may have locked a new one in its place.
+  if (existsSync(lock) && orElse(() => readFileSync(lock, 'utf8'), ifMissing) === JSON.stringify(holder))
+    truncateSync(lock);
 }
 
 function tryLink(from: string, to: string): boolean {

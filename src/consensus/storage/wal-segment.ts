@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { invariant } from '#base/errors/errors.ts';
 import type { LogWrite } from '#base/protocol/state.ts';
+import { type PlaceCheck, placeCheckOf } from '#base/shell/file-identity.ts';
 import { rename, syncFolder } from '#base/shell/files.ts';
 import {
   cutFile,
@@ -59,6 +60,7 @@ export class SegmentWriter {
   readonly #options: SegmentWriterOptions;
   readonly #encoder = new GroupEncoder();
   #file: WalFile | undefined;
+  #checkPlace: PlaceCheck = () => null;
   #number = 0;
   #group: number;
   /** Offset of the next group. */
@@ -91,6 +93,9 @@ export class SegmentWriter {
    * group that extends a file takes twice as long.
    */
   async begin(number: number, start: SegmentStart, spare?: number): Promise<void> {
+    // In a copy of the folder, the new segment would follow one that lacks its end.
+    const replaced = this.#checkPlace();
+    if (replaced !== null) throw replaced;
     await this.close();
     const { folder } = this.#options;
     const path = spare === undefined ? segmentPath(folder, number) : sparePath(folder, spare);
@@ -103,6 +108,7 @@ export class SegmentWriter {
     this.#allocated = statSync(path).size;
     // Under its new name only with its own header: the old one belongs to the log that was let go of.
     if (spare !== undefined) await rename(path, segmentPath(folder, number));
+    this.#checkPlace = placeCheckOf(segmentPath(folder, number));
     // Without a durable directory entry the file is lost in a crash, even if it was synced (etcd 6368).
     await syncFolder(folder);
   }
@@ -111,6 +117,7 @@ export class SegmentWriter {
   async resume({ number, path, bytes }: Segment, { lastGroupAt, validBytes }: LogEnd): Promise<void> {
     if (bytes.length > validBytes) await cutFile(path, validBytes);
     const file = await this.#open(number, path);
+    this.#checkPlace = placeCheckOf(path);
     // After a failed sync the kernel may consider pages clean that never reached the disk (ATC'20). This can only
     // affect the last group, so that is written again before the log continues.
     await writeDurably(file, bytes.subarray(lastGroupAt, validBytes), lastGroupAt);
@@ -119,7 +126,7 @@ export class SegmentWriter {
     await this.mark();
   }
 
-  /** Writes one group and syncs it. Not called again before `done`. */
+  /** Writes one group and syncs it; fails if the segment is then no longer at its path. Not called again before `done`. */
   write(writes: readonly LogWrite[], done: (error: Error | null) => void): void {
     const file = this.#file;
     invariant(file !== undefined, 'an open log must have a segment');
@@ -130,7 +137,7 @@ export class SegmentWriter {
       if (error !== null) return done(error);
       this.#position = position + length;
       this.#allocated = Math.max(this.#allocated, position + bytes.length);
-      done(null);
+      done(this.#checkPlace());
     };
     const isAllocated = position + bytes.length <= this.#allocated;
     if (isAllocated && file.overwrite !== undefined) return file.overwrite(bytes, position, end);

@@ -3,9 +3,9 @@ import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { realPathOf } from '#base/shell/files.ts';
 import { foldersAround } from '#base/state/state-layout.ts';
 import { SCHEMA_NAME, schemaText } from '#definitions/task-file/json-schema.ts';
-import { realPathOf } from '#swarm/data-dir/discovery.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
 import { type ProjectFolder, prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 

@@ -1,16 +1,11 @@
 import { basename, dirname, join, resolve } from 'node:path';
+import { realPathOf } from '#base/shell/files.ts';
 import { mayMean } from '#consensus/tasks/machine/glob.ts';
 import type { ReservationNotice } from '#swarm/brief.ts';
 import { type ClientIdentity, expectRunning, withClient } from '#swarm/client/client.ts';
 import { askForReservations, reservationsIn } from '#swarm/client/reservations.ts';
 import { listSubagents, readHost, sessionFolder, sessionHolder } from '#swarm/data-dir/claude-session.ts';
-import {
-  findSwarmOrJoined,
-  pathFrom,
-  realPathOf,
-  type Surroundings,
-  surroundingsOf,
-} from '#swarm/data-dir/discovery.ts';
+import { findSwarmOrJoined, pathFrom, type Surroundings, surroundingsOf } from '#swarm/data-dir/discovery.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { repositoryRoot } from './repository.ts';
 

@@ -3,6 +3,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { extname, resolve, sep } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
+import { realPathOf } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
@@ -23,7 +24,7 @@ import { inlineInput } from '#definitions/task-file/inline-tasks.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { PlanSource } from '#definitions/task-file/source.ts';
 import { openTasks } from '#definitions/task-file/source.ts';
-import { realPathOf, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster } from '#swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, workforceFrom } from '#swarm/hosting/bootstrap.ts';

@@ -20,9 +20,9 @@ import { loadRoster, type Roster, updateRoster } from '#swarm/data-dir/roster.ts
 import { isUnfinished, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import { storeMachineName } from '#swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, planFromOptions } from '#swarm/hosting/bootstrap.ts';
+import { putAside } from '#swarm/hosting/replace-swarm.ts';
 import { isInUse } from '#swarm/hosting/reshape.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
-import { putAside } from '#swarm/hosting/take-over.ts';
 import { TRUST_NOTICE } from '#views/machines.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';

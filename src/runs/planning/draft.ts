@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasCode, ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
+import { realPathOf } from '#base/shell/files.ts';
 import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
 import { whenAborted } from '#base/time/abortable-wait.ts';
 import { present } from '#base/values/present.ts';
@@ -35,7 +36,7 @@ import {
   TEXT_FORMAT,
   type UserReply,
 } from '#prompts/planner.ts';
-import { joinedSwarmOf, realPathOf } from '#swarm/data-dir/discovery.ts';
+import { joinedSwarmOf } from '#swarm/data-dir/discovery.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';

@@ -2,11 +2,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
+import { realPathOf } from '#base/shell/files.ts';
 import { workingTreesAround } from '#base/state/state-layout.ts';
 import { asData } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isDirectoryPath } from '#consensus/tasks/task/directory.ts';
-import { pathFrom, realPathOf } from '#swarm/data-dir/discovery.ts';
+import { pathFrom } from '#swarm/data-dir/discovery.ts';
 import { resultTip } from '#work/git/place.ts';
 import { checkDirectory } from '#work/worktree/files/directory.ts';
 

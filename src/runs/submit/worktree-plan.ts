@@ -2,6 +2,7 @@
 
 import { basename, extname } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
+import { realPathOf } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import {
@@ -14,7 +15,6 @@ import {
 } from '#definitions/task-file/fields.ts';
 import { planPullRequest } from '#integrations/forges.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
-import { realPathOf } from '#swarm/data-dir/discovery.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
 import { hasPrePushHook } from '#work/git/git-hooks.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';

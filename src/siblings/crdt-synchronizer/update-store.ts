@@ -1,6 +1,7 @@
 import { type FileHandle, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SwarmError } from '#base/errors/errors.ts';
+import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import { type PlaceCheck, placeCheckOf } from '#base/shell/file-identity.ts';
 import { mkdir, open, rename, syncFolder, unlink } from '#base/shell/files.ts';
 import {
   diskError,
@@ -42,7 +43,8 @@ export async function openUpdateStore(
 ): Promise<{ readonly store: UpdateStore; readonly writerId: WriterId }> {
   const { folder, newWriterId } = options;
   try {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
+    // Without its parents, because the state directory may have been deleted since the instance started.
+    await mkdir(folder, { mode: 0o700 }).catch(ifCode('EEXIST'));
     const found = await readFiles(options);
     for (const name of await readdir(folder)) if (name.endsWith('.draft')) await unlink(join(folder, name));
     for (const name of found.damaged) await rename(join(folder, name), join(folder, `${name}.damaged`));
@@ -73,6 +75,7 @@ export class UpdateStore {
   readonly #options: FileStoreOptions;
   #number: number;
   #log: FileHandle | undefined;
+  #checkPlace: PlaceCheck = () => null;
   #queue: Buffer[] = [];
   #waiting: Flushed[] = [];
   #isAbandoned = false;
@@ -148,16 +151,18 @@ export class UpdateStore {
       this.#log ??= await this.#begin();
       await this.#log.appendFile(Buffer.concat(records));
       await this.#log.datasync();
-      return undefined;
+      this.#failure ??= this.#checkPlace() ?? undefined;
     } catch (error) {
       this.#failure = diskError(this.#options.folder, error);
-      return this.#failure;
     }
+    return this.#failure;
   }
 
   async #begin(): Promise<FileHandle> {
     const { folder, writerId } = this.#options;
-    const log = await open(join(folder, nameOf(this.#number, 'log')), 'ax', 0o600);
+    const path = join(folder, nameOf(this.#number, 'log'));
+    const log = await open(path, 'ax', 0o600);
+    this.#checkPlace = placeCheckOf(path);
     await log.appendFile(Buffer.concat([FILE_HEADER, encodeRecord({ type: 'writer', ...writerId })]));
     await syncFolder(folder);
     return log;

@@ -86,6 +86,7 @@ export async function withTemporarySwarm<T>(
       return await work(swarm).finally(() => client.close());
     } finally {
       await launched.supervisor.halt();
+      await launched.stop();
     }
   } finally {
     rmSync(own, { recursive: true, force: true });

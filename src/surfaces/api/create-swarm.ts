@@ -11,7 +11,7 @@ import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { isLeftDown } from '#swarm/data-dir/identity.ts';
 import { createSwarmFolder, loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
-import { takeSupervision } from '#swarm/hosting/launch.ts';
+import { superviseDirectory } from '#swarm/hosting/launch.ts';
 import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 import { isImplicit, reshapeSwarm } from '#swarm/hosting/reshape.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
@@ -89,18 +89,19 @@ async function startIn(dir: string, options: CreateSwarmOptions): Promise<InProc
   const folder = standingSwarm(project);
   const isNew = (): boolean => !existsSync(folder.roster) || isImplicit(folder);
   const roster = isNew() ? await plan(options) : undefined;
-  const unlock = await withStartLock(project, async () => {
-    if (roster !== undefined && isNew()) await bootstrap(project, roster);
-    return takeSupervision(folder);
-  });
   const instances: StartedInstance[] = [];
+  const end = (): Promise<unknown> => Promise.all(instances.map((instance) => instance.end()));
+  const { unlock } = await withStartLock(project, async () => {
+    if (roster !== undefined && isNew()) await bootstrap(project, roster);
+    return superviseDirectory(folder, end);
+  });
   let client: SwarmClient | undefined;
   const stop = async (): Promise<void> => {
     await client?.close();
     await Promise.all(instances.map((instance) => instance.withdraw()));
     // All instances drain before the first one stops, because releasing a task requires a quorum.
     await Promise.all(instances.map((instance) => instance.drain()));
-    await Promise.all(instances.map((instance) => instance.end()));
+    await end();
     unlock();
   };
   try {

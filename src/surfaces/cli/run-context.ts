@@ -17,7 +17,7 @@ type Options = PlaceOptions & Partial<Pick<ReachOptions, 'timeout'>>;
  */
 export async function runContext(options: Options): Promise<RunContext> {
   const { takeOverProject } = await import('#swarm/hosting/take-over.ts');
-  return contextOf(await takeOverProject({ dir: options.dir }), options);
+  return contextOf(await takeOverProject({ dir: options.dir, warn }), options);
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { basename, resolve } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
+import { realPathOf } from '#base/shell/files.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
@@ -14,7 +15,6 @@ import { omitsPermissions, WORKER_ROLES } from '#definitions/agents/roles.ts';
 import type { HookSource } from '#definitions/hooks/trust.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { allowProjectFile, readProjectFile } from '#runs/config/project-file.ts';
-import { realPathOf } from '#swarm/data-dir/discovery.ts';
 import { loadAnyAgent } from '#work/executors/agent-files/agent-search.ts';
 import { allowAgentFile } from '#work/executors/trust/file-trust.ts';
 import { openTrustStore } from '#work/executors/trust/hook-policy.ts';

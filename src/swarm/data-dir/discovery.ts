@@ -1,7 +1,8 @@
-import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
-import { ifCode, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { realPathOf } from '#base/shell/files.ts';
 import {
   foldersAround,
   type ProjectPlace,
@@ -201,19 +202,6 @@ function projectsAround(folder: string): readonly WorkingTree[] {
     if (tree !== undefined) return [tree];
     return existsSync(join(top, STATE)) ? [{ top, home: top }] : [];
   });
-}
-
-/**
- * Resolves all symbolic links in `path`. If the path does not exist yet, its nearest existing folder is resolved.
- * `resolveReal` also gives the spelling on a disk that ignores case: `realpathSync` alone keeps that of the caller.
- */
-export function realPathOf(path: string, resolveReal: (path: string) => string = realpathSync.native): string {
-  try {
-    return resolveReal(path);
-  } catch (error) {
-    if (!isSystemError(error)) throw error;
-    return dirname(path) === path ? path : join(realPathOf(dirname(path), resolveReal), basename(path));
-  }
 }
 
 /** How reservations name a file. */

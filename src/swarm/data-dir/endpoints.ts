@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import * as z from 'zod/mini';
 import { ifCode, orElse } from '#base/errors/errors.ts';
@@ -163,6 +164,12 @@ export class AddressBook {
     if (this.#saving !== undefined) this.#save();
   }
 
+  /** Drops what is not written yet. */
+  discard(): void {
+    clearTimeout(this.#saving);
+    this.#saving = undefined;
+  }
+
   #know(id: string, url: string): void {
     if (this.#known.get(id) === url) return;
     this.#known.set(id, url);
@@ -176,9 +183,10 @@ export class AddressBook {
   }
 
   #save(): void {
-    clearTimeout(this.#saving);
-    this.#saving = undefined;
+    this.discard();
     const { folder, name } = this.#options;
+    // The write would recreate a deleted state directory.
+    if (!existsSync(folder.roster)) return;
     try {
       writeWhole(folder.addresses(name), `${JSON.stringify(Object.fromEntries(this.#known))}\n`, 0o600);
     } catch (error) {

@@ -6,6 +6,7 @@ import { git, gitFolderOf } from '#base/shell/git.ts';
 import { actForClone, hostName, MACHINE_NAME_FILE, storedMachineName } from '#base/shell/machine-name.ts';
 import { locateProject, type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import { writeWhole } from './files.ts';
+import { replacedError, wasReplaced } from './running-record.ts';
 import { type FoundMark, isMarkOf, MARK_NAME, readMark, readOwnJson, writeMark } from './state-mark.ts';
 
 // Claude Code's hooks ask at every tool call whose a folder is: no schema library here, and no git where nothing
@@ -70,7 +71,7 @@ export function placeOf({ dir, environment = process.env, cwd = process.cwd(), f
  * What starts or founds something calls `takeOverProject`.
  *
  * @throws SwarmError DATA_FOREIGN when the state folder is not this user's; NOT_RUNNING for a copy that was never
- *   started.
+ *   started, or after the folder was deleted or replaced under its swarm.
  */
 export function openProject(where: Where = {}): ProjectFolder {
   const project = openOtherProject(where);
@@ -95,6 +96,7 @@ export function openOtherProject(where: Where): ProjectFolder {
     markAsOwn(place.state);
   }
   expectReadable(place, where);
+  if (wasReplaced(swarmFolder(place.standing))) throw replacedError(swarmFolder(place.standing));
   return place as ProjectFolder;
 }
 

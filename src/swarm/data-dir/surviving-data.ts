@@ -60,14 +60,16 @@ interface SurvivingInstance {
 export type DataPlace = Pick<ProjectPlace, 'joined' | 'standing' | 'state'>;
 
 /**
- * Reads all data of a swarm on this machine. Writes nothing.
+ * Reads all data of a swarm on this machine, or that in `places`, whose first one names the swarm. Writes nothing.
  *
  * @throws SwarmError NOT_RUNNING when there is none; ALREADY_RUNNING while an instance is up; DATA_DAMAGED when nothing
  *   of it can be read.
  */
-export async function findSurvivingData(project: DataPlace): Promise<SurvivingData> {
-  const folders = foldersOf(project);
-  const [first] = folders;
+export async function findSurvivingData(
+  project: DataPlace,
+  places: readonly SwarmFolder[] = foldersOf(project),
+): Promise<SurvivingData> {
+  const [first] = places;
   if (first === undefined) {
     throw new SwarmError('NOT_RUNNING', `no swarm data found in ${project.state}`);
   }
@@ -77,6 +79,7 @@ export async function findSurvivingData(project: DataPlace): Promise<SurvivingDa
     throw new SwarmError('BAD_INPUT', message);
   }
   const clusterId = roster.clusterId as ClusterId;
+  const folders = places.filter((folder) => loadRoster(folder).clusterId === clusterId);
   const instances: SurvivingInstance[] = [];
   const nodes = new Map<string, RosterNode>();
   for (const folder of folders) {
@@ -108,11 +111,9 @@ export async function findSurvivingData(project: DataPlace): Promise<SurvivingDa
 /** The standing swarm with the local instances that joined it, or instances that joined a swarm elsewhere. */
 function foldersOf(project: DataPlace): readonly SwarmFolder[] {
   const joined = existsSync(project.joined) ? readdirSync(project.joined) : [];
-  const found = [project.standing, ...joined.map((name) => join(project.joined, name))]
+  return [project.standing, ...joined.map((name) => join(project.joined, name))]
     .map(swarmFolder)
     .filter(({ roster }) => existsSync(roster));
-  const clusterId = found[0] && loadRoster(found[0]).clusterId;
-  return found.filter((folder) => loadRoster(folder).clusterId === clusterId);
 }
 
 function configurationOf({ entries, snapshot }: OfflineState, roster: Roster): Configuration {

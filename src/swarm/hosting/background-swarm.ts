@@ -9,6 +9,7 @@ import { type Hold, holderOf, holdOf, lockFolder } from '#consensus/storage/fold
 import { runFolders } from '../data-dir/discovery.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import { hostOf } from '../data-dir/run-folder.ts';
+import { recordedSupervisor, replacedText, wasReplaced } from '../data-dir/running-record.ts';
 import { holdersOf, supervisionOf, supervisorOf } from './launch.ts';
 
 const STOP_TIMEOUT_MS = 30_000;
@@ -95,4 +96,16 @@ export async function stopBackgroundSwarm(folder: SwarmFolder): Promise<boolean>
     await delay(POLL_MS);
   }
   return true;
+}
+
+/** Waits until the instances of a swarm that `wasReplaced` have ended by themselves. @throws SwarmError TIMEOUT */
+export async function waitForReplacedSwarm(folder: SwarmFolder): Promise<void> {
+  const deadline = performance.now() + STOP_TIMEOUT_MS;
+  while (wasReplaced(folder) && recordedSupervisor(folder) !== undefined) {
+    if (performance.now() > deadline) {
+      const remedy = `Its process ${recordedSupervisor(folder)} has not ended; kill it, and try again`;
+      throw new SwarmError('TIMEOUT', `${replacedText(folder)}. ${remedy}`);
+    }
+    await delay(POLL_MS);
+  }
 }

@@ -1,10 +1,13 @@
 /** A host keeps a swarm up for as long as it needs it, and provides its own workers. */
+
+import { existsSync } from 'node:fs';
 import { hasCode, ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { majority } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
 import { memberIdOf } from '../data-dir/identity.ts';
 import { loadRoster } from '../data-dir/roster.ts';
+import { replacedError, wasReplaced } from '../data-dir/running-record.ts';
 import type { Assignment } from './assignment.ts';
 import { abandonedCrews, createCrew, removeCrew } from './crew.ts';
 import {
@@ -137,7 +140,8 @@ export class Host {
     this.#takingOver = this.#supervise(idle)
       .catch((error: unknown) => {
         clearInterval(this.#poll);
-        onFailed(new SwarmError('NO_QUORUM', `failed to restart the swarm: ${messageOf(error)}`));
+        const message = `failed to restart the swarm: ${messageOf(error)}`;
+        onFailed(wasReplaced(folder) ? replacedError(folder) : new SwarmError('NO_QUORUM', message));
       })
       .finally(() => {
         this.#takingOver = undefined;
@@ -161,16 +165,21 @@ export class Host {
   #launch(folder: SwarmFolder, assignment: Assignment): Promise<Launched> {
     const { embedWorkers, environment } = this.#options;
     const onEvent = (event: SupervisorEvent): void => this.#onEvent(folder, event);
+    const onReplaced = (): void => {
+      void this.halt();
+      this.#options.onFailed(replacedError(this.#options.folder));
+    };
     if (embedWorkers !== undefined && assignment.workers !== undefined) {
-      return launchInstances(folder, assignment, () => embedWorkers({ assignment, folder, onEvent }));
+      return launchInstances({ assignment, folder, onReplaced }, () => embedWorkers({ assignment, folder, onEvent }));
     }
-    return launchSwarm({ folder, assignment, environment, nodeCommand: NODE_COMMAND, onEvent });
+    return launchSwarm({ folder, assignment, environment, nodeCommand: NODE_COMMAND, onEvent, onReplaced });
   }
 
   #onEvent({ root }: SwarmFolder, event: SupervisorEvent): void {
     const { folder, onEvent, onFailed } = this.#options;
     onEvent(event);
     if (event.type !== 'gave-up') return;
+    if (!existsSync(folder.roster)) return onFailed(replacedError(folder));
     this.#down.add(`${root}/${event.id}`);
     const { engine, nodes } = loadRoster(folder);
     const voters = nodes.filter(({ voter }) => voter).map(({ id }) => id);

@@ -20,7 +20,7 @@ export interface KeeperOptions {
   onEvent(event: SupervisorEvent): void;
   /** Called while this process supervises the swarm, with whether anything needs it. */
   onNeeded(isNeeded: boolean): void;
-  /** The swarm could not be taken over from a run. */
+  /** The swarm could not be taken over from a run, or its directory was replaced. */
   onFailed(error: unknown): void;
 }
 
@@ -102,7 +102,7 @@ export class Keeper {
 
   /** Does nothing while another process supervises the swarm. */
   async #supervise(): Promise<void> {
-    const { folder, onEvent, onNeeded } = this.#options;
+    const { folder, onEvent, onFailed, onNeeded } = this.#options;
     if (supervisorOf(folder) !== undefined) return;
     const workers = pendingRoster(folder);
     const launch = {
@@ -110,6 +110,7 @@ export class Keeper {
       nodeCommand: NODE_COMMAND,
       onEvent,
       onNeeded,
+      onReplaced: onFailed,
       ...present({ assignment: workers && { workers } }),
     };
     this.#swarm = await launchSwarm(launch).catch(ifCode('ALREADY_RUNNING'));

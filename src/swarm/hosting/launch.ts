@@ -1,11 +1,14 @@
 import { existsSync } from 'node:fs';
+import { basename } from 'node:path';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { watchDirectory } from '#base/shell/file-identity.ts';
 import { mkdirSync, rmSync } from '#base/shell/files.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { type Hold, holderOf, holdOf, lockFolder } from '#consensus/storage/folder-lock.ts';
 import { loadRoster } from '../data-dir/roster.ts';
+import { recordRunning, replacedError, wasReplaced } from '../data-dir/running-record.ts';
 import { type Assignment, saveAssignment } from './assignment.ts';
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from './supervisor.ts';
 
@@ -16,6 +19,8 @@ export interface LaunchOptions extends Pick<SupervisorOptions, 'environment' | '
   /** Program and arguments that precede `--swarm FOLDER --id ID`. */
   readonly nodeCommand: readonly string[];
   onEvent(event: SupervisorEvent): void;
+  /** `folder` was deleted or replaced, so the instances are halted. */
+  onReplaced?(error: SwarmError): void;
 }
 
 /** The instances of one data directory, wherever they run. */
@@ -37,8 +42,9 @@ export interface LaunchedSwarm<T extends Instances = Supervisor> {
  */
 export async function launchSwarm(options: LaunchOptions): Promise<LaunchedSwarm> {
   const { assignment, environment, folder, nodeCommand, onEvent, onNeeded } = options;
-  const supervise = (): Supervisor =>
+  const supervise = (isInPlace: () => boolean): Supervisor =>
     new Supervisor({
+      isInPlace,
       folder,
       ids: loadRoster(folder).nodes.map(({ id }) => id as NodeId),
       command: (id) => [
@@ -52,21 +58,19 @@ export async function launchSwarm(options: LaunchOptions): Promise<LaunchedSwarm
       onEvent,
       ...present({ environment, onNeeded }),
     });
-  return launchInstances(folder, assignment, supervise);
+  return launchInstances(options, supervise);
 }
 
 /** Takes the supervisor lock, and starts the instances that `create` returns. See `launchSwarm` for the errors. */
 export async function launchInstances<T extends Instances>(
-  folder: SwarmFolder,
-  assignment: Assignment | undefined,
-  create: () => T,
+  { assignment, folder, onReplaced }: Pick<LaunchOptions, 'assignment' | 'folder' | 'onReplaced'>,
+  create: (isInPlace: () => boolean) => T,
 ): Promise<LaunchedSwarm<T>> {
-  const release = takeSupervision(folder);
-  const unlock = (): void => {
-    rmSync(folder.hostRun, { force: true });
-    release();
-  };
-  const supervisor = create();
+  const { isInPlace, unlock } = superviseDirectory(folder, async () => {
+    onReplaced?.(replacedError(folder));
+    await supervisor.halt();
+  });
+  const supervisor = create(isInPlace);
   try {
     if (assignment !== undefined) saveAssignment(folder, assignment);
     await supervisor.start();
@@ -77,10 +81,41 @@ export async function launchInstances<T extends Instances>(
   return {
     supervisor,
     async stop() {
-      await supervisor.stop();
+      await (isInPlace() ? supervisor.stop() : supervisor.halt());
       unlock();
     },
   };
+}
+
+/**
+ * Takes the supervisor lock, and watches the directory until `unlock`. If it is deleted or replaced, `halt` must end the
+ * instances, and the lock is released after that.
+ */
+export function superviseDirectory(
+  folder: SwarmFolder,
+  halt: () => Promise<unknown>,
+): { isInPlace(): boolean; unlock(): void } {
+  const release = takeSupervision(folder);
+  let [isReplaced, isLocked] = [false, true];
+  const watch = watchDirectory(folder.supervisor, () => {
+    isReplaced = true;
+    halt().then(unlock, unlock);
+  });
+  const isInPlace = (): boolean => !isReplaced && watch.check() === null;
+  // Commands look only for the record of the project's swarm, not for that of a crew or of a run's own swarm.
+  const recordEnd = basename(folder.root) === 'swarm' ? recordRunning(folder) : undefined;
+  const endRecord = (): void => recordEnd?.(isInPlace() ? 'stopped' : 'replaced');
+  process.on('exit', endRecord);
+  const unlock = (): void => {
+    if (!isLocked) return;
+    isLocked = false;
+    process.off('exit', endRecord);
+    if (isInPlace()) rmSync(folder.hostRun, { force: true });
+    endRecord();
+    release();
+    watch.close();
+  };
+  return { isInPlace, unlock };
 }
 
 /** Whether a process supervises the swarm in `folder`, and otherwise how the last supervisor exited. */
@@ -104,9 +139,10 @@ export function supervisorOf(folder: SwarmFolder): number | undefined {
 /**
  * Acquires the supervisor lock of the swarm in `folder`, and returns the function that releases it.
  *
- * @throws SwarmError ALREADY_RUNNING with the pid of the current supervisor.
+ * @throws SwarmError ALREADY_RUNNING with the pid of the current supervisor; NOT_RUNNING if its directory was replaced.
  */
 export function takeSupervision(folder: SwarmFolder): () => void {
+  if (wasReplaced(folder)) throw replacedError(folder);
   mkdirSync(folder.supervisor, { recursive: true, mode: 0o700 });
   try {
     const unlock = lockFolder(folder.supervisor);

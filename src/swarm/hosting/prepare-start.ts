@@ -18,9 +18,9 @@ import { keeperOf, stopBackgroundSwarm } from './background-swarm.ts';
 import { type BootstrapOptions, planFromOptions } from './bootstrap.ts';
 import { type ChangeContext, changeRoster, type GivenOptions } from './change-roster.ts';
 import { checkCanMove, newHostOf } from './move-swarm.ts';
+import { finishReplacement } from './replace-swarm.ts';
 import { isImplicit, isInUse, markImplicit, reshapeSwarm } from './reshape.ts';
 import { withStartLock } from './start-lock.ts';
-import { finishReplacement } from './take-over.ts';
 import { applyPendingRoster, pendingRoster, saveWantedRoster } from './wanted-roster.ts';
 
 export interface StartRequest extends ChangeContext {

@@ -47,6 +47,8 @@ export interface SupervisorOptions {
   onEvent(event: SupervisorEvent): void;
   /** Called for each instance at least every ten seconds, with whether the swarm is in use. */
   onNeeded?(isNeeded: boolean): void;
+  /** Whether `folder` is still the directory in which the instances were started. Default: true. */
+  isInPlace?(): boolean;
   /** Number of processes that can load their data concurrently. Default: the number of CPUs. */
   readonly parallelism?: number;
 }
@@ -275,6 +277,11 @@ export class Supervisor {
   }
 
   #spawn(instance: ManagedInstance): void {
+    // A start would recreate the directory.
+    if (this.#options.isInPlace?.() === false) {
+      instance.state = 'down';
+      return this.#wake();
+    }
     instance.state = 'starting';
     instance.isCaughtUp = false;
     instance.shortage = undefined;
@@ -317,7 +324,7 @@ export class Supervisor {
     instance.child = undefined;
     instance.state = 'down';
     if (isLeftDown(this.#options.folder, instance.id)) this.#setAside(instance);
-    else if (this.#phase !== 'stopping') this.#afterCrash(instance, exit);
+    else if (this.#phase !== 'stopping' && this.#options.isInPlace?.() !== false) this.#afterCrash(instance, exit);
     this.#wake();
   }
 

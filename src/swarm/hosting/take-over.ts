@@ -1,14 +1,14 @@
 import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
-import { mkdirSync, renameSync, rmSync } from '#base/shell/files.ts';
+import { renameSync } from '#base/shell/files.ts';
 import { actForClone } from '#base/shell/machine-name.ts';
 import { locateProject } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { forgetLocks, lockFolder } from '#consensus/storage/folder-lock.ts';
 import { standingSwarm, swarmFolders } from '../data-dir/discovery.ts';
-import { writeWhole } from '../data-dir/files.ts';
 import { loadRoster, moveRoster, newClusterId, type Roster, voterCount } from '../data-dir/roster.ts';
+import { replacedText, wasReplaced } from '../data-dir/running-record.ts';
 import {
   CONFIRMATION,
   expectReadable,
@@ -26,12 +26,10 @@ import {
 } from '../data-dir/state-folder.ts';
 import { readOwnJson } from '../data-dir/state-mark.ts';
 import type { InitialState, SurvivingData } from '../data-dir/surviving-data.ts';
+import { finishReplacement, putAside, replaceSwarm } from './replace-swarm.ts';
 
 /** Logs and their contents are read only where a swarm is replaced. Loading that would delay every start of one. */
 const loadSurvivingData = () => import('../data-dir/surviving-data.ts');
-
-const renameDurably = async (from: string, to: string): Promise<void> =>
-  (await import('#consensus/storage/offline-log.ts')).renameDurably(from, to);
 
 /** Asks a person whether a state folder is theirs, saying why that is in doubt; throws `doubt` for a no. */
 export type Confirm = (doubt: SwarmError) => Promise<void>;
@@ -43,11 +41,15 @@ const refuse: Confirm = async (doubt) => {
 
 /**
  * Opens a project in which a swarm is started or created, and makes the state folder this user's own. A folder that was moved
- * works in its new place. A copy becomes a swarm of its own, which keeps the tasks.
+ * works in its new place. A copy becomes a swarm of its own, which keeps the tasks. `warn` is told if the folder was
+ * deleted or replaced under its swarm.
  *
  * @throws SwarmError DATA_FOREIGN when it is not this user's, and `confirm` does not say so either.
  */
-export async function takeOverProject(where: Where = {}, confirm: Confirm = refuse): Promise<ProjectFolder> {
+export async function takeOverProject(
+  where: Where & { warn?(text: string): void } = {},
+  confirm: Confirm = refuse,
+): Promise<ProjectFolder> {
   const place = placeOf(where);
   const ownership = ownershipOf(place);
   if (ownership.kind === 'foreign') throw refusalOf(place.state, ownership.found);
@@ -56,6 +58,10 @@ export async function takeOverProject(where: Where = {}, confirm: Confirm = refu
   expectReadable(place, where);
   const project = place as ProjectFolder;
   actForClone(project.state);
+  if (wasReplaced(standingSwarm(project))) {
+    where.warn?.(replacedText(standingSwarm(project)));
+    await (await import('./replaced-state.ts')).adoptReplacedState(project);
+  }
   if (ownership.kind === 'new' || ownership.kind === 'own') return project;
   const unlock = lockFolder(project.state);
   try {
@@ -175,60 +181,6 @@ export function putRefusedAside(state: string): string {
   renameSync(aside, kept);
   return kept;
 }
-
-/** What is to take the place of a project's standing swarm. */
-export interface Replacement {
-  readonly roster: Roster;
-  readonly initialState: InitialState;
-  /** Folders that give way to it. */
-  readonly former: readonly string[];
-  /** Its roster is still that of a run. Default: false. */
-  readonly isImplicit?: boolean;
-}
-
-/**
- * Lays a new swarm out beside the old one, puts that aside, and only then lets the new one take its place. After a crash
- * `finishReplacement` completes it, or it begins anew. Returns where the old one is kept.
- */
-export async function replaceSwarm(
-  project: ProjectFolder,
-  { former, initialState, isImplicit = false, roster }: Replacement,
-): Promise<string> {
-  const next = nextPlace(project);
-  rmSync(next, { recursive: true, force: true });
-  const { implicit } = await (await loadSurvivingData()).bootstrapFrom(next, roster, initialState);
-  if (isImplicit) writeWhole(implicit, '', 0o600);
-  // The standing swarm goes last: as long as it is there, all of this begins anew.
-  const isStanding = (path: string): number => (path === project.standing ? 1 : 0);
-  const kept = await putAside(
-    project.state,
-    [...former].sort((a, b) => isStanding(a) - isStanding(b)),
-  );
-  await renameDurably(next, project.standing);
-  return kept;
-}
-
-/** Moves folders to a new one in the state folder, where no command looks for a swarm. Returns that. */
-export async function putAside(state: string, paths: readonly string[]): Promise<string> {
-  const numbers = readdirSync(state).map((name) => Number(KEEP.exec(name)?.[1] ?? 0));
-  const kept = join(state, `before-recovery-${Math.max(0, ...numbers) + 1}`);
-  mkdirSync(kept, { mode: 0o700 });
-  for (const path of paths) await renameDurably(path, join(kept, basename(path)));
-  return kept;
-}
-
-/** Completes a replacement that a crash broke off: the new swarm is whole, and the old one aside. False when there is none. */
-export async function finishReplacement(project: ProjectFolder): Promise<boolean> {
-  const next = nextPlace(project);
-  if (!existsSync(next) || existsSync(project.standing)) return false;
-  if (!readdirSync(project.state).some((name) => KEEP.test(name))) return false;
-  await renameDurably(next, project.standing);
-  return true;
-}
-
-const KEEP = /^before-recovery-(\d+)$/;
-
-const nextPlace = ({ standing }: ProjectFolder): string => `${standing}.recovering`;
 
 /** A new swarm of all instances of this machine, as if they had founded it. */
 export function foundersOf({ roster, nodes, configuration }: SurvivingData): Roster {

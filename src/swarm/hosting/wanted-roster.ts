@@ -17,6 +17,7 @@ import { memberIdOf } from '../data-dir/identity.ts';
 import { loadRoster, newClusterId, type Roster, updateRoster } from '../data-dir/roster.ts';
 import { isSecured } from '../data-dir/security-folder.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
+import type { SurvivingData } from '../data-dir/surviving-data.ts';
 import { withWorker } from './change-roster.ts';
 import { crewsOf } from './crew.ts';
 import { isInUse, reshapeSwarm } from './reshape.ts';
@@ -53,17 +54,25 @@ export async function applyPendingRoster(project: ProjectFolder): Promise<void> 
   await reshapeSwarm(project, { ...wanted, clusterId: newClusterId(), createdAt: new Date().toISOString() });
 }
 
-/** A reshaped swarm rejects all former members and certificates. Sessions join again by themselves. */
 async function mayReplaceMembers(project: ProjectFolder): Promise<boolean> {
-  const folder = standingSwarm(project);
-  if (isInUse(folder) || isSecured(folder) || loadRoster(folder).engine !== undefined) return false;
+  if (isInUse(standingSwarm(project))) return false;
   const { findSurvivingData, hasMajority } = await import('../data-dir/surviving-data.ts');
   const data = await findSurvivingData({ ...project, joined: '' }).catch(ifSwarmError);
-  if (data === undefined || !hasMajority(data)) return false;
-  const local = [folder, ...crewsOf(folder), ...sessionFolders(project)].flatMap((one) =>
+  return data !== undefined && hasMajority(data) && areMembersReplaceable(project, data);
+}
+
+/** Whether nothing depends on the members and certificates, which a rebuilt swarm rejects. Sessions join again by themselves. */
+export function areMembersReplaceable(project: ProjectFolder, { configuration }: SurvivingData): boolean {
+  const local = localFolders(project).flatMap((one) =>
     loadRoster(one).nodes.map(({ id }) => memberIdOf(one, id as NodeId)),
   );
-  return members(data.configuration).every((id) => local.includes(id));
+  return !isSecured(standingSwarm(project)) && members(configuration).every((id) => local.includes(id));
+}
+
+/** The data directories of the project's swarm, of its crews and of the nodes of sessions. */
+export function localFolders(project: ProjectFolder): readonly SwarmFolder[] {
+  const folder = standingSwarm(project);
+  return [folder, ...crewsOf(folder), ...sessionFolders(project)];
 }
 
 function sessionFolders({ state }: ProjectFolder): readonly SwarmFolder[] {

@@ -9,6 +9,7 @@ import { saveRetention } from '../data-dir/etcd-retention.ts';
 import { newClusterId, type Roster } from '../data-dir/roster.ts';
 import { type ProjectFolder, placeOf, prepareStateFolder, type Where } from '../data-dir/state-folder.ts';
 import { bootstrapFrom } from '../data-dir/surviving-data.ts';
+import { replaceSwarm } from '../hosting/replace-swarm.ts';
 import { isImplicit, isInUse } from '../hosting/reshape.ts';
 import { withStartLock } from '../hosting/start-lock.ts';
 import {
@@ -16,7 +17,6 @@ import {
   putRefusedAside,
   type RestoredState,
   readRefusedState,
-  replaceSwarm,
   takeOverProject,
 } from '../hosting/take-over.ts';
 import { decodeBackup, initialStateOf } from './backup-file.ts';

@@ -1,5 +1,6 @@
 /** Why the process of an instance has ended, and what that means for its supervisor. */
 import { type ErrorCode, InvariantError, isCode, SwarmError } from '#base/errors/errors.ts';
+import { isReplacedFile } from '#base/shell/file-identity.ts';
 
 /**
  * Exit codes of an instance's process; docs/reference/errors.md says what to do about each. They follow sysexits(3), so that other
@@ -10,6 +11,8 @@ export const INSTANCE_EXIT = {
   crashed: 1,
   /** EX_DATAERR: durable data cannot be read any more. */
   damaged: 65,
+  /** EX_NOINPUT: its files were deleted or replaced while it was running. */
+  replaced: 66,
   /** EX_SOFTWARE: an invariant broke. */
   bug: 70,
   /** EX_CANTCREAT: the disk is full, which may change. */
@@ -51,6 +54,7 @@ export function asDiskFull(error: unknown): unknown {
 
 export function instanceExitCode(error: unknown): number {
   if (error instanceof InvariantError) return INSTANCE_EXIT.bug;
+  if (isReplacedFile(error)) return INSTANCE_EXIT.replaced;
   return (error instanceof SwarmError ? BY_CODE[error.code] : undefined) ?? INSTANCE_EXIT.crashed;
 }
 
@@ -70,6 +74,7 @@ const FATES: Readonly<Record<number, Fate>> = {
   [INSTANCE_EXIT.revoked]: { kind: 'unfit', why: 'its certificate was revoked' },
   [INSTANCE_EXIT.misconfigured]: { kind: 'unfit', why: 'it is misconfigured' },
   [INSTANCE_EXIT.diskFull]: { kind: 'hindered', why: 'disk full' },
+  [INSTANCE_EXIT.replaced]: { kind: 'hindered', why: 'its files were deleted or replaced' },
   [INSTANCE_EXIT.inUse]: { kind: 'hindered', why: 'its data directory or port is in use' },
 };
 

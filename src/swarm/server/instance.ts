@@ -363,6 +363,15 @@ export class Instance {
     this.#options.registry.withdraw();
   }
 
+  /** Stops an instance whose files were replaced. It drops its attempts, and leaves alone what is at its paths now. */
+  async abandon(): Promise<void> {
+    this.#follow();
+    this.#endSweeps?.();
+    this.#options.addresses.discard();
+    const plugins = this.#plugins.map(async (plugin) => plugin.stop?.());
+    await Promise.allSettled([this.#required().stop('at-once'), this.#worker.abandon('lost'), ...plugins]);
+  }
+
   #encode(body: TaskCommand): Uint8Array {
     return encodeEnvelope({ at: wallTimeOf(this.#clock), body });
   }

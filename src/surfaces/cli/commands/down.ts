@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
 import { runFolders, standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { hostOf, keyOfRun } from '#swarm/data-dir/run-folder.ts';
-import { openProject, type ProjectFolder } from '#swarm/data-dir/state-folder.ts';
-import { stopBackgroundSwarm } from '#swarm/hosting/background-swarm.ts';
+import { openProject, type ProjectFolder, placeOf } from '#swarm/data-dir/state-folder.ts';
+import { stopBackgroundSwarm, waitForReplacedSwarm } from '#swarm/hosting/background-swarm.ts';
 import { type PlaceOptions, withPlace } from '../options.ts';
 import { printResult } from '../reach.ts';
 
@@ -16,6 +17,7 @@ export function defineDown(command: Command): void {
 const LIST_TIMEOUT_MS = 3_000;
 
 async function executeDown(options: PlaceOptions): Promise<void> {
+  await waitForReplacedSwarm(swarmFolder(placeOf({ dir: options.dir }).standing));
   const project = openProject({ dir: options.dir });
   const folder = standingSwarm(project);
   const runs = await runsInProgress(project);

@@ -6,6 +6,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { replacedError, wasReplaced } from '#swarm/data-dir/running-record.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { isTemporary, keeperOf, keepingOf, markTemporary, unmarkTemporary } from '#swarm/hosting/background-swarm.ts';
 import type { StartupMessage } from '#swarm/hosting/detach.ts';
@@ -52,6 +53,7 @@ export async function standBy(project: ProjectFolder, options: SupervisorOptions
     interrupts.close();
   }
   if (interrupts.signal.aborted) return;
+  if (wasReplaced(folder)) throw replacedError(folder);
   if (!hasSupervisor(folder)) return printLine('the swarm was shut down cleanly');
   printLine('the supervisor exited unexpectedly; taking over');
   try {
@@ -154,7 +156,7 @@ function keeperOptions(folder: SwarmFolder, options: SupervisorOptions, stopping
         log(`instance ${event.id} is quarantined and will not be restarted; run "raft-manager doctor"`);
     }),
     onFailed(error) {
-      log(`failed to take the swarm over from a run: ${messageOf(error)}`);
+      log(`cannot supervise the swarm: ${messageOf(error)}`);
       process.exitCode = EXIT.failed;
       stopping.abort();
     },

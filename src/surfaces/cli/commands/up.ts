@@ -75,7 +75,7 @@ function givenOptions(command: Command): GivenOptions {
 
 async function executeUp(options: UpOptions, given: GivenOptions): Promise<void> {
   checkNotInsideTask(options);
-  const project = await takeOverProject({ dir: options.dir }, (doubt) => confirmOwner(doubt, options));
+  const project = await takeOverProject({ dir: options.dir, warn }, (doubt) => confirmOwner(doubt, options));
   const folder = standingSwarm(project);
   checkCanCompact(folder, options);
   if (options.standby) return executeStandby(project, options, given);
@@ -170,7 +170,7 @@ export async function bringUp(
   where: Where,
   options: Pick<BootstrapOptions, 'engine' | 'compactEtcd'> = {},
 ): Promise<void> {
-  const project = await takeOverProject(where);
+  const project = await takeOverProject({ ...where, warn });
   const folder = standingSwarm(project);
   if (keeperOf(folder) !== undefined) return;
   // A swarm that the user started stays permanent when it is restarted after a power failure.

@@ -207,3 +207,10 @@ describe('a log', () => {
     await expect(put(store, 'b')).rejects.toMatchObject({ code: 'DISK_FAILED' });
   });
 });
+
+test('an update is not acknowledged after its log was deleted', async () => {
+  const { store } = await open();
+  await put(store, 'a');
+  rmSync(lastLog());
+  await expect(put(store, 'b')).rejects.toThrow('was deleted or replaced');
+});

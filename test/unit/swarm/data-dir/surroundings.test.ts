@@ -3,8 +3,9 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { realPathOf } from '#base/shell/files.ts';
 import { locateProject } from '#base/state/state-layout.ts';
-import { pathFrom, realPathOf, surroundingsOf } from '#swarm/data-dir/discovery.ts';
+import { pathFrom, surroundingsOf } from '#swarm/data-dir/discovery.ts';
 
 /**
  * outer/                 a repository with a swarm

@@ -9,8 +9,9 @@ import {
   initialStateFrom,
   type SurvivingData,
 } from '#swarm/data-dir/surviving-data.ts';
+import { finishReplacement, replaceSwarm } from '#swarm/hosting/replace-swarm.ts';
 import { isImplicit } from '#swarm/hosting/reshape.ts';
-import { finishReplacement, foundersOf, replaceSwarm } from '#swarm/hosting/take-over.ts';
+import { foundersOf } from '#swarm/hosting/take-over.ts';
 import { EXIT } from '../../exit.ts';
 import { type PlaceOptions, withPlace } from '../../options.ts';
 import { printResult } from '../../reach.ts';
