@@ -74,7 +74,8 @@ async function addFile(scan: Scan, file: FoundFile, place: AgentPlace): Promise<
   if (definition === undefined) return;
   const earlier = agents.get(definition.name);
   if (earlier === undefined) agents.set(definition.name, { definition, owner });
-  else diagnostics.push(duplicateName(definition, earlier));
+  // A packaged agent is there to be replaced by a file with its name.
+  else if (owner !== 'package') diagnostics.push(duplicateName({ definition, owner }, earlier));
 }
 
 function isError({ severity }: Diagnostic): boolean {
@@ -104,11 +105,12 @@ async function read(file: string, place: AgentPlace): Promise<LintResult> {
   }
 }
 
-function duplicateName(later: AgentDefinition, earlier: RegisteredAgent): Diagnostic {
+function duplicateName({ definition: later, owner }: RegisteredAgent, earlier: RegisteredAgent): Diagnostic {
   return about(later.source.path, {
     code: 'duplicate-name',
     message: `\`${later.name}\` is already defined by ${earlier.definition.source.path} (${earlier.owner}); this definition is ignored`,
-    hint: 'rename one of the agents',
+    hint:
+      owner === earlier.owner ? 'rename one of the agents' : 'no change is needed if that file is meant to replace it',
   });
 }
 

@@ -47,6 +47,12 @@ test('a name is taken by the first place that has it, and the later file is name
   ]);
 });
 
+test('a file may replace a packaged agent', async () => {
+  agent('project/.claude/agents/coder.md', 'coder');
+  const found = await scanAgents(standardPlaces({ project: join(root, 'project'), home: join(root, 'home') }));
+  expect(found.diagnostics).toEqual([]);
+});
+
 test('standard places that do not exist are empty; an argument that does not exist is bad input', async () => {
   const found = await scanAgents(standardPlaces({ project: join(root, 'none'), home: join(root, 'none') }));
   expect(new Set(found.agents.map(({ owner }) => owner))).toEqual(new Set(['package']));
