@@ -51,6 +51,8 @@ export interface AgentDefinition {
   readonly source: AgentOrigin;
   /** Present while it works on a task that names it: the agent of the worker, whose permissions it cannot exceed. */
   readonly narrows?: AgentDefinition;
+  /** Present if its file lists no tools, so that `tools.allowed` is the list of the packaged agent of its role. */
+  readonly hasRoleTools?: true;
   /** Present for a tester: the rules in `tools.denied` that come from the workers' files instead of its own. */
   readonly inheritedRules?: readonly string[];
 }

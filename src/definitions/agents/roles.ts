@@ -60,5 +60,10 @@ export function omitsPermissions({ sandbox, tools }: AgentDefinition): boolean {
 export async function withRolePermissions(agent: AgentDefinition, role: Role): Promise<AgentDefinition> {
   if (!omitsPermissions(agent)) return agent;
   const { sandbox, tools } = await loadAgentFile(packagedFile(role));
-  return { ...agent, ...present({ sandbox }), tools: { allowed: tools.allowed, denied: agent.tools.denied } };
+  return {
+    ...agent,
+    ...present({ sandbox }),
+    hasRoleTools: true,
+    tools: { allowed: tools.allowed, denied: agent.tools.denied },
+  };
 }

@@ -49,10 +49,12 @@ export function customClient(name: ExecutorName): AgentClient {
         model: modelOf(execution) ?? '',
         session: session.id,
       };
-      const { narrows, source, tools } = execution.agent;
+      const { narrows, tools } = execution.agent;
       // A named agent without a tool list has the list of its worker, so the notice names the worker's file.
-      const { path } = narrows !== undefined && narrows.tools.allowed === tools.allowed ? narrows.source : source;
-      const isNew = tools.allowed !== undefined && packagedName(path) === undefined && !reported.has(path);
+      const owner = narrows !== undefined && narrows.tools.allowed === tools.allowed ? narrows : execution.agent;
+      const { path } = owner.source;
+      const isUsersList = tools.allowed !== undefined && !owner.hasRoleTools && packagedName(path) === undefined;
+      const isNew = isUsersList && !reported.has(path);
       if (isNew) reported.add(path);
       return {
         notices: isNew ? [`"tools" in ${path} is not enforced for ${program}`] : [],
