@@ -211,7 +211,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     { ...fenced, turn: positive, usage },
     { state: binary, blob: record<BlobName>({ sha256: text, bytes: positive }) },
   ],
-  progress: [{ ...fenced, text }, { source: oneOf('check', 'failure') }],
+  progress: [{ ...fenced, text }, { source: oneOf('check', 'failure', 'pre') }],
   complete: [
     { ...fenced, ...attempt },
     { ...measured, claimNext: record<command.NextTask>({}, { capabilities: texts }), commentsUpTo: natural },

@@ -206,8 +206,11 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   /** Output of the executor for watchers; not stored. Also renews the lease. */
   readonly progress: TaskFence<Id> & {
     readonly text: string;
-    /** `check`: output of `setup` or `verify`. `failure`: repeats its end, because it has failed. From level 8. */
-    readonly source?: 'check' | 'failure';
+    /**
+     * `check`: output of `setup` or `verify`. `failure`: repeats its end, because it has failed. From level 8.
+     * `pre`: output of the `pre` hook. From level 11.
+     */
+    readonly source?: 'check' | 'failure' | 'pre';
   };
   /** What an attempt is doing. `waitsFor`: why it cannot progress. Also renews the lease. */
   readonly 'report-phase': TaskFence<Id> & {

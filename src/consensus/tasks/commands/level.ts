@@ -39,6 +39,9 @@ export const USAGE_LEVEL = 3;
 /** First level at which `progress` may have a `source`. */
 export const OUTPUT_SOURCE_LEVEL = 8;
 
+/** The level from which `progress` may have the source `pre`. */
+export const HOOK_OUTPUT_LEVEL = 11;
+
 /** First level at which a task may have a `source`. */
 const SOURCE_LEVEL = 5;
 
@@ -137,6 +140,7 @@ export function asksForSecondPass(command: TaskCommand): boolean {
 
 function usesLevel11Fields(command: TaskCommand): boolean {
   if (command.kind === 'record-pass' || asksForSecondPass(command)) return true;
+  if (command.kind === 'progress') return command.source === 'pre';
   if ('result' in command && 'findings' in (command.result ?? {})) return true;
   const { comments = [], coverage, findings, scope } = (command.kind === 'record-review' && command.review) || {};
   return (coverage ?? findings ?? scope) !== undefined || comments.some((comment) => 'finding' in comment);

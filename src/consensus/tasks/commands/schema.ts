@@ -221,7 +221,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     kind: z.literal('progress'),
     ...fenced,
     text: z.string().min(1).max(MAX_PROGRESS_CHARS),
-    source: z.enum(['check', 'failure']).exactOptional(),
+    source: z.enum(['check', 'failure', 'pre']).exactOptional(),
   }),
   z.strictObject({
     kind: z.literal('complete'),

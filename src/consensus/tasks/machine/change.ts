@@ -58,6 +58,8 @@ export type TaskEvent<Id extends TaskId = TaskId> =
       /** Set if `text` is output of `setup` or `verify`, not of the executor. */
       readonly isCheck?: true;
     }
+  /** The end of what the `pre` hook has printed. It precedes the first `output` of the executor. */
+  | { readonly type: 'pre-output'; readonly taskId: Id; readonly output: string }
   /** A `setup` or `verify` has failed for this task. `output` repeats the end of its output. */
   | { readonly type: 'check-failed'; readonly taskId: Id; readonly output: string }
   /** The budget of the swarm or of a run is used up, with the reason; undefined: it is available again. */

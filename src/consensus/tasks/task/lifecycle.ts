@@ -360,6 +360,7 @@ export function progress(change: Change, command: CommandOf<'progress'>): TaskRe
   const text = clip(command.text, MAX_PROGRESS_CHARS);
   const output = { type: 'output', taskId, agent: lease.holder, fence, text } as const;
   if (command.source === 'failure') change.events.push({ type: 'check-failed', taskId, output: text });
+  else if (command.source === 'pre') change.events.push({ type: 'pre-output', taskId, output: text });
   else change.events.push(command.source === 'check' ? { ...output, isCheck: true } : output);
   return accept({ taskId, fence });
 }

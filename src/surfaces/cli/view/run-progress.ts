@@ -132,6 +132,8 @@ export class RunProgress {
   #output: readonly OutputLine[] = [];
   /** Output lines of running attempts that were printed already, by task. */
   readonly #printedLines = new Map<string, Set<string>>();
+  /** Tasks whose `pre` hook is not printed at their end, because its output or that of the executor was printed already. */
+  readonly #pastPreHook = new Set<string>();
   #phase: RunView['phase'] = 'working';
   readonly #holds = new Map<string, Hold>();
   /** Tasks with the default number of retries; emptied when the first of them is retried. */
@@ -156,6 +158,7 @@ export class RunProgress {
     const phases = this.#phaseEvents.take(notice.tasks, this.#tasks);
     for (const task of notice.tasks) this.#tasks.set(task.id, task);
     const written = notice.events.filter((event) => event.type === 'output');
+    for (const { isCheck, taskId } of written) if (!isCheck) this.#pastPreHook.add(taskId);
     const output = this.#onOutput(written.filter(({ isCheck }) => !isCheck || this.#filter.showsChecks));
     const events = [...notice.events.flatMap((event) => this.#eventsOf(event)), ...phases, ...output]
       .filter((event) => this.#filter.shows(event))
@@ -243,6 +246,9 @@ export class RunProgress {
         return this.#onTask(event);
       case 'queue':
         return event.notice === undefined ? [] : [{ type: 'queue', queue: event.queue, notice: event.notice }];
+      case 'pre-output':
+        this.#pastPreHook.add(event.taskId);
+        return outputTail(event.taskId, 'pre', event.output).map((line) => ({ type: 'output', ...line }));
       case 'check-failed':
         return this.#filter
           .failureLines(event.output)
@@ -278,11 +284,11 @@ export class RunProgress {
     if (event.to === 'queued' && task !== undefined && isMerging(task)) return [];
     const printedLines = this.#printedLines.get(event.taskId);
     this.#printedLines.delete(event.taskId);
+    const isPastPreHook = this.#pastPreHook.delete(event.taskId);
+    const isPast = ({ source, text }: OutputLine): boolean =>
+      source === 'pre' ? isPastPreHook : source === 'run' && printedLines?.has(text) === true;
     return taskEvents(event, task)
-      .filter(
-        (progress) =>
-          progress.type !== 'output' || progress.source !== 'run' || printedLines?.has(progress.text) !== true,
-      )
+      .filter((progress) => progress.type !== 'output' || !isPast(progress))
       .map((progress) => (progress.type === 'retry' ? this.#addRetryHint(progress) : progress));
   }
 

@@ -87,7 +87,5 @@ async function sleep(ms: Millis, signal: AbortSignal): Promise<void> {
 /** Output, turns and notes of workers make no task ready. */
 function isRelevant(event: SwarmEvent): boolean {
   if (event.type !== 'applied') return event.type !== 'role';
-  return event.events.some(
-    ({ type }) => type !== 'output' && type !== 'check-failed' && type !== 'turn' && type !== 'note',
-  );
+  return event.events.some(({ type }) => !['output', 'pre-output', 'check-failed', 'turn', 'note'].includes(type));
 }

@@ -1,11 +1,12 @@
-import { PendingOutput } from '#base/shell/output.ts';
+import { MAX_PROGRESS_CHARS } from '#base/limits/tasks.ts';
+import { lastChars, PendingOutput } from '#base/shell/output.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
-import { OUTPUT_SOURCE_LEVEL, USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { HOOK_OUTPUT_LEVEL, OUTPUT_SOURCE_LEVEL, USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 
@@ -48,6 +49,8 @@ export class ProgressFeed {
   #source: OutputSource;
   /** Unsent output of the sources before `#source`. */
   readonly #earlier: Part[] = [];
+  /** Unsent output of the `pre` hook. */
+  #pre = '';
   #cancel: (() => void) | undefined;
   #sending: Promise<void> | undefined;
   #closed = false;
@@ -59,9 +62,14 @@ export class ProgressFeed {
 
   /**
    * Queues output for sending. Below `OUTPUT_SOURCE_LEVEL`, output is sent without its source, and `failure` output,
-   * which repeats the end of a failed check, is dropped.
+   * which repeats the end of a failed check, is dropped. `pre` output is in the task's record too, so it is sent only
+   * when other output would overtake it.
    */
   add(text: string, given?: OutputSource): void {
+    if (given === 'pre') {
+      this.#pre = text.trim() === '' ? '' : lastChars(text, MAX_PROGRESS_CHARS);
+      return;
+    }
     const source = this.#options.machine.level < OUTPUT_SOURCE_LEVEL ? undefined : given;
     if (this.#closed || text === '' || (given === 'failure' && source === undefined)) return;
     if (source !== this.#source || source === 'failure')
@@ -108,6 +116,10 @@ export class ProgressFeed {
     const { machine, session } = this.#options;
     const parts = [...this.#earlier.splice(0), { text, source: this.#source }].filter((part) => part.text !== '');
     if (machine.level < USAGE_LEVEL) return;
+    if (parts.length > 0 && this.#pre !== '') {
+      parts.unshift({ text: this.#pre, source: machine.level < HOOK_OUTPUT_LEVEL ? undefined : 'pre' });
+      this.#pre = '';
+    }
     for (const part of parts) {
       const command = {
         kind: 'progress',

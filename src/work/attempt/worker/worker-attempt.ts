@@ -215,6 +215,7 @@ class WorkerAttempt {
       if (this.#lease.signal.aborted) return this.#aborted();
       return failed(`pre hook: ${pre.reason ?? pre.outcome}${this.#fileOfHooks}`, present({ exitCode: pre.exitCode }));
     }
+    for (const { stderr, stdout } of this.#hooks) this.#lease.showProgress(`${stdout}\n${stderr}\n`, 'pre');
     return this.#finish(this.#work());
   }
 

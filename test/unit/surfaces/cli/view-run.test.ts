@@ -287,6 +287,20 @@ describe('what the log says, told to people', () => {
     return { told: told.map(runLine), view: progress.view(12_000) };
   };
 
+  test.each([
+    { why: 'from the start', missed: 0, printed: ['pre before', 'run packed'] },
+    { why: 'that starts late', missed: 1, printed: ['run packed'] },
+  ])('a watch $why never prints the pre hook after the output', ({ missed, printed }) => {
+    const events: readonly TaskEvent[] = [
+      { type: 'pre-output', taskId: 'pack', output: 'before\n' },
+      { type: 'output', taskId: 'pack', agent: 'n1', fence: 7, text: 'packed\n' },
+    ];
+    const hooks = [{ ...HOOK, hook: 'pre', outcome: 'succeeded', stdout: 'before\n' }] as const;
+    const live: Notice = { type: 'applied', index: 8, events: events.slice(missed), tasks: [] };
+    const { view } = follow(live, change('running', 'completed', { hooks }));
+    expect(view.output.map(({ source, text }) => `${source} ${text}`)).toEqual(printed);
+  });
+
   test('an attempt: assigned, running, what it printed, completed', () => {
     const hooks = [
       { ...HOOK, hook: 'pre', outcome: 'succeeded', stdout: 'before\n', stderr: 'careful\n' },

@@ -64,6 +64,19 @@ test.each([
   expect(execute.mock.calls.map(([{ source, text }]) => [source, text])).toEqual(sent);
 });
 
+test.each([
+  { why: 'precedes other output', level: 11, output: '', sent: ['pre: hook', 'run: work'] },
+  { why: 'has no source at level 10', level: 10, output: '', sent: ['run: hook', 'run: work'] },
+  { why: 'is not sent alone', level: 11, output: 'work', sent: [] },
+])('the output of the pre hook $why', async ({ level, output, sent }) => {
+  const execute = vi.fn().mockResolvedValue({});
+  const feed = new ProgressFeed({ machine: { level }, session: { execute } }, TASK);
+  feed.add('hook', 'pre');
+  feed.add('work');
+  await feed.close({ signal: new AbortController().signal, output });
+  expect(execute.mock.calls.map(([{ source = 'run', text }]) => `${source}: ${text}`)).toEqual(sent);
+});
+
 test('of a flood tells the latest, and never half a character', async () => {
   const { feed, told, next } = feedOf(raised());
   const first = next();
