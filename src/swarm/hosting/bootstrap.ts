@@ -6,7 +6,7 @@ import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
 import { present } from '#base/values/present.ts';
 import { engineIn } from '#consensus/etcd/engine.ts';
 import { hardBudgetError } from '#consensus/tasks/task/usage.ts';
-import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { type AgentDefinition, electionTraits } from '#definitions/agents/definition.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { DEFAULT_AGENT, WORKTREE_AGENT } from '#definitions/agents/places.ts';
 import type { WorkerRole } from '#definitions/agents/roles.ts';
@@ -90,6 +90,7 @@ export async function planFromOptions(
     ...present({ engine, host, advertised: options.advertise, verifyEveryMs: options.verifyEvery, workers }),
     executors,
   });
+  warnOfUnusedFiles(definitions, roster, warn);
   await checkExecutor(await createWorkforce(roster.nodes.map((node) => executorOf(roster, node))), environment);
   const { withRoleFiles } = await import('./role-files.ts');
   const staffed = named ? roster : await withRoleFiles(roster, { directory, environment, roles: role && [role], warn });
@@ -134,6 +135,18 @@ async function loadDefinitions(files: readonly string[], warn: NewSwarm['warn'])
   const agents = await Promise.all(files.map((path) => loadWithWarnings(resolve(path))));
   for (const warning of agents.flatMap(({ warnings }) => warnings)) warn(warning);
   return agents.map(({ definition }) => definition);
+}
+
+/** Names the agent files for which the roster has too few instances. */
+function warnOfUnusedFiles(definitions: readonly AgentDefinition[], { nodes }: Roster, warn: NewSwarm['warn']): void {
+  const unused = definitions.filter(({ source }) => !nodes.some(({ agentFile }) => agentFile === source.path));
+  if (unused.length === 0) return;
+  const paths = [...new Set(unused.map(({ source }) => source.path))].join(', ');
+  const remedy = `to use all files, name them with --agents ${definitions.length}, or with as many of --worker`;
+  warn(`no instance is left for ${paths}, because the swarm has only ${nodes.length}; ${remedy}`);
+  const eligible = definitions.filter((one) => electionTraits(one).standing === 'eligible');
+  if (eligible.length > 0 && eligible.every((one) => unused.includes(one)))
+    warn(`no agent with leader_election has an instance or a vote; name ${eligible[0]?.source.path} first`);
 }
 
 async function checkHooks(

@@ -7,6 +7,7 @@ import { present } from '#base/values/present.ts';
 import { executorOf, type Roster, type RosterNode } from '../data-dir/roster.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import { type BootstrapOptions, planFromOptions } from './bootstrap.ts';
+import { withCandidate } from './plan-swarm.ts';
 
 /** Only the options that the user has given: no defaults. */
 export type GivenOptions = Partial<BootstrapOptions>;
@@ -77,13 +78,15 @@ async function planNodes(roster: Roster, given: GivenOptions, context: ChangeCon
     },
   );
   const namesExecutor = given.executor !== undefined || given.worker !== undefined;
-  return planned.nodes.map((node, at) => {
+  const nodes = planned.nodes.map((node, at) => {
     const former = roster.nodes[at % roster.nodes.length] ?? node;
     const agent = given.agentFile === undefined ? former : node;
     const executor = namesExecutor ? node.executor : (agent.executor ?? former.executor);
     if (planned.nodes.length !== roster.nodes.length) return withWorker(node, agent, executor);
     return withWorker({ ...former, rank: agent.rank, standing: agent.standing }, agent, executor);
   });
+  // Instances keep their votes, so the new files may leave the voters without an eligible one.
+  return given.agentFile === undefined || roster.seeds !== undefined ? nodes : withCandidate(nodes);
 }
 
 /** Whether other files have the roles of the swarm's workers now than at its start. */

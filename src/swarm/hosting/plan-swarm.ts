@@ -35,8 +35,11 @@ export interface FoundingPlan {
   readonly executors?: ReadonlyMap<AgentDefinition, ExecutorName>;
 }
 
+const VOTE_ORDER: readonly Standing[] = ['eligible', 'last-resort', 'never'];
+
 /**
- * Decides who a new swarm consists of: the definitions in turn until there are enough instances; the first ones vote.
+ * Decides who a new swarm consists of: the definitions in turn until there are enough instances. The votes go to
+ * the eligible instances first, and otherwise in that order.
  *
  * @throws SwarmError BAD_INPUT when the number of instances is out of range.
  */
@@ -52,10 +55,12 @@ export function planSwarm(plan: FoundingPlan): Roster {
   if (port !== 0 && port + instances - 1 > 65_535) {
     throw new SwarmError('BAD_INPUT', `--port ${port} is too high for ${instances} consecutive ports`);
   }
-  const voters = voterCount(instances);
   const names = instanceNames(definitions, instances);
+  const voters = VOTE_ORDER.flatMap((standing) =>
+    names.filter(({ definition }) => electionTraits(definition).standing === standing),
+  ).slice(0, voterCount(instances));
   const nodes = names.map(({ id, definition }, at): RosterNode => {
-    const voter = at < voters;
+    const voter = voters.some((one) => one.id === id);
     const nodePort = port === 0 ? 0 : port + at;
     const { name, source } = definition;
     const advertised = text === undefined ? {} : { advertised: advertisedAt(at, { text, instances }) };

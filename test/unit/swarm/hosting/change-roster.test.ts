@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { DEFAULT_AGENT, PACKAGE_AGENTS } from '#definitions/agents/places.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
@@ -54,4 +54,18 @@ test.each<{ given: GivenOptions; says: RegExp }>([
   { given: { worker: [A], executor: A }, says: /cannot be used together/ },
 ])('rejects $given', async ({ given, says }) => {
   await expect(changeRoster(await created({}), given, context)).rejects.toThrow(says);
+});
+
+test('a file that gets no instance is named, and so is the lack of an eligible agent', async () => {
+  const warn = vi.fn();
+  await changeRoster(await created({ agents: 1 }), { agentFile: [CODER, DEFAULT_AGENT] }, { ...context, warn });
+  expect(warn.mock.calls.flat()).toEqual([
+    expect.stringContaining(`no instance is left for ${DEFAULT_AGENT}, because the swarm has only 1`),
+    expect.stringContaining('no agent with leader_election'),
+  ]);
+});
+
+test('a voter stands for election if the eligible agent goes to a learner', async () => {
+  const { nodes } = await changeRoster(await created({ agents: 2 }), { agentFile: [CODER, DEFAULT_AGENT] }, context);
+  expect(nodes).toMatchObject([{ agent: 'coder', standing: 'eligible', voter: true }, { voter: false }]);
 });

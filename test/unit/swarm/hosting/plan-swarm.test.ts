@@ -45,6 +45,16 @@ describe('who belongs to a new swarm', () => {
     expect(() => plan(instances, [agent('a')])).toThrow(/--agents must be an integer from 1 to 64/);
   });
 
+  test('votes go to eligible agents first, and last to those that never coordinate', () => {
+    const { nodes } = plan(4, [agent('a', 'strictEligibility: true\n'), agent('b'), agent('c'), agent('d', CAPABLE)]);
+    expect(nodes.map(({ id, standing, voter }) => [id, standing, voter])).toEqual([
+      ['a-1', 'never', false],
+      ['b-1', 'last-resort', true],
+      ['c-1', 'last-resort', true],
+      ['d-1', 'eligible', true],
+    ]);
+  });
+
   test('definitions take turns, and names become ids', () => {
     const { nodes } = plan(4, [agent('Build Er!', CAPABLE), agent('ünicode', CAPABLE), agent('…', CAPABLE)]);
     expect(nodes.map(({ id }) => id)).toEqual(['build-er-1', 'unicode-1', 'agent-1', 'build-er-2']);
