@@ -117,7 +117,7 @@ export async function supervise(
       fetchStatus: (timeoutMs) => clusterStatusOf(folder, timeoutMs),
       onSlow: reportDelay,
     });
-    if (clusterStatus !== undefined) announce(clusterStatus, folder, options);
+    if (clusterStatus !== undefined) await announce(clusterStatus, folder, options);
     notifyParent({ type: 'up', ...present({ clusterStatus }) });
     return { ended: stopped.then(() => started.stop()) };
   } catch (error) {
@@ -172,7 +172,14 @@ function log(text: string): void {
   }
 }
 
-export function announce(clusterStatus: ClusterStatus, folder: SwarmFolder, options: SupervisorOptions): void {
+/** Prints the result of `up`. */
+export async function announce(
+  clusterStatus: ClusterStatus,
+  folder: SwarmFolder,
+  options: SupervisorOptions,
+): Promise<void> {
+  const { voteNotices } = await import('#swarm/hosting/agent-notices.ts');
+  for (const notice of await voteNotices(folder, clusterStatus)) log(notice);
   const { coordinator, nodes, term } = clusterStatus;
   const up = nodes.filter(({ role }) => role !== 'down').length;
   printResult(options, clusterStatus, () => [

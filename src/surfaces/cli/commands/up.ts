@@ -94,14 +94,14 @@ async function executeUp(options: UpOptions, given: GivenOptions): Promise<void>
       return;
     }
     const clusterStatus = await detachKeeper(folder, { dir: options.dir, warn });
-    if (clusterStatus !== undefined) announce(clusterStatus, folder, options);
+    if (clusterStatus !== undefined) await announce(clusterStatus, folder, options);
   };
   const request = { ...callerOf(project), given, options: await withProjectWorkers(options, folder), start };
   if (await prepareAndStart(request)) return ended;
   // The swarm was already running: it is temporary, or another process has just started it.
   if (options.temporary === undefined) unmarkTemporary(folder);
   if (isPermanent || options.foreground) throw alreadyRunning(folder);
-  announce(await clusterStatusOf(folder), folder, options);
+  await announce(await clusterStatusOf(folder), folder, options);
 }
 
 /** "up" alone restarts a running swarm only to give a role to another file, as after "trust". */
