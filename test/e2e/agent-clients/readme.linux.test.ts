@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { plainLines } from '#base/shell/plain-text.ts';
+import { stepsOf } from '../../support/cli/page-steps.ts';
 import { openScene } from '../../support/guides/reader.ts';
 import { watchProcess } from '../../support/process/command.ts';
 import { eventually, ROOT } from '../../support/process/harness.ts';
@@ -44,9 +45,25 @@ const PLAN = {
   ],
 };
 
-test("the README's steps give no warning and repeat nothing, and the plan fits a terminal with its question", async () => {
+/** The first block of commands after a heading of the README. */
+function commandsUnder(heading: string): string {
   const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
-  const [init = '', plan = '', status = '', ...others] = readme.match(/^raft-manager \w+ .*# .*$/gm) ?? [];
+  return stepsOf(readme.split(`## ${heading}\n`)[1] ?? '')[0]?.script ?? '';
+}
+
+test("the README's agent file runs a task without a warning", async () => {
+  const { project, top } = await openScene({});
+  const shell = project.start([commandsUnder('An agent file that coordinates')], {
+    cwd: top,
+    program: ['bash', '-ec'],
+  });
+  const stdout = expect.stringMatching(/hello from raft-manager-\d.*3 of 3 members match.*down:/s);
+  expect(await shell.ended).toMatchObject({ exitCode: 0, stderr: '', stdout });
+});
+
+test("the README's steps give no warning and repeat nothing, and the plan fits a terminal with its question", async () => {
+  const [init = '', plan = '', status = '', ...others] =
+    commandsUnder('A goal for the night').match(/^raft-manager \w+ .*# .*$/gm) ?? [];
   expect(others).toEqual([]);
   const { project, top } = await openScene({ plans: [PLAN] });
   /** Runs a command in a terminal. Returns its lines, and those up to and including the question. */
