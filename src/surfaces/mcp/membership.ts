@@ -14,6 +14,8 @@ interface Joined {
 export class Membership {
   readonly #options: MembershipOptions;
   #folder: LockedSessionFolder | undefined;
+  /** The node has stopped by itself, as when its files were replaced. It renews no leases, so the session joins again. */
+  #hasNodeStopped = false;
   #joined: Joined | undefined;
   #holder: string | undefined;
   #isClosed = false;
@@ -48,7 +50,7 @@ export class Membership {
   async holder(): Promise<string> {
     const swarm = await this.#options.link.linked();
     const before = this.#joined;
-    const joined = before?.clusterId === swarm.clusterId ? before : this.#join(swarm, before);
+    const joined = before?.clusterId === swarm.clusterId && !this.#hasNodeStopped ? before : this.#join(swarm, before);
     this.#joined = joined;
     try {
       this.#holder = (await joined.node).holder;
@@ -68,6 +70,7 @@ export class Membership {
   }
 
   #join(swarm: LinkedSwarm, before: Joined | undefined): Joined {
+    this.#hasNodeStopped = false;
     return { clusterId: swarm.clusterId, node: this.#end(before).then(() => this.#start(swarm)) };
   }
 
@@ -78,7 +81,11 @@ export class Membership {
     const { startSessionNode, lockSessionFolder } = await import('./session-node.ts');
     const options = { ...this.#options, project };
     this.#folder ??= lockSessionFolder(options);
-    return startSessionNode(this.#folder, { ...options, clusterId });
+    const onStopped = (error: Error): void => {
+      this.#hasNodeStopped = true;
+      options.onTrouble(error);
+    };
+    return startSessionNode(this.#folder, { ...options, clusterId, onStopped });
   }
 
   async #end(joined: Joined | undefined): Promise<void> {

@@ -74,7 +74,11 @@ export function lockSessionFolder({ project, sessionId, version, onTrouble }: Se
  */
 export async function startSessionNode(
   { folder: session, name }: LockedSessionFolder,
-  { clusterId, ...options }: SessionNodeOptions & { readonly clusterId: string },
+  {
+    clusterId,
+    onStopped,
+    ...options
+  }: SessionNodeOptions & { readonly clusterId: string; onStopped(error: Error): void },
 ): Promise<SessionNode> {
   const { capabilities, project, version } = options;
   mkdirSync(session.nodes, { recursive: true, mode: 0o700 });
@@ -85,7 +89,7 @@ export async function startSessionNode(
     // A session that ends before its node has registered has nothing to unregister.
     if (!hasCode(error, 'UNKNOWN_INSTANCE')) options.onTrouble(error);
   };
-  const running = await startInstance(startOptions(folder, name, { version, onTrouble }));
+  const running = await startInstance({ ...startOptions(folder, name, { version, onTrouble }), onStopped });
   const holder = memberIdOf(folder, name);
   // The session may edit files that its node reserved.
   publishHost(session, { pid: process.pid, holders: [holder] });
