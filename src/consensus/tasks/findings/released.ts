@@ -21,7 +21,7 @@ export function isConcern({ isChangeRequest, raisedBy: { role } }: Finding): boo
 }
 
 /** The concerns that a task has raised. */
-export function concernsOf(task: ReportingTask): readonly Concern[] {
+function concernsOf(task: ReportingTask): readonly Concern[] {
   return findingsOfTask(task)
     .filter(isConcern)
     .map((finding) => ({
