@@ -58,7 +58,11 @@ export function agendaLines(agenda: Agenda, options: AgendaOptions): readonly st
 
 /** The counts of the open findings, after an empty line. Empty if there are none. */
 function findingLines({ findings = [], runs }: Agenda, command: string): readonly string[] {
-  const [id, counts] = [reportedRun(runs)?.id, countKinds(findings.filter(isOpenFinding))];
+  const id = reportedRun(runs)?.id;
+  const suspected = findings.filter(({ state }) => state.is === 'suspected').length;
+  const counts =
+    countKinds(findings.filter(isOpenFinding)) +
+    (suspected === 0 ? '' : ` (of all these, ${suspected} only suspected)`);
   return counts === '' ? [] : ['', `open in run ${id}: ${counts}; see "${command} runs show ${id}"`];
 }
 
