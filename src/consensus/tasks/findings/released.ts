@@ -34,7 +34,7 @@ function concernsOf(task: ReportingTask): readonly Concern[] {
 }
 
 /** The concerns of the tasks whose work is still part of the run: neither abandoned nor reverted. */
-export function concernsOfRun(tasks: readonly ReportingTask[]): readonly Concern[] {
+function concernsOfRun(tasks: readonly ReportingTask[]): readonly Concern[] {
   return tasks
     .filter(({ abandoned, revertedBy }) => abandoned !== true && revertedBy === undefined)
     .flatMap(concernsOf);
