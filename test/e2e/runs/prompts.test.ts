@@ -56,6 +56,23 @@ function normalize(text: string): string {
     .replaceAll(/\b[0-9a-f]{8}[0-9a-f-]*\b/g, '<id>');
 }
 
+/** A project whose client plays `turns`, and the comparison of its requests with their snapshots. */
+function withClient(turns: object) {
+  const client = openProject().folder;
+  write(client, { 'turns.json': JSON.stringify(Object.values(turns)), 'requests.jsonl': '' });
+  symlinkSync(resolve('test/support/executors/recording-claude.js'), join(client, 'claude'));
+  const project = openProject({ RAFT_MANAGER_CLAUDE: join(client, 'claude') });
+  const expectSnapshots = async ({ exitCode, stderr, stdout }) => {
+    expect(exitCode, stdout + stderr).toBe(0);
+    const requests = readFileSync(join(client, 'requests.jsonl'), 'utf8').trim().split('\n');
+    expect(requests, stdout + stderr).toHaveLength(Object.keys(turns).length);
+    for (const [at, name] of Object.keys(turns).entries()) {
+      await expect.soft(normalize(render(JSON.parse(requests[at])))).toMatchFileSnapshot(`prompts/${name}.txt`);
+    }
+  };
+  return { expectSnapshots, project };
+}
+
 test('each role gets the request of its snapshot', async () => {
   // Without a sandbox, the packaged tester may run no commands, and is not called.
   const tester = readFileSync('agents/tester.md', 'utf8').replace(/Bash\(.*/, 'Bash(sh cli.sh *)');
@@ -64,20 +81,28 @@ test('each role gets the request of its snapshot', async () => {
     '.claude/agents/tester.md': tester,
     'raft-manager.yaml': 'tester: {agent: tester}\n',
   });
-  const client = openProject().folder;
-  write(client, { 'turns.json': JSON.stringify(Object.values(TURNS)), 'requests.jsonl': '' });
-  symlinkSync(resolve('test/support/executors/recording-claude.js'), join(client, 'claude'));
-  const project = openProject({ RAFT_MANAGER_CLAUDE: join(client, 'claude') });
+  const { expectSnapshots, project } = withClient(TURNS);
   const options = ['--executor', 'claude-code', '--agents', '1', '--verify', 'sh cli.sh', '--review', '--run', '--yes'];
   await project.start(['trust', 'raft-manager.yaml'], { cwd: top }).ended;
 
   const planning = project.start(['plan', 'Make cli.sh greet the user by name', ...options], { cwd: top });
-  const { exitCode, stderr, stdout } = await planning.ended;
 
-  expect(exitCode, stdout + stderr).toBe(0);
-  const requests = readFileSync(join(client, 'requests.jsonl'), 'utf8').trim().split('\n');
-  expect(requests, stdout + stderr).toHaveLength(Object.keys(TURNS).length);
-  for (const [at, name] of Object.keys(TURNS).entries()) {
-    await expect.soft(normalize(render(JSON.parse(requests[at])))).toMatchFileSnapshot(`prompts/${name}.txt`);
-  }
+  await expectSnapshots(await planning.ended);
+});
+
+test('the second pass gets the request of its snapshot', async () => {
+  const { top } = TestRepository.withFiles({ 'cli.sh': 'echo hello\n' });
+  const answer =
+    'It greets by name.\nCONCERN: [defect, low] A surname may be lost.\nTESTS: One expected no name.\nDONE';
+  const { expectSnapshots, project } = withClient({
+    author: { ...coding('echo "hello $1"'), answer },
+    'second-pass': coding('echo "hello $*"'),
+  });
+  const tasks = [{ id: 'cli', prompt: 'Greet the user by name.' }];
+  const plan = project.write(
+    'plan.json',
+    JSON.stringify({ workspace: 'worktree', verify: 'sh cli.sh', secondPass: true, tasks }),
+  );
+
+  await expectSnapshots(await project.run(['run', plan, '--executor', 'claude-code', '--agents', '1'], { cwd: top }));
 });
