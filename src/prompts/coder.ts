@@ -144,7 +144,12 @@ function resultRules({ isStructured, needsMarker }: Reader, { secondPass, worktr
   const how = FORMATS[isStructured ? 'fields' : 'markers'];
   // Without a worktree, `DONE` is only needed on request, because the final message is often an answer for the user.
   const when = worktree === undefined && !isStructured && !needsMarker ? 'Only if a follow-up asks you to' : 'To';
-  const kept = secondPass ? '' : ' After a question or a block, your changes to files are kept.';
+  const kept = secondPass
+    ? ' A block during your search discards your repairs.'
+    : ' After a question or a block, your changes to files are kept.';
+  const ifDenied = secondPass
+    ? 'do without it, and say what you could not search'
+    : 'try it once, by itself, so that the user sees it and can grant it, and report that you are blocked';
   const concerns = secondPass
     ? 'problems that you suspect but have not shown'
     : 'problems that remain but do not block your task, such as a bug elsewhere or features that do not work together, and intended changes that can affect existing users,';
@@ -152,7 +157,7 @@ function resultRules({ isStructured, needsMarker }: Reader, { secondPass, worktr
     `${how.result} state what you did and the outcome. ${when} report the task as done, ${how.done}.`,
     `Make ordinary decisions yourself and state them. If only the user can make a decision that you need, ask a question: ${how.question}. The task waits, and the answer continues this conversation.`,
     `If you cannot complete the task, report that you are blocked: ${how.blocked}. Do the same if the task rests on a wrong premise, such as code or behavior that is not as it claims; do not work around that or document it. Never report unfinished work as done.${kept}`,
-    `If you need a command that is not allowed, try it once, by itself, ${secondPass ? '' : 'so that the user sees it and can grant it, '}and report that you are blocked. Do not ask for permission: an answer such as "yes" allows nothing.`,
+    `If you need a command that is not allowed, ${ifDenied}. Do not ask for permission: an answer such as "yes" allows nothing.`,
     `Report ${concerns} as concerns: ${how.concern}. Later tasks and the user receive them. Do not repeat one after a follow-up. ${CONCERN_LABEL}`,
   ];
   if (worktree === undefined) return rules;

@@ -38,7 +38,7 @@ searches it after you.
    documents such changes, and report it as a behavior change.
 
 Never delete, skip or weaken a test to make it pass, including the author's. If one is wrong, correct it and explain why.
-If you cannot run the code, report that you are blocked. If you find nothing to repair, change nothing and report the task as done.
+If you cannot run the code at all, report that you are blocked. If you find nothing to repair, change nothing and report the task as done.
 
 Finish with a summary of two or three sentences: what you ran, and what you changed. If you are later told of a failed
 check, a conflict or a comment, deal with that and do not search again. In a conflict, preserve the intent of both sides.`;
