@@ -265,7 +265,7 @@ function diffLines(label: string, { files, omitted, parts }: DiffExcerpt, duty: 
 
 const READ_AS_NEEDED = 'Read those that you need.';
 const READ_TO_END =
-  'Before you decide, read every part to its end, except those that have only lock files or generated files. Read several in one turn. If a read is refused as too long, or its middle or end is cut, read the parts in ranges of about 150 lines. If you read with a shell, print less than 10 KB with each command.';
+  'Before you decide, read every part to its end, except those that have only lock files, minified files or files marked as generated. Read several in one turn. If a read is refused as too long, or its middle or end is cut, read the parts in ranges of about 150 lines. If you read with a shell, print less than 10 KB with each command.';
 
 /** Sends a reviewer back for the lines of the diff that it had not read when it gave `verdict`. */
 export function unreadMessage(unread: readonly { part: string; number: number }[], verdict: object): string {

@@ -150,7 +150,7 @@ export interface Review {
   readonly comments: readonly ReviewComment[];
   /** Problems that the reviewer has noticed, and that do not block the task. From log level 7. */
   readonly concerns?: readonly string[];
-  /** The reviewer was given the concerns of the previous review, and was asked to repeat those that still apply. */
+  /** The reviewer was given the previous review's concerns, and has repeated those that still apply instead of answering by id. */
   readonly restatesConcerns?: true;
   /** Its answers about earlier findings. From log level 11. */
   readonly findings?: readonly FindingReport[];

@@ -3,6 +3,7 @@
 import { basename } from 'node:path';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
 import { descriptorOf } from '../../clients/catalog.ts';
+import { SHELL_TOOL } from '../../executors/calls/command-watch.ts';
 import type { WorkEntry } from '../../executors/history.ts';
 import type { Executor } from '../../executors/port.ts';
 import type { PartLine } from '../../worktree/diff/diff-parts.ts';
@@ -22,6 +23,7 @@ export class Reading {
   readonly #calls = new Map<string, ToolCall>();
   /** The texts that are not known to be read. Of a `doubtful` one, the client does not show whether it was. */
   readonly #open: Map<string, 'doubtful' | 'unread'>;
+  /** Whether the client has reported the text of a read. A later read without any has then returned none. */
   #hasShownText = false;
 
   constructor(lines: readonly PartLine[], executor: Pick<Executor, 'name' | 'streams'>) {
@@ -46,7 +48,7 @@ export class Reading {
     if (entry.type !== 'tool-result') return;
     const { input, name = '' } = this.#calls.get(entry.id) ?? {};
     const shown = entry.text.split('\n').filter((text) => this.#open.has(unnumbered(text)));
-    const mayBeCut = /bash|shell/i.test(name) && Buffer.byteLength(entry.text) > MAX_COMMAND_BYTES;
+    const mayBeCut = SHELL_TOOL.test(name) && Buffer.byteLength(entry.text) > MAX_COMMAND_BYTES;
     for (const text of shown) this.#mark(text, mayBeCut ? 'doubtful' : 'read');
     this.#hasShownText ||= shown.length > 0;
     if (!this.#hasShownText && !entry.isError && /read/i.test(name))

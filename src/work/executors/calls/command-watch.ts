@@ -3,7 +3,7 @@
 import type { WorkEntry } from '../history.ts';
 
 /** The names of the shell in the supported clients. */
-const SHELL_TOOL = /^(?:bash|shell|run_shell_command)$/i;
+export const SHELL_TOOL = /^(?:bash|shell|run_shell_command)$/i;
 
 export class CommandWatch {
   readonly #ends = new Map<string, 'started' | 'passed' | 'failed'>();
