@@ -7,11 +7,11 @@ import { withHistoryListener } from '../../executors/history.ts';
 import type { Checkpoint, ExecutionResult, SavedTurn } from '../../executors/port.ts';
 import type { PartLine } from '../../worktree/diff/diff-parts.ts';
 import type { Consultation, ConsultedAgent } from './consultation.ts';
-import { Reading } from './reading.ts';
+import { DiffReading } from './reading.ts';
 import { readVerdict } from './verdict.ts';
 
 /** A reviewer's answer, and how much it had read when it gave it. */
-export interface InformedAnswer extends ExecutionResult, Pick<Reading, 'coverage' | 'unread'> {}
+export interface InformedAnswer extends ExecutionResult, Pick<DiffReading, 'coverage' | 'unread'> {}
 
 /** Calls the reviewer, and continues its conversation if it has left some of `lines` unread. `id` is that of the call. */
 export async function readToEnd(
@@ -19,12 +19,12 @@ export async function readToEnd(
   question: Consultation,
   { id, lines }: { readonly id: string; readonly lines: readonly PartLine[] },
 ): Promise<InformedAnswer> {
-  let reading = new Reading(lines, executor);
+  let reading = new DiffReading(lines, executor);
   let saved: SavedTurn | undefined;
   const checkpoint: Checkpoint = {
     // After an outage or a stall, a new conversation starts, which has read nothing.
     async load() {
-      reading = new Reading(lines, executor);
+      reading = new DiffReading(lines, executor);
       return undefined;
     },
     save(turn) {

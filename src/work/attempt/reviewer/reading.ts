@@ -8,7 +8,7 @@ import type { WorkEntry } from '../../executors/history.ts';
 import type { Executor } from '../../executors/port.ts';
 import type { PartLine } from '../../worktree/diff/diff-parts.ts';
 
-/** The most output of a command that is sure to reach the model. Codex reports all of it, but cuts it for some models. */
+/** The most output of a command that is sure to reach the model. A client may report more than it has passed on. */
 const MAX_COMMAND_BYTES = 10_000;
 
 type ToolCall = Extract<WorkEntry, { readonly type: 'tool-call' }>;
@@ -17,7 +17,7 @@ type ToolCall = Extract<WorkEntry, { readonly type: 'tool-call' }>;
  * The progress of one conversation through the lines that it must read. A line is read once a tool has returned its text,
  * so ranges add up, and a read that is cut counts as far as it goes.
  */
-export class Reading {
+export class DiffReading {
   readonly #lines: readonly PartLine[];
   readonly #executor: Pick<Executor, 'name' | 'streams'>;
   readonly #calls = new Map<string, ToolCall>();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Reading } from '#work/attempt/reviewer/reading.ts';
+import { DiffReading } from '#work/attempt/reviewer/reading.ts';
 
 const PART = '/review/diff-1.txt';
 const TEXTS = ['+one', '  two ', '3: folded', ''];
@@ -34,7 +34,7 @@ test.each<Row>([
   { why: 'a range in Gemini CLI', ...GEMINI, results: ['Read lines 2-2 of 4 from diff-1.txt'], unread: [1, 3] },
   { why: 'another part in Gemini CLI', ...GEMINI, path: '/review/diff-11.txt', results: [''], unread: [1, 2, 3] },
 ])('$why', ({ coverage, isError = false, name = 'claude-code', path = PART, results, tool = 'Read', unread }) => {
-  const reading = new Reading(LINES, { name, streams: true });
+  const reading = new DiffReading(LINES, { name, streams: true });
   for (const [id, text] of Object.entries(results)) {
     reading.record({ type: 'tool-call', id, name: tool, input: { path } });
     reading.record({ type: 'tool-result', id, text, isError });
@@ -44,6 +44,6 @@ test.each<Row>([
 });
 
 test('a program may have read anything, and has seen a diff without parts', () => {
-  expect(new Reading(LINES, { name: 'exec: review' })).toMatchObject({ coverage: 'unknown', unread: [] });
-  expect(new Reading([], { name: 'exec: review' }).coverage).toBeUndefined();
+  expect(new DiffReading(LINES, { name: 'exec: review' })).toMatchObject({ coverage: 'unknown', unread: [] });
+  expect(new DiffReading([], { name: 'exec: review' }).coverage).toBeUndefined();
 });
