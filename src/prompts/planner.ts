@@ -152,7 +152,7 @@ function orderText({ checks: { review, secondPass } }: PlanningBrief): string {
       'When the author of a task has finished, a second pass in a new conversation runs the change beside its start, and repairs regressions and defects.',
     'Safeguards inspect each change.',
     review && `A reviewer reads ${review.when === 'findings' ? 'only the work that they hold' : 'it'}.`,
-    'A queue then merges it. The criteria are checked after the last merge.',
+    'A queue then merges each change.',
   ]
     .filter(Boolean)
     .join(' ');
@@ -199,7 +199,7 @@ function answerKeysText({ checks }: PlanningBrief): string {
     : 'the goal is too large for one: well over a thousand lines of source, or many separate fixes in different subsystems';
   return `Your answer has these keys:
 - "title": a name for the whole run, of two to six words
-- "criteria": a list, usually of 1 to 10 objects, of what the user can do when the whole goal is reached. After the last merge, a tester who has not seen the tasks checks each one in a checkout of the result. It can start local servers and make up test data such as passwords, but has none of the user's accounts or keys, and no outside services. Cover every part of the goal, and the places where features meet each other or existing behaviour. Each has:
+- "criteria": a list, usually of 1 to 10 objects, of what the user can do when the whole goal is reached. After the last merge, a tester checks each one in a checkout of the result. It can start local servers and make up test data such as passwords, but has none of the user's accounts or keys, and no outside services. Cover every part of the goal, and the places where features meet each other or existing behaviour. Each has:
   - "id": like that of a task
   - "text": one short sentence on what the user wants to be able to do, with the right result. The tester has the goal, so refer to its parts instead of repeating them, and leave the choice of inputs to the tester. That an error is gone, or that the tests pass, is not a criterion. An unmet criterion starts a repair, so claim only the uses that the goal asks for: not that a whole feature is correct where the goal changes one case, and of other behaviour only that it stays as it was.
   - "coveredBy": a list of the ids of the tasks that make it true; at least one. Only their agents and reviewers receive it
