@@ -109,7 +109,7 @@ const RELEASED_SKILLS: Readonly<Record<string, readonly string[]>> = {
     '00abe739a177f0517b51c8434f733d747a7d628ab1723c15ed2abda4b44fe32d',
     'ca708898a65a697275c4284634612e546adbb2a5842e922389f18716a863d379',
     '938f5c9a72e422d2ac5a07753bc114f794fc16caa3802e5c121604c2cbad3a66',
-    'f503a613383059f9af499e708548b466fc616766cbf0bd9ca9913dfcd56acf95',
+    '3437e17fdbfd44340cff621ed6d70bbc372bfdca863d38c3b2ee1c6949986467',
   ],
   'swarm-status/SKILL.md': ['24300891b0de83716eb3f7cc215abb54d3e0e1188b3bb46a4b8cd3c7bd33edca'],
 };
