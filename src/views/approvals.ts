@@ -7,8 +7,8 @@ export type DecidedTask = Pick<TaskJson, 'code' | 'commit' | 'evidence' | 'histo
 export interface JudgedApproval extends Approval {
   /**
    * - `current`: the latest work relies on it.
-   * - `unconfirmed`: the log does not show whether the latest work still has its findings.
-   * - `outdated`: the work was revised, and no longer has these findings or needs a new decision on them.
+   * - `unconfirmed`: the log does not show whether the latest work still has its holds.
+   * - `outdated`: the work was revised, and no longer has these holds or needs a new decision on them.
    * - `withdrawn`: the agent got a message or other work afterwards.
    */
   readonly standing: 'current' | 'unconfirmed' | 'outdated' | 'withdrawn';
@@ -22,7 +22,7 @@ interface Decision {
 
 /**
  * The approvals of a task, oldest first. What the gate has recorded about the latest commit decides. A current or
- * unconfirmed approval has only the findings that may remain, and any other has those that its user was shown.
+ * unconfirmed approval has only the holds that may remain, and any other has those that its user was shown.
  */
 export function judgeApprovals(task: DecidedTask): readonly JudgedApproval[] {
   const { approvals = [], approvalWithdrawn } = task.evidence ?? {};
@@ -37,7 +37,7 @@ export function judgeApprovals(task: DecidedTask): readonly JudgedApproval[] {
   });
 }
 
-/** The part of an approval that the gate has relied on, if any. A finding belongs to the last approval of its kind. */
+/** The part of an approval that the gate has relied on, if any. A hold belongs to the last approval of its kind. */
 function recordedPart(approved: ApprovedWork, { approval, later }: Decision): JudgedApproval | undefined {
   const holds = approved.holds.filter(
     ({ kind }) => hasKind(approval, kind) && !later.some((one) => hasKind(one, kind)),

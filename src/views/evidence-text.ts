@@ -65,18 +65,18 @@ const REVIEW_DROPPED: EvidenceLine = {
 export const REVERTED = 'reverted';
 
 /**
- * Everything that is recorded: the agent's result, `verify`, the findings, and the decisions on them. What no longer applies to
+ * Everything that is recorded: the agent's result, `verify`, the holds, and the decisions on them. What no longer applies to
  * the latest work says so, and is not notable. Of a reverted task, only the revert is.
  */
 export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   const { approved, earlierTests, holds = [], reviews = [], verification } = task.evidence ?? {};
   const approvals = judgeApprovals(task);
-  // An approval lists the findings that it waives.
+  // An approval lists the holds that it waives.
   const waived = approvals.filter(mayApply).flatMap((one) => one.holds);
   const unlisted = (approved?.holds ?? []).filter(({ kind }) => !waived.some((hold) => hold.kind === kind));
-  const findings = new Set([...holds, ...unlisted].map(({ text }) => text));
-  for (const { text } of waived) findings.delete(text);
-  const label = task.state === 'completed' ? 'accepted finding' : 'finding';
+  const texts = new Set([...holds, ...unlisted].map(({ text }) => text));
+  for (const { text } of waived) texts.delete(text);
+  const label = task.state === 'completed' ? 'accepted hold' : 'hold';
   const lines: readonly EvidenceLine[] = [
     ...endingLines(task),
     ...(task.grantedCommands ?? []).map((command) => ({ ...commandLine('granted', command), ...NOTABLE })),
@@ -84,7 +84,7 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
     ...(earlierTests?.outcome === 'passed' && !earlierTests.onlyAdded ? [EDITED_TESTS] : []),
-    ...[...findings].map((text) => ({ label, text, ...NOTABLE })),
+    ...[...texts].map((text) => ({ label, text, ...NOTABLE })),
     ...explanationLines(task),
     ...reviews.flatMap((review) => reviewLines(review, task)),
     ...(task.evidence?.reviewDropped ? [REVIEW_DROPPED] : []),
@@ -187,7 +187,7 @@ function earlierLine({ failing, files, outcome }: EarlierTests): EvidenceLine {
   if (outcome === 'passed') return { label, text: `passed: ${namesText(files)}` };
   if (outcome === 'waived') return { label, text: `not run (testChanges: allow): ${namesText(files)}`, ...NOTABLE };
   const names = failing.length === 0 ? '' : `: ${namesText(failing)}`;
-  // A summary has the finding instead.
+  // A summary has the hold instead.
   return { label, text: `failed in ${namesText(files)}${names}` };
 }
 
@@ -211,7 +211,7 @@ export function reviewLimit({ coverage, scope }: Review): string | undefined {
   return coverage === 'partial' ? `a partial ${subject}` : `a ${subject} that may be partial`;
 }
 
-/** An approval is notable only if it accepts findings or has comments. The verdict on earlier work never is. */
+/** An approval is notable only if it accepts holds or has comments. The verdict on earlier work never is. */
 function reviewLines(review: Review, task: CheckedTask): readonly EvidenceLine[] {
   const { agent, comments, commit, executor, holds, model, summary, verdict } = review;
   const isCurrent = review === currentReview(task);
@@ -231,10 +231,10 @@ function reviewLines(review: Review, task: CheckedTask): readonly EvidenceLine[]
   ].map((line) => ({ ...line, ...(isNotable && NOTABLE) }));
 }
 
-/** The label of an approval, and the words before its findings. */
+/** The label of an approval, and the words before its holds. */
 const APPROVAL_WORDS = {
   current: ['approved', 'waiving'],
-  unconfirmed: ['approval', 'for findings that may or may not remain'],
+  unconfirmed: ['approval', 'for holds that may or may not remain'],
   outdated: ['earlier approval', 'which had waived'],
   withdrawn: ['withdrawn approval', 'which had waived'],
 } as const;

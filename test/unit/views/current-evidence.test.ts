@@ -8,7 +8,7 @@ import { evidenceLines } from '#views/evidence-text.ts';
 import { messagedTasks } from '#views/goal-report.ts';
 import { mergedTask, REVIEW } from '../../support/tasks/evidence.ts';
 
-const hold = (kind: Hold['kind']): Hold => ({ kind, text: `a finding of kind ${kind}` });
+const hold = (kind: Hold['kind']): Hold => ({ kind, text: `a hold of kind ${kind}` });
 const [WEAKENED, SECRET, UNREVIEWED] = [hold('weakened'), hold('content'), hold('review')];
 const approval = (one: Hold, commit = REVIEW.commit) => ({ by: 'ann', at: 50, commit, holds: [one] });
 const REQUEST: Review = { ...REVIEW, verdict: 'request-changes', comments: [{ file: 'a.js', text: 'Handle NaN.' }] };
@@ -18,25 +18,25 @@ const ATTEMPT = { fence: 20, agent: 'n1', outcome: null, startedAt: 60, endedAt:
 
 /** `labels` end with `!` if the line is notable. */
 test.each<{ why: string; evidence: Partial<Evidence>; task?: Partial<TaskJson>; labels: string }>([
-  { why: 'an approved finding', evidence: { holds: [WEAKENED], approvals: [approval(WEAKENED)] }, labels: 'approved!' },
+  { why: 'an approved hold', evidence: { holds: [WEAKENED], approvals: [approval(WEAKENED)] }, labels: 'approved!' },
   {
-    why: 'an approved finding that a revision has fixed',
+    why: 'an approved hold that a revision has fixed',
     evidence: { approvals: [approval(WEAKENED)] },
     labels: 'earlier approval',
   },
   {
-    why: 'a finding that the reviewer has accepted',
+    why: 'a hold that the reviewer has accepted',
     evidence: { holds: [WEAKENED], reviews: [{ ...REVIEW, holds: [WEAKENED] }] },
-    labels: 'accepted finding!, reviewer!',
+    labels: 'accepted hold!, reviewer!',
   },
   {
-    why: 'revised work that is held for the same finding',
+    why: 'revised work that is held for the same hold',
     evidence: { holds: [WEAKENED], approvals: [approval(WEAKENED)] },
     task: { state: 'parked', code: 'NEEDS_APPROVAL', commit: 'revised' },
-    labels: 'finding!, earlier approval',
+    labels: 'hold!, earlier approval',
   },
   {
-    why: 'a finding that was approved twice',
+    why: 'a hold that was approved twice',
     evidence: { holds: [WEAKENED], approvals: [approval(WEAKENED), approval(WEAKENED, 'revised')] },
     labels: 'earlier approval, approved!',
   },
@@ -90,11 +90,11 @@ test.each<{ why: string; evidence: Partial<Evidence>; task?: Partial<TaskJson>; 
         task: { merged: false, commit: null },
         labels: 'earlier approval',
       },
-      { why: `${one.kind} whose approval is not listed`, evidence: { approved: kept }, labels: 'accepted finding!' },
+      { why: `${one.kind} whose approval is not listed`, evidence: { approved: kept }, labels: 'accepted hold!' },
     ];
   }),
   {
-    why: 'approved content in work that was approved again for another finding',
+    why: 'approved content in work that was approved again for another hold',
     evidence: {
       holds: [WEAKENED],
       approvals: [approval(SECRET), approval(WEAKENED, 'revised')],
@@ -109,7 +109,7 @@ test.each<{ why: string; evidence: Partial<Evidence>; task?: Partial<TaskJson>; 
     labels: 'approved!',
   },
   {
-    why: 'an approval without findings, of work that was revised',
+    why: 'an approval without holds, of work that was revised',
     evidence: { approvals: [{ ...approval(SECRET), holds: [] }], approved: { holds: [] } },
     labels: 'earlier approval',
   },
@@ -135,10 +135,10 @@ test.each<{ why: string; evidence: Partial<Evidence>; task?: Partial<TaskJson>; 
     labels: 'earlier review, reviewer, earlier approval',
   },
   {
-    why: 'the findings of a reverted task',
+    why: 'the holds of a reverted task',
     evidence: { holds: [WEAKENED] },
     task: { revertedBy: 'r/revert-a' },
-    labels: 'reverted!, accepted finding',
+    labels: 'reverted!, accepted hold',
   },
 ])('$why is shown as $labels', ({ evidence, labels, task }) => {
   const lines = evidenceLines(mergedTask('a', evidence, task));

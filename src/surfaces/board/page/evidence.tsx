@@ -12,7 +12,7 @@ const GROUPS = ['Result', 'Verification', 'Review'] as const;
 
 /** The labels outside the first group. */
 const GROUP_OF = new Map<string, (typeof GROUPS)[number]>([
-  ...['commit', 'verify', 'setup', 'tree', 'batch', 'tests', 'flaky', 'earlier tests', 'edited tests', 'finding'].map(
+  ...['commit', 'verify', 'setup', 'tree', 'batch', 'tests', 'flaky', 'earlier tests', 'edited tests', 'hold'].map(
     (label) => [label, 'Verification'] as const,
   ),
   ...['second pass', 'not searched', 'reviewer', 'comment', 'review dropped', 'approved'].map(

@@ -43,7 +43,7 @@ function testerText({ goal }: PlannedRun): string {
 function reviewText({ tasks }: PlannedRun): string {
   const duties = tasks
     .flatMap(({ worktree }) => worktree?.review ?? [])
-    .map(({ when }) => (when === 'findings' ? 'judges the findings of' : 'approves'));
+    .map(({ when }) => (when === 'findings' ? 'judges the holds of' : 'approves'));
   const shareText = (count: number) => (count === tasks.length ? 'each task' : `${count} of ${tasks.length} tasks`);
   const shares = [...counted(duties)].map(([duty, count]) => `${duty} ${shareText(count)}`);
   const passes = tasks.filter((task) => isPrompt(task) && task.worktree?.secondPass).length;
