@@ -79,16 +79,20 @@ function findReviewed(state: MachineState, command: CommandOf<'record-review' | 
 }
 
 /**
- * Whether even work without findings needs a review. Under `when: findings` it does in place of a second pass that is not
- * done. It also does once the task has a verdict, or its agent could pass over requested changes by removing the finding.
+ * Whether even work without holds needs a review. Under `when: findings` it does in place of a second pass that is not
+ * done. It also does once the task has a verdict, or its agent could pass over requested changes by removing the hold.
  */
 export function isReviewRequired(
   spec: WorktreeSpec | undefined,
   pass: SecondPass | undefined,
   reviews: readonly Review[] = [],
 ): boolean {
-  const lacksPass = spec?.secondPass === true && pass?.state !== 'done';
-  return spec?.review !== undefined && (spec.review.when !== 'findings' || reviews.length > 0 || lacksPass);
+  return spec?.review !== undefined && (spec.review.when !== 'findings' || reviews.length > 0 || lacksPass(spec, pass));
+}
+
+/** Whether a task asks for a second pass and has no finished one. A review in its place must not be partial. */
+export function lacksPass(spec: WorktreeSpec | undefined, pass: SecondPass | undefined): boolean {
+  return spec?.secondPass === true && pass?.state !== 'done';
 }
 
 /** The narrowest review that may approve a task's work; undefined for a full one. */
@@ -107,9 +111,10 @@ export function whyUnreviewed(record: TaskRecord, requested: RequestedWork): Ref
   const { approvals = [], id, reviews = [], secondPass, spec } = record;
   if (!isReviewRequired(spec.worktree, secondPass, reviews) || commit === start) return undefined;
   if (isPlainRevert && exemptsPlainRevert(spec.worktree, reviews)) return undefined;
-  const { scope, verdict } = reviews.findLast(({ diff }) => diff === reviewed) ?? {};
+  const { coverage, scope, verdict } = reviews.findLast(({ diff }) => diff === reviewed) ?? {};
   const isWideEnough = scope === undefined || scope === reviewScopeOf(spec.worktree, secondPass);
-  if (verdict === 'approve' && isWideEnough) return undefined;
+  const isReadEnough = coverage !== 'partial' || !lacksPass(spec.worktree, secondPass);
+  if (verdict === 'approve' && isWideEnough && isReadEnough) return undefined;
   if (approvals.some((approval) => approval.commit === commit || approval.commit === reviewed)) return undefined;
   return refuse('WRONG_STATE', `${id} requires a review, and commit ${commit.slice(0, 12)} was not approved`);
 }

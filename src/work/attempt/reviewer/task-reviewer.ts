@@ -8,6 +8,7 @@ import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
+import { lacksPass } from '#consensus/tasks/task/review.ts';
 import { markedSummary } from '#consensus/tasks/task/review-coverage.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -122,6 +123,7 @@ export class TaskReviewer implements Reviewer {
     const review = evidence?.reviews.findLast((one) => one.diff === diff && one.index > unresolvedReviewIndex);
     if (review === undefined || notes.some(({ index, isAnswer }) => isAnswer && index > review.index)) return undefined;
     if (review.scope !== undefined && order.scope === undefined) return undefined;
+    if (isTooPartial(review, task)) return undefined;
     const hasSeenAll = order.holds
       .slice(0, MAX_EVIDENCE_ITEMS)
       .every(({ kind, text }) => review.holds.some((seen) => seen.kind === kind && seen.text === text));
@@ -222,13 +224,23 @@ export class TaskReviewer implements Reviewer {
 }
 
 /** The verdict in an answer. An approval accepts the holds, so it counts only if the reviewer has read what they are about. */
-function verdictOf(answer: InformedAnswer, { id, order }: ReviewCall): ReviewerVerdict | NoVerdict {
+function verdictOf(answer: InformedAnswer, { id, order, task }: ReviewCall): ReviewerVerdict | NoVerdict {
   if (answer.outcome !== 'completed') return failureOf(answer);
   const verdict = readVerdict(answer, id);
   if ('error' in verdict) return { ...verdict, answer: answer.output };
+  if (isTooPartial({ ...answer, ...verdict }, task))
+    return { error: 'it has approved without reading the whole diff, which no second pass has searched' };
   if (verdict.verdict !== 'approve' || order.holds.length === 0) return verdict;
   const unread = [...new Set(answer.unread.map(({ file }) => file))].find((file) => bearsOnHolds(file, order));
   return unread === undefined ? verdict : { error: `it has accepted the holds without reading the diff of ${unread}` };
+}
+
+/** Whether an approval after a partial review would stand in for a second pass. */
+function isTooPartial(
+  { coverage, verdict }: Partial<Pick<InformedAnswer, 'coverage'>> & Pick<Review, 'verdict'>,
+  task: TaskDetail,
+): boolean {
+  return verdict === 'approve' && coverage === 'partial' && lacksPass(task.worktree ?? undefined, task.secondPass);
 }
 
 /** Why a failed call gave no verdict. A further call would be a new conversation. */

@@ -224,6 +224,12 @@ test.each([
     approved: { scope: 'holds' },
     code: 'WRONG_STATE',
   },
+  {
+    why: 'a failed pass and a partial review',
+    states: ['due', 'failed'],
+    approved: { coverage: 'partial' },
+    code: 'WRONG_STATE',
+  },
   { why: 'a finished pass and a review of holds', states: ['due', 'done'], approved: { scope: 'holds' }, code: 'ok' },
   {
     why: 'the same under `review: true`',

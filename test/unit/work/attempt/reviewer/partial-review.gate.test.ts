@@ -50,3 +50,14 @@ test.each<Row>([
     is.map((one) => [one, 'fine']),
   );
 });
+
+test('a partial review does not replace a second pass', async () => {
+  const script: Script = ({ consultation, cwd }) => {
+    if (consultation) return { structured: APPROVAL };
+    write(cwd, { 'a.js': LARGE });
+    return 'DONE';
+  };
+  const swarm = new WorktreeSwarm({ level: 11, review: {}, secondPass: true, streams: true, verify: 'true' });
+  const { t } = await swarm.work({ t: script });
+  expect(t).toMatchObject({ state: 'parked', reason: expect.stringContaining('without reading the whole diff') });
+});
