@@ -102,14 +102,14 @@ export const REVIEW_RULES: readonly string[] = [
 ];
 
 /** Replaces the method of the packaged reviewer under the scope `holds`. */
-export const HOLDS_METHOD = `# Reviewer of holds
+export const HOLDS_METHOD = `# Reviewer
 
 A second pass has run this change and searched it for defects, so do not search it again. But no agent may waive the checks
 of its own work. You judge only the holds of the automatic checks, and the objections of any earlier reviews. You
 cannot edit files or run tests.
 
 1. **Judge each hold against the task.** Accept it only if the task or a user requires that change, or if what was checked
-   before is still checked. Do not rely on the author's explanation.
+   before is still checked. Do not rely on the author's summary and message, which include the words of the pass.
 2. **For a test that fails or is gone, find out what it protected.** If that behavior should have stayed, the code is wrong,
    and not the test. Watch for loosened assertions, and for expected values copied from wrong output.
 3. **Check in the code that each required change was made**, and that any question of an earlier escalation is settled.

@@ -21,7 +21,7 @@ export function searchParagraphs(tasks: readonly TaskJson[], searched: GoalCheck
   const list = (label: string, items: readonly string[]) =>
     asBlock(label, items.join('\n'), { maxChars: MAX_LIST_CHARS });
   return [
-    `A second pass has run each of these tasks beside its base, and repaired it. Do not repeat that search. Show each criterion with a few cases, and look for unbuilt parts. Then search only what no pass could see or has searched: the places where tasks meet, the code that was written after the author's commit, and what is listed as not searched. \`git diff AUTHOR MERGED\` shows that code, along with the work of tasks that were merged meanwhile. If this clone lacks the author's commit, search around the listed repairs.\n${list('searched tasks', passes)}`,
+    `A second pass has run each of these tasks beside its base, and repaired it. Do not repeat that search. Show each criterion with a few cases, and look for unbuilt parts. Then search only what no pass could see or has searched: the places where tasks meet, the code that was written after the author's commit, and what is listed as not searched. \`git diff AUTHOR PASS\` shows the code of the pass. \`git diff PASS MERGED\` shows that of later rounds, along with other tasks, so limit it to the task's files. If this clone lacks a commit, search around the listed repairs.\n${list('searched tasks', passes)}`,
     ...(rest.length === 0
       ? []
       : [`No one has searched these tasks. Search all of their work.\n${list('unsearched tasks', rest)}`]),
@@ -34,6 +34,8 @@ function taskText({ commit, id, title }: TaskJson): string {
 
 function passText(task: TaskJson): readonly string[] {
   if (task.secondPass?.state !== 'done') return [];
-  const { authorCommit, notSearched } = task.secondPass;
-  return [`${taskText(task)}\n  author: ${authorCommit}${notSearched ? `\n  not searched: ${notSearched}` : ''}`];
+  const { authorCommit, commit, notSearched } = task.secondPass;
+  return [
+    `${taskText(task)}\n  author: ${authorCommit}\n  pass: ${commit}${notSearched ? `\n  not searched: ${notSearched}` : ''}`,
+  ];
 }

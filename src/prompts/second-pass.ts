@@ -35,7 +35,7 @@ searches it after you.
    older fault. One that the start has and the base has not is a regression of another task.
 5. **Leave a diff that a maintainer would merge.** Delete code that the change has made dead, unrelated changes, and copies
    of the project's helpers. Restyle nothing. If an intended change can trip up existing users, document it where the project
-   documents such changes, and report it as a behavior change.
+   documents such changes (in a doc comment, if another task owns that file), and report it as a behavior change.
 
 Never delete, skip or weaken a test to make it pass, including the author's. If one is wrong, correct it and explain why.
 If you cannot run the code at all, report that you are blocked. If you find nothing to repair, change nothing and report the task as done.

@@ -22,7 +22,10 @@ import {
 } from './released-answer.ts';
 
 const finding = newFindingSchema
-  .extend({ kind: z.enum([...ANSWER_KINDS, 'unbuilt']), fromRepair: z.boolean() })
+  .extend({
+    kind: z.enum([...ANSWER_KINDS, 'unbuilt']),
+    fromRepair: z.boolean().describe('True only if a repair since an earlier check has caused it.'),
+  })
   .partial({ fromRepair: true, kind: true, severity: true });
 
 /** The fields that a client's structured output offers. They are open, so that it does not reject a released format. */

@@ -43,7 +43,7 @@ export const VERDICT_SCHEMA = objectSchema(
     },
     answers: {
       type: 'array',
-      description: 'The open findings that no longer apply. Always give this list, even if it is empty.',
+      description: 'The open findings that no longer apply. If any are listed, give this list even if it is empty.',
       items: objectSchema(
         {
           id: { type: 'string' },

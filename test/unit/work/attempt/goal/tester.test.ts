@@ -73,7 +73,7 @@ test('the tester searches only what no second pass has searched', () => {
   ];
   const last = { outcome: 'completed', work: { commit: 'c3', merged: true } };
   const { tester } = textsWith({ findingReports, last, secondPass });
-  expect(tester).toMatch(/Do not repeat that search.*author: a1\n {2}not searched: Leap years/s);
+  expect(tester).toMatch(/Do not repeat that search.*author: a1\n {2}pass: b2\n {2}not searched: Leap years/s);
   expect(tester).toMatch(/BEGIN defects.*dates#2.*BEGIN repairs.*dates#1.*time it/s);
   expect(tester).not.toContain('Search all');
   expect(textsWith({ last, secondPass: { state: 'not-done', reason: 'it failed' } }).tester).toContain('Search all');

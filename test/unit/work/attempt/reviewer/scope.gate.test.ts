@@ -35,7 +35,9 @@ async function reviewAfterPass(agentFile?: string) {
 test('the packaged reviewer judges the holds, and that verdict is not reused for a full review', async () => {
   const { prompts, scope, swarm, wholeDiffs } = await reviewAfterPass();
   expect([scope, wholeDiffs]).toEqual(['holds', [expect.stringContaining('+code')]]);
-  expect(prompts[0]).toMatch(/^# Reviewer of holds.*do t.*holds: .*check\(0\).*\+\/\/ none.*\+fast/s);
+  expect(prompts[0]).toMatch(
+    /^# Reviewer\n.*You judge only the holds.*do t.*holds: .*check\(0\).*\+\/\/ none.*\+fast/s,
+  );
   expect(prompts[0]).not.toMatch(/\+code|may be slow|Look for defects|missing part/);
 
   const { spec } = swarm.log.task('t');
