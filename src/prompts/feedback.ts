@@ -265,7 +265,7 @@ export function changesMessage({ comments, summary }: Review): string {
   return [
     'Your changes were not merged, because a reviewer has requested changes:',
     asBlock('review', [summary, ...comments.map(commentText)].join('\n- '), { maxChars: MAX_CHARS.review }),
-    'Make these changes, and the work is reviewed again. If the reviewer is wrong, change nothing and explain why; a user then decides.',
+    'Make these changes, and the work is reviewed again. If the reviewer is wrong, change nothing and explain why; the planner or a user then decides.',
   ].join('\n');
 }
 

@@ -169,7 +169,7 @@ const FINDING_BLOCKS = {
     'These defects were reproduced earlier. Try each and answer it, also a repaired one: later work may have brought it back.',
   repairs: 'Second passes have repaired these. Try the cases next to them, and answer one only if it still occurs.',
   'earlier findings':
-    'These findings stay in the report, so do not try or repeat them. Answer one only if it is a duplicate, if its kind is wrong, or if a change has fixed it or made it worse. A behavior change that the goal neither asks for nor needs is a regression.',
+    'These findings stay in the report, so do not try or repeat them. Answer one only if it is a duplicate, if its kind is wrong, or if your other cases show that a change has fixed it or made it worse. A behavior change that the goal neither asks for nor needs is a regression.',
 } as const;
 
 function findingParagraphs({ findings, isModel }: TesterBrief): readonly string[] {

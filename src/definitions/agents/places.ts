@@ -94,6 +94,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '8af6e87d89a59af75de9f3613f085799778b8981c8eac7b50e8a2cbeb1d88837',
     'b742cec5bc9f3d2a2285a09d5309437acc922d50cbc800e8ec8866866a51963a',
     '019ced62ac7b4e35b3209d647a2fa21e272730f52b796575da13ec23cd859144',
+    '2ccf9c8a29784bd2c60fecd0f9da028bdd25d229d1bcf4c35183c648df93dc3e',
   ],
   'crdt-synchronizer.md': [
     '28a594b7077f969997fab34fefe5cd821de10d51a5ee4f814c7da2097adb9a0c',
@@ -149,6 +150,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '7bd40c78328595af0241bd861bc2e1f8546c6503cd6d13e6f746c45e34344109',
     'fb3198455a7c82be0a9c606a81a76e7aee43e02e2279fd7973d726716b4afb15',
     '4860f42bcfffbac405dfd71c69e9e993215af2412607f35e4f236b2cbcbccc77',
+    '31de392bf785cc49f7c1240300876fdde42cd8e778d724dedb59c60eadc13a3a',
   ],
 };
 
