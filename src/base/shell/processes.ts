@@ -197,7 +197,7 @@ function kernelThreads(): readonly number[] {
 /** The variables that the ancestors of this process were started with, the parent first. Linux and macOS only. */
 export async function* ancestorEnvironments(): AsyncGenerator<Readonly<Record<string, string>>> {
   const read = process.platform === 'darwin' ? variablesFromPs : variablesOf;
-  for (let pid = process.ppid; pid > 0; pid = infoOf(pid)?.parent ?? 0) yield await read(pid);
+  for (let pid = process.ppid; pid > 0; pid = processInfo(pid)?.parent ?? 0) yield await read(pid);
 }
 
 /** The ps(1) of macOS appends the variables to the command, unquoted, so a value ends before any ` NAME=`. */
@@ -300,13 +300,18 @@ function startFromPs(pid: number): string | undefined {
 export function starterOf({ npm_command: npmCommand }: NodeJS.ProcessEnv): number {
   let pid = process.ppid;
   if (npmCommand !== 'exec') return pid;
-  for (let at = infoOf(pid); at !== undefined && /^(npm |(\S*\/)?sh -c )/.test(at.command); at = infoOf(pid)) {
+  for (
+    let at = processInfo(pid);
+    at !== undefined && /^(npm |(\S*\/)?sh -c )/.test(at.command);
+    at = processInfo(pid)
+  ) {
     pid = at.parent;
   }
   return pid;
 }
 
-function infoOf(pid: number): { readonly command: string; readonly parent: number } | undefined {
+/** The command line and the parent of a process; undefined if it has ended. */
+export function processInfo(pid: number): { readonly command: string; readonly parent: number } | undefined {
   const stat = readIfThere(`/proc/${pid}/stat`);
   const command = readIfThere(`/proc/${pid}/cmdline`);
   if (stat !== undefined && command !== undefined) {

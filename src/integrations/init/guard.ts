@@ -4,7 +4,7 @@ import { mayMean } from '#consensus/tasks/machine/glob.ts';
 import type { ReservationNotice } from '#swarm/brief.ts';
 import { type ClientIdentity, expectRunning, withClient } from '#swarm/client/client.ts';
 import { askForReservations, reservationsIn } from '#swarm/client/reservations.ts';
-import { listSubagents, readHost, sessionFolder, sessionHolder } from '#swarm/data-dir/claude-session.ts';
+import { hostedFolder, listSubagents, readHost, sessionHolder } from '#swarm/data-dir/claude-session.ts';
 import { findSwarmOrJoined, pathFrom, type Surroundings, surroundingsOf } from '#swarm/data-dir/discovery.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { repositoryRoot } from './repository.ts';
@@ -101,7 +101,7 @@ function namesInOwnSwarm(request: GuardRequest): readonly string[] {
   const { instance, session } = request.author;
   const names = [...namesInAnySwarm(request), ...(instance === undefined ? [] : [instance])];
   if (session === undefined) return names;
-  const folder = sessionFolder(request.project.state, session);
+  const folder = hostedFolder(request.project.state, session);
   const subagents = listSubagents(folder).flatMap(({ memberId, name }) => [name, memberId ?? name]);
   return [...names, ...(readHost(folder)?.holders ?? []), ...subagents];
 }

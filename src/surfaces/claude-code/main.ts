@@ -2,8 +2,22 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { asData } from '#base/values/text.ts';
 import { onFileEdit } from './events/file-edit.ts';
 import { onSessionEnd, onSessionStart } from './events/session.ts';
-import { afterAgentCall, beforeAgentCall, onSubagentStart, onSubagentStop } from './events/subagent.ts';
-import { onTaskCompleted, onTaskCreated, onTeammateIdle } from './events/task.ts';
+import {
+  afterAgentCall,
+  beforeAgentCall,
+  beforeMcpCall,
+  endLostSubagents,
+  onSubagentStart,
+  onSubagentStop,
+} from './events/subagent.ts';
+import {
+  afterTaskUpdate,
+  beforeTaskUpdate,
+  onPrompt,
+  onTaskCompleted,
+  onTaskCreated,
+  onTeammateIdle,
+} from './events/task.ts';
 import { type Answer, type HookInput, NOTHING, type Reply, readInput, replyOf } from './hook-format.ts';
 import { type Session, sessionOf } from './session.ts';
 
@@ -16,16 +30,23 @@ interface Route {
 }
 
 const AGENT_TOOLS = /^(Agent|Task)$/;
+const MCP_TOOLS = /^mcp__.+__(task_next|task_update|files_reserve|files_release)$/;
 const EDIT_TOOLS = /^(Edit|MultiEdit|Write|NotebookEdit)$/;
 
 function routeOf({ event, toolName }: HookInput): Route | undefined {
   switch (event) {
     case 'PreToolUse':
+      if (toolName === 'TaskUpdate') return { handle: beforeTaskUpdate, onError: 'closed' };
+      if (MCP_TOOLS.test(toolName)) return { handle: beforeMcpCall, onError: 'open' };
       if (EDIT_TOOLS.test(toolName)) return { handle: onFileEdit, onError: 'open' };
       return AGENT_TOOLS.test(toolName) ? { handle: beforeAgentCall, onError: 'open' } : undefined;
     case 'PostToolUse':
     case 'PostToolUseFailure':
+      if (toolName === 'TaskUpdate') return { handle: afterTaskUpdate, onError: 'open' };
+      if (toolName === 'TaskStop') return { handle: endLostSubagents, onError: 'open' };
       return AGENT_TOOLS.test(toolName) ? { handle: afterAgentCall, onError: 'open' } : undefined;
+    case 'UserPromptSubmit':
+      return { handle: onPrompt, onError: 'silent' };
     case 'SessionStart':
       return { handle: onSessionStart, onError: 'silent' };
     case 'SessionEnd':
@@ -72,7 +93,7 @@ async function perform(
       case 'closed':
         return {
           kind: 'block',
-          reason: `raft-manager: blocked ${input.event} because it could not be recorded: ${asData(error.message)}`,
+          reason: `raft-manager: blocked ${input.toolName || input.event} because it could not be recorded: ${asData(error.message)}`,
         };
       case 'open':
         return { kind: 'warn', text: `raft-manager: skipped the ${input.event} hook: ${error.message}` };

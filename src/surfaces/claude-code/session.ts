@@ -3,11 +3,11 @@ import { resolve } from 'node:path';
 import type { Brief } from '#swarm/brief.ts';
 import {
   findSubagent,
+  hostedFolder,
   listSubagents,
   readHost,
   type SessionFolder,
   type Subagent,
-  sessionFolder,
   sessionHolder,
 } from '#swarm/data-dir/claude-session.ts';
 import { openProject, type ProjectFolder, swarmsOf } from '#swarm/data-dir/state-folder.ts';
@@ -40,7 +40,7 @@ export function sessionOf(input: HookInput, environment: Readonly<Record<string,
   return {
     project,
     environment,
-    folder: sessionFolder(project.state, input.sessionId),
+    folder: hostedFolder(project.state, input.sessionId),
     holder: sessionHolder(input.sessionId),
     hasState: existsSync(project.state),
     withNode: (timeout, work) => withNode(swarmsOf(project), timeout, work),
@@ -52,10 +52,15 @@ export function ownNames({ folder, holder }: Session): readonly string[] {
   return [...new Set([holder, ...(readHost(folder)?.holders ?? [])])];
 }
 
-/** Names of the session or subagent that caused the event. A subagent uses its session's tools, and so its name. */
+/** Names of the session or subagent that caused the event. A subagent may also use what its session holds. */
 export function namesIn(session: Session, { agentId }: HookInput): readonly string[] {
   const subagent = agentId === undefined ? undefined : findSubagent(session.folder, agentId);
   return [...ownNames(session), ...namesOf(subagent)];
+}
+
+/** The name under which the cause of the event claims: that of its node, which renews the lease, if it has one. */
+export function claimantIn(session: Session, input: HookInput): string {
+  return namesIn(session, input).at(-1) ?? session.holder;
 }
 
 export function allNames(session: Session): readonly string[] {

@@ -48,9 +48,10 @@ function registerTool(server: McpServer, tool: Tool, { onTrouble, session }: Ser
   const config = { title, description, annotations, inputSchema: input, outputSchema: output };
   server.registerTool(name, config, async (given, context): Promise<CallToolResult> => {
     try {
-      const { signal } = context.mcpReq;
+      const { _meta, signal } = context.mcpReq;
+      const toolUseId = _meta?.['claudecode/toolUseId']?.toString();
       return resultOf(
-        await tool.call(given, { session, signal, reportProgress: progressReporter(context, onTrouble) }),
+        await tool.call(given, { session, signal, toolUseId, reportProgress: progressReporter(context, onTrouble) }),
       );
     } catch (error) {
       // A `SwarmError` is only returned to the model. Anything else is a bug, and is logged with its stack.

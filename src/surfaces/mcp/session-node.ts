@@ -2,10 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
+import { starterOf } from '#base/shell/processes.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { startInstance } from '#compose/instance.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
-import { publishHost, type SessionFolder, sessionFolder } from '#swarm/data-dir/claude-session.ts';
+import { clientKey, publishHost, type SessionFolder, sessionFolder } from '#swarm/data-dir/claude-session.ts';
 import { memberIdOf } from '#swarm/data-dir/identity.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
@@ -91,8 +92,13 @@ export async function startSessionNode(
   };
   const running = await startInstance({ ...startOptions(folder, name, { version, onTrouble }), onStopped });
   const holder = memberIdOf(folder, name);
+  const isHost = name === sessionName(options.sessionId ?? '');
   // The session may edit files that its node reserved.
-  publishHost(session, { pid: process.pid, holders: [holder] });
+  publishHost(session, {
+    pid: process.pid,
+    holders: [holder],
+    ...(isHost && { client: clientKey(starterOf(process.env)) }),
+  });
   return {
     holder,
     async end() {

@@ -20,7 +20,13 @@ import type { TaskWithAttachments } from '#runs/submit/attachments.ts';
 import { holdLines } from '#swarm/client/account-holds.ts';
 import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
-import { listSubagents, sessionFolder, sessionHolder } from '#swarm/data-dir/claude-session.ts';
+import {
+  listClaimants,
+  listSubagents,
+  type SessionFolder,
+  sessionFolder,
+  sessionHolder,
+} from '#swarm/data-dir/claude-session.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '#swarm/port.ts';
 import { compareNodes, type Verdict } from '#swarm/server/auditor.ts';
@@ -79,6 +85,12 @@ export class Session {
   /** The session's member id; undefined while it is not a member. */
   get name(): string | undefined {
     return this.#options.membership.current;
+  }
+
+  /** The folder that this server shares with the session's hooks; undefined if the client has named no session. */
+  get folder(): SessionFolder | undefined {
+    const { caller, link } = this.#options;
+    return caller.sessionId === undefined ? undefined : sessionFolder(link.project().state, caller.sessionId);
   }
 
   /** Whether the client is the agent of a task. */
@@ -190,13 +202,14 @@ export class Session {
     };
   }
 
-  /** The names under which the session claims: through this server, from its shells, and as its running subagents. */
+  /** The names under which the session claims: through this server, from its shells, and as its subagents. */
   #names({ state }: ProjectFolder): readonly [string, ...string[]] {
     const { caller, link } = this.#options;
     const own = [link.identity.name, ...(this.name === undefined ? [] : [this.name])] as const;
     if (caller.sessionId === undefined) return own;
-    const subagents = listSubagents(sessionFolder(state, caller.sessionId)).map(({ name }) => name);
-    return [...own, sessionHolder(caller.sessionId), ...subagents];
+    const folder = sessionFolder(state, caller.sessionId);
+    const subagents = listSubagents(folder).map(({ name }) => name);
+    return [...own, sessionHolder(caller.sessionId), ...subagents, ...listClaimants(folder)];
   }
 
   /** What the siblings' clients need: the swarm, its folder, and the author of changes. */

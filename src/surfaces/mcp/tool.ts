@@ -6,6 +6,8 @@ import type { Session } from './session.ts';
 
 export interface Call {
   readonly session: Session;
+  /** The id that Claude Code has given the call, and has also told its hooks. Undefined for other clients. */
+  readonly toolUseId?: string | undefined;
   /** Aborted when the client cancels the call. */
   readonly signal: AbortSignal;
   /** Sends a progress notification, if the client asked for them. */
@@ -111,6 +113,11 @@ export interface Answer<Data> {
 /** Repeats in the data a short text that says more than its fields. */
 export function withSummary<Data>({ data, text }: Answer<Data>): Answer<Data> {
   return { data: { ...data, summary: text }, text };
+}
+
+/** Adds a warning, if there is one, to both parts of an answer. */
+export function withWarning<Data>({ data, text }: Answer<Data>, warning: string | undefined): Answer<Data> {
+  return warning === undefined ? { data, text } : { data: { ...data, warning }, text: `${text}\nWarning: ${warning}` };
 }
 
 const COMPLETE_AGAIN = 'Fix this in the worktree, then call task_update with action complete and the same fence.';

@@ -1,9 +1,9 @@
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson } from '#base/protocol/stored-format.ts';
 import { mkdirSync, renameSync, rmSync } from '#base/shell/files.ts';
+import { processStart } from '#base/shell/processes.ts';
 import { isId, type Millis } from '#base/values/ids.ts';
-import { isMissing, readIfThere, writeNew, writeWhole } from './files.ts';
+import { isMissing, modifiedAt, readJson, writeNew, writeWhole } from './files.ts';
 
 /**
  * What the processes of one Claude Code session tell each other: its hooks come and go with every event, and the one
@@ -28,6 +28,12 @@ export function sessionFolder(state: string, sessionId: string) {
     teammates: join(root, 'teammates'),
     /** One file for each call of the Agent tool whose subagent has not begun. */
     calls: join(root, 'calls'),
+    /** One file for each call of an MCP tool that the server has yet to receive, with its caller. */
+    callers: join(root, 'callers'),
+    /** One file for each member id under which a subagent has used the MCP server. */
+    claimants: join(root, 'claimants'),
+    /** The id under which the session's MCP server knows it, if that is an earlier one. */
+    alias: join(root, 'alias.json'),
     /** Index of the log up to which the session knows what happened. */
     seen: join(root, 'seen.json'),
     /** One file for each task that was offered to a teammate. */
@@ -35,6 +41,28 @@ export function sessionFolder(state: string, sessionId: string) {
     /** One folder for each subagent's node. */
     nodes: join(root, 'nodes'),
   };
+}
+
+/** The folder that a session shares with its MCP server, which keeps the earlier session id after `/clear` or `/resume`. */
+export function hostedFolder(state: string, sessionId: string): SessionFolder {
+  const own = sessionFolder(state, sessionId);
+  const alias = readJson(own.alias) as { readonly id: string } | undefined;
+  return alias === undefined ? own : { ...sessionFolder(state, alias.id), seen: own.seen };
+}
+
+/** Points `hostedFolder` to the MCP server that the client's process has already started, if there is one. */
+export function linkToHost(state: string, sessionId: string, clientPid: number): void {
+  const { alias } = sessionFolder(state, sessionId);
+  const client = clientKey(clientPid);
+  const hosted = namesIn(sessionsOf(state)).filter((one) => existsSync(sessionFolder(state, one).host));
+  const id = hosted.find((one) => readHost(sessionFolder(state, one))?.client === client);
+  if (id === undefined) rmSync(alias, { force: true });
+  else writeWhole(alias, JSON.stringify({ id }), 0o600);
+}
+
+/** Identifies the process of a client, even if its pid is reused. */
+export function clientKey(pid: number): string {
+  return `${pid} ${processStart(pid)}`;
 }
 
 /** Where the folders of all sessions lie. */
@@ -68,6 +96,8 @@ function fileNameOf(id: string): string {
 export interface SessionHost {
   readonly pid: number;
   readonly holders: readonly string[];
+  /** The `clientKey` of the process that has started it. */
+  readonly client?: string;
 }
 
 /** The host wrote it last; that it lives is told by its lock on the folder. */
@@ -99,6 +129,37 @@ export interface Subagent {
   readonly memberId?: string;
   /** The call that started it, as far as that is known. */
   readonly call?: AgentCall;
+  /** The path of its session's transcript, beside which Claude Code keeps its own. */
+  readonly sessionTranscript?: string;
+  /** Wall clock in ms of its latest start. */
+  readonly startedAt?: number;
+}
+
+/** Who makes a call of an MCP tool. */
+interface ToolCaller {
+  /** Absent for the main conversation. */
+  readonly agentId?: string;
+}
+
+export function noteToolCaller(folder: SessionFolder, toolUseId: string, caller: ToolCaller): void {
+  writeWhole(join(folder.callers, fileNameOf(toolUseId)), JSON.stringify(caller), 0o600);
+}
+
+/** Reads and removes the caller that a hook has noted; undefined if no hook has. */
+export function takeToolCaller(folder: SessionFolder, toolUseId: string): ToolCaller | undefined {
+  const path = join(folder.callers, fileNameOf(toolUseId));
+  const caller = readJson(path) as ToolCaller | undefined;
+  rmSync(path, { force: true });
+  return caller;
+}
+
+export function noteClaimant(folder: SessionFolder, memberId: string): void {
+  writeNew(join(folder.claimants, memberId), '');
+}
+
+/** The subagents that have claimed or reserved through MCP. Their work remains the session's own after they have ended. */
+export function listClaimants(folder: SessionFolder): readonly string[] {
+  return namesIn(folder.claimants);
 }
 
 /** False when it was noted before: two of one hook may be installed. */
@@ -212,25 +273,18 @@ export function offerOnce(folder: SessionFolder, teammate: string, taskId: strin
 
 /** Removes the files of a session that has ended, except for the index it has seen, in case it is resumed. */
 export function forgetSession(folder: SessionFolder): void {
-  for (const path of [folder.agents, folder.ended, folder.teammates, folder.calls, folder.offered]) {
-    if (!existsSync(path)) continue;
+  for (const path of [folder.agents, folder.ended, folder.teammates, folder.calls, folder.callers, folder.offered]) {
     // The folder stays: the host watches it.
-    for (const name of readdirSync(path)) rmSync(join(path, name), { recursive: true, force: true });
+    for (const name of namesIn(path)) rmSync(join(path, name), { recursive: true, force: true });
   }
 }
 
+function namesIn(folder: string): readonly string[] {
+  return existsSync(folder) ? readdirSync(folder) : [];
+}
+
 function listFiles(folder: string): readonly string[] {
-  if (!existsSync(folder)) return [];
-  return readdirSync(folder)
+  return namesIn(folder)
     .filter((name) => name.endsWith('.json'))
     .map((name) => join(folder, name));
-}
-
-function modifiedAt(path: string): number {
-  return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-}
-
-/** Undefined for a file that is not there, or was not written whole. */
-function readJson(path: string): unknown {
-  return parseJson(readIfThere(path) ?? '', path);
 }

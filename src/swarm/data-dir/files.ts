@@ -1,7 +1,8 @@
-import { readFileSync } from 'node:fs';
+import { closeSync, fstatSync, readFileSync, readSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ifMissing, isCode, orElse } from '#base/errors/errors.ts';
-import { chmodSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from '#base/shell/files.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { chmodSync, linkSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 
 // Claude Code's hooks and "raft-manager status" load this file: no schema library here.
 
@@ -42,6 +43,30 @@ export function readIfThere(path: string): string | undefined {
   return orElse(() => readFileSync(path, 'utf8'), ifMissing);
 }
 
+/** The end of a file; empty when there is none. */
+export function readTail(path: string, maxBytes: number): string {
+  const file = orElse(() => openSync(path, 'r'), ifMissing);
+  if (file === undefined) return '';
+  try {
+    const { size } = fstatSync(file);
+    const tail = Buffer.alloc(Math.min(size, maxBytes));
+    const read = readSync(file, tail, 0, tail.length, size - tail.length);
+    return tail.toString('utf8', 0, read);
+  } finally {
+    closeSync(file);
+  }
+}
+
 export function isMissing(error: unknown): boolean {
   return isCode(error, 'ENOENT');
+}
+
+/** The wall clock in ms at which a file was last written; 0 when there is none. */
+export function modifiedAt(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}
+
+/** The value in a stored file; undefined for one that is not there, or was not written whole. */
+export function readJson(path: string): unknown {
+  return parseJson(readIfThere(path) ?? '', path);
 }

@@ -1,13 +1,13 @@
-import { closeSync, existsSync, fstatSync, readSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import * as z from 'zod';
-import { ifMissing, isCode, orElse, SwarmError } from '#base/errors/errors.ts';
+import { isCode, SwarmError } from '#base/errors/errors.ts';
 import { isNewerFormat } from '#base/protocol/stored-format.ts';
-import { openSync } from '#base/shell/files.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
 import { abandonedBy, holderOf } from '#consensus/storage/folder-lock.ts';
 import { checkData } from '#consensus/storage/offline-log.ts';
 import { soundJson } from '../data-dir/checked-json.ts';
+import { readTail } from '../data-dir/files.ts';
 import { isRemoved, memberIdOf, quarantineOf, standingOf } from '../data-dir/identity.ts';
 import { hasLostAddress, moveAdvice, tryToListen } from '../data-dir/own-address.ts';
 import type { Roster, RosterNode } from '../data-dir/roster.ts';
@@ -226,23 +226,10 @@ function checkLastEnd(folder: SwarmFolder, name: NodeId): readonly Finding[] {
 
 /** What the instance itself has logged last; other output of its process is no matter here. */
 function lastLine(path: string): z.output<typeof lineSchema> | undefined {
-  const lines = readTail(path).split('\n').reverse();
+  const lines = readTail(path, TAIL_BYTES).split('\n').reverse();
   // The first line may be cut at the front, and the last one by a full disk.
   const line = lines.find((text) => soundJson(text, lineSchema) !== undefined);
   return line === undefined ? undefined : soundJson(line, lineSchema);
-}
-
-function readTail(path: string): string {
-  const file = orElse(() => openSync(path, 'r'), ifMissing);
-  if (file === undefined) return '';
-  try {
-    const { size } = fstatSync(file);
-    const tail = Buffer.alloc(Math.min(size, TAIL_BYTES));
-    const read = readSync(file, tail, 0, tail.length, size - tail.length);
-    return tail.toString('utf8', 0, read);
-  } finally {
-    closeSync(file);
-  }
 }
 
 const PORT_ADVICE: Readonly<Record<string, string>> = {

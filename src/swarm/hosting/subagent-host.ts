@@ -23,6 +23,7 @@ import {
   sessionsOf,
   silenceOf,
 } from '../data-dir/claude-session.ts';
+import { hasSubagentEnded } from '../data-dir/claude-transcript.ts';
 import { findSwarm } from '../data-dir/discovery.ts';
 import { adoptIdentity, memberIdOf } from '../data-dir/identity.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
@@ -142,9 +143,10 @@ export class SubagentHost {
   async #reconcileAll(): Promise<void> {
     while (this.#isDue && !this.#isClosing) {
       this.#isDue = false;
-      const working = listSubagents(this.#session);
-      const ids = new Set(working.map(({ agentId }) => agentId));
-      const ended = [...this.#nodes.keys()].filter((agentId) => !ids.has(agentId));
+      const working = listSubagents(this.#session).filter((one) => !hasSubagentEnded(this.#session, one));
+      // A subagent that has ended and was resumed since the last check has a new member id.
+      const ids = new Set(working.map(({ memberId }) => memberId));
+      const ended = [...this.#nodes].flatMap(([agentId, { memberId }]) => (ids.has(memberId) ? [] : agentId));
       const missing = working.filter((one) => !this.#nodes.has(one.agentId) && this.#isEnrolled(one));
       await Promise.all([
         ...ended.map((agentId) => this.#end(agentId)),
@@ -163,10 +165,10 @@ export class SubagentHost {
       const node = await startSubagentNode(subagent, { ...this.#options, session: this.#session });
       this.#nodes.set(subagent.agentId, node);
       const { memberId } = node;
-      const isWorking = findSubagent(this.#session, subagent.agentId) !== undefined;
-      if (isWorking && subagent.memberId !== memberId) noteSubagent(this.#session, { ...subagent, memberId });
-      // The subagent has ended while its node started.
-      if (!isWorking) this.#isDue = true;
+      const latest = findSubagent(this.#session, subagent.agentId);
+      // The subagent has ended while its node started, and may have been resumed.
+      if (latest === undefined || latest.memberId !== subagent.memberId) this.#isDue = true;
+      else if (latest.memberId !== memberId) noteSubagent(this.#session, { ...latest, memberId });
     });
   }
 

@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { blocksOf } from '../../support/anthropic-api/request.ts';
-import { says, use, wants } from '../../support/anthropic-api/script.ts';
+import { fails, type Reply, says, silence, use, wants } from '../../support/anthropic-api/script.ts';
 import { type ClaudeApi, type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { eventually, MAIN, openProject, type Project } from '../../support/process/harness.ts';
 
@@ -17,6 +18,7 @@ interface Session {
   readonly api: ClaudeApi;
   /** What the terminal has shown so far, without colours and blanks. */
   screen(): string;
+  press(keys: string): void;
 }
 
 /** A project after `raft-manager init`, whose swarm is up. */
@@ -32,7 +34,11 @@ async function openSwarm(): Promise<Project> {
 }
 
 /** The real client on a terminal of its own, in a project that its user trusts. */
-async function openSession({ env, folder }: Project, answer: Step): Promise<Session> {
+async function openSession(
+  { env, folder }: Project,
+  answer: Step,
+  variables: NodeJS.ProcessEnv = {},
+): Promise<Session> {
   const api = await startClaudeApi(
     Array.from({ length: 100 }, () => answer),
     () => undefined,
@@ -56,7 +62,7 @@ async function openSession({ env, folder }: Project, answer: Step): Promise<Sess
     'go',
     '--permission-mode=default',
     '--teammate-mode=in-process',
-    '--allowedTools=Bash,Agent',
+    '--allowedTools=Bash,Agent,mcp__raft-manager__files_reserve',
   ];
   const terminal = spawn('script', ['-qfec', `stty cols 200 rows 50; exec ${command.join(' ')}`, '/dev/null'], {
     cwd: folder,
@@ -73,6 +79,7 @@ async function openSession({ env, folder }: Project, answer: Step): Promise<Sess
       CLAUDE_CODE_EXPERIMENTAL_AGENT_TEAMS: '1',
       CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
       DISABLE_TELEMETRY: '1',
+      ...variables,
     },
   });
   onTestFinished(() => {
@@ -83,7 +90,7 @@ async function openSession({ env, folder }: Project, answer: Step): Promise<Sess
     shown += data;
   });
   const controls = /\x1b\][^\x07]*\x07|\x1b\[[0-9;?<>=]*[A-Za-z]|\x1b[()=>][A-Z0-9]?|\s+/g;
-  return { api, screen: () => shown.replaceAll(controls, '') };
+  return { api, press: (keys) => void terminal.stdin.write(keys), screen: () => shown.replaceAll(controls, '') };
 }
 
 const textIn = (message: Request['body']['messages'][number] | undefined): string =>
@@ -149,4 +156,116 @@ test('a teammate keeps its reservations between its turns, and loses them when i
   });
   await eventually('the request to end', () => isClosing);
   await eventually('the release', async () => (await reserved()).length === 0);
+});
+
+const turnOf = (messages: Request['body']['messages']): number =>
+  messages.filter(({ role }) => role === 'assistant').length;
+
+test('every field of the task tools reaches the log', async () => {
+  const project = await openSwarm();
+  const update = (taskId: string, fields: object) => use('TaskUpdate', { taskId, ...fields });
+  const script = [
+    ...['write', 'apply', 'drop', 'own', 'redo'].map((subject) =>
+      wants(use('TaskCreate', { subject, description: 'd' })),
+    ),
+    wants(update('2', { addBlockedBy: ['3'] }), update('1', { addBlocks: ['2'] }), update('4', { owner: 'ann' })),
+    wants(update('1', { status: 'in_progress', activeForm: 'writing', metadata: { a: 1 } })),
+    wants(update('1', { subject: 'rewrite', description: 'e' }), update('3', { status: 'deleted' })),
+    wants(update('5', { status: 'completed', subject: 'redone' })),
+    wants(update('5', { status: 'pending' })),
+  ];
+  const answer: Step = ({ body }) => script[turnOf(body.messages)] ?? says('ListIsWritten');
+  const { screen } = await openSession(project, answer, { CLAUDE_CODE_ENABLE_TODO_TOOLS: '1' });
+  await eventually('the last update', () => screen().includes('ListIsWritten'));
+  const tasks: TaskJson[] = JSON.parse((await project.run(['task', 'list', '--json'])).stdout);
+  expect(tasks.toSorted((a, b) => a.id.localeCompare(b.id))).toMatchObject([
+    { title: 'rewrite', state: 'running' },
+    { title: 'apply', state: 'queued', dependsOn: [expect.stringMatching(/^claude-1-/)] },
+    { title: 'drop', state: 'cancelled' },
+    { title: 'own', state: 'queued', requires: ['task-list-owner'] },
+    { title: 'redone', state: 'completed' },
+    { title: 'redone', state: 'queued', requires: [] },
+  ]);
+});
+
+interface Ending {
+  readonly why: string;
+  /** More input of the Agent tool. */
+  readonly call?: object;
+  /** The subagent's last reply. Default: it never gets one. */
+  readonly reply?: Reply;
+  readonly isStoppedByLead?: true;
+  readonly success?: true;
+  /** What the user does while the subagent works, and once its reservation is gone. */
+  act?(session: Session): unknown;
+  afterwards?(session: Session): unknown;
+}
+
+async function enter({ press, screen }: Session, line: string): Promise<void> {
+  const shown = screen().length;
+  press(line);
+  await eventually('the typed line', () => screen().slice(shown).includes(line));
+  press('\r');
+}
+
+const FOREGROUND = { run_in_background: false };
+const API_ERROR = fails(400, 'invalid_request_error');
+const ONE_MORE_TURN = wants(use('Bash', { command: 'true' }));
+
+test.each<Ending>([
+  { why: 'it answers', reply: says('built'), success: true },
+  { why: 'the API fails', reply: API_ERROR },
+  { why: 'the API fails in the foreground', reply: API_ERROR, call: FOREGROUND },
+  { why: 'its turns are used up', reply: ONE_MORE_TURN },
+  { why: 'its turns are used up in the foreground', reply: ONE_MORE_TURN, call: FOREGROUND },
+  { why: 'the lead stops it', isStoppedByLead: true },
+  { why: 'the lead stops it as a teammate', isStoppedByLead: true, call: { name: 'ann' } },
+  {
+    why: 'the user presses Escape',
+    call: FOREGROUND,
+    act: ({ press }) => press('\x1b'),
+    afterwards: (session) => enter(session, 'zzz'),
+  },
+  { why: 'the user stops all agents', act: ({ press }) => press('\x18\x0b\x18\x0b') },
+])('a subagent holds what it reserves through MCP, and its post hook runs, when $why', async (ending) => {
+  const project = await openSwarm();
+  const post = join(project.folder, 'post');
+  const keys = `name: builder\ndescription: builds\nmaxTurns: 2\nhooks:\n  post: echo $SUCCESS >>${post}`;
+  await project.run(['trust', project.write('.claude/agents/builder.md', `---\n${keys}\n---\nBuild.\n`)]);
+  const reserved = async (): Promise<readonly unknown[]> =>
+    JSON.parse((await project.run(['reserve', '--list', '--json'])).stdout);
+  let held: readonly unknown[] | undefined;
+  const asSubagent = async (turn: number): Promise<Reply> => {
+    if (turn === 0) return wants(use('mcp__raft-manager__files_reserve', { paths: ['src/**'] }));
+    held ??= await reserved();
+    return ending.reply ?? silence;
+  };
+  const answer: Step = async ({ body: { messages } }) => {
+    const [all, turn] = [messages.map(textIn).join('\n'), turnOf(messages)];
+    if (all.includes('an agent in this swarm')) return asSubagent(turn);
+    if (turn === 1 && all.includes('qqq')) {
+      const call = { description: 'd', prompt: 'BUILD', subagent_type: 'builder', run_in_background: true };
+      return wants(use('Agent', { ...call, ...ending.call }));
+    }
+    if (turn !== 2 || !ending.isStoppedByLead) return says('done');
+    await eventually('the reservation', () => held !== undefined);
+    return wants(use('TaskStop', { task_id: /agentId: (\w+)/.exec(all)?.[1] ?? 'ann' }));
+  };
+  // With forks, an interactive session runs every subagent in the background.
+  const session = await openSession(project, answer, { CLAUDE_CODE_FORK_SUBAGENT: '0' });
+  // A teammate has only the tools that were there at the user's prompt.
+  await eventually('the MCP server', async () => (await project.run(['status'])).stdout.includes('mcp-'));
+  await session.api.arrived(1);
+  await enter(session, 'qqq');
+  await eventually('the reservation', () => held !== undefined);
+  expect(held).toMatchObject([{ holder: expect.stringMatching(/^(builder|ann)-/) }]);
+  await ending.act?.(session);
+  await eventually('the release', async () => (await reserved()).length === 0);
+  await ending.afterwards?.(session);
+  await eventually('the post hook', () => existsSync(post) && readFileSync(post, 'utf8') !== '');
+  await eventually(
+    'the removal of its node',
+    async () => !/(builder|ann)-/.test((await project.run(['status'])).stdout),
+  );
+  expect(readFileSync(post, 'utf8')).toBe(`${ending.success ?? false}\n`);
 });

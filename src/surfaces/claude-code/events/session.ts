@@ -1,9 +1,21 @@
+import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { appendFileSync } from '#base/shell/files.ts';
-import { holderOf } from '#consensus/storage/folder-lock.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import { present } from '#base/values/present.ts';
 import { releaseLeases } from '#runs/act/leases.ts';
-import { forgetSession, listSubagents, noteSeen, readSeen, type Subagent } from '#swarm/data-dir/claude-session.ts';
+import {
+  forgetSession,
+  hostedFolder,
+  linkToHost,
+  listSubagents,
+  noteSeen,
+  noteSubagent,
+  readHost,
+  readSeen,
+} from '#swarm/data-dir/claude-session.ts';
 import { runFolders } from '#swarm/data-dir/discovery.ts';
+import { readIfThere } from '#swarm/data-dir/files.ts';
 import { hasLostHost, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import { interruptionLine } from '#views/interruption.ts';
 import {
@@ -17,22 +29,49 @@ import {
 } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, textOf } from '../hook-format.ts';
 import type { LinkTimeout, NodeLink } from '../node-link.ts';
-import { allNames, briefFor, ownNames, READ_TIMEOUT, type Session } from '../session.ts';
+import { briefFor, claimantIn, ownNames, READ_TIMEOUT, type Session } from '../session.ts';
+import { setHolders } from '../task-list.ts';
+import { endLostSubagents, endSubagents } from './subagent.ts';
 
 /** Tells a new or resumed session its name, what it holds, what changed since, and which runs have lost their host. */
-export async function onSessionStart(input: HookInput, session: Session): Promise<Answer> {
+export async function onSessionStart(input: HookInput, started: Session): Promise<Answer> {
+  const { environment, project } = started;
+  if (environment.CLAUDE_PID !== undefined) linkToHost(project.state, input.sessionId, Number(environment.CLAUDE_PID));
+  const session = { ...started, folder: hostedFolder(project.state, input.sessionId) };
   nameShells(session);
-  // Subagents end with the process that ran them, but continue while a conversation is compacted.
-  if (textOf(input.fields, 'source') !== 'compact') forgetSession(session.folder);
+  // Subagents end with the process that ran them, but continue while a conversation is compacted or cleared.
+  if (input.fields.source === 'compact' || input.fields.source === 'clear') {
+    const moved = present({ sessionTranscript: textOf(input.fields, 'transcript_path') });
+    for (const subagent of listSubagents(session.folder)) noteSubagent(session.folder, { ...subagent, ...moved });
+  } else {
+    forgetSession(session.folder);
+    await tolerate(() => holdOwnEntries(input, session, claimantIn(session, input)));
+  }
   const interruptions = runFolders(session.project)
     .filter(hasLostHost)
     .map((folder) => `Tell the user: ${interruptionLine({ id: keyOfRun(folder) })}.`);
+  const notices = hasOutdatedHooks(session) ? [...interruptions, OUTDATED_HOOKS] : interruptions;
   const lines = await swarmLines(session).catch((error: unknown) => {
     // After a reboot the swarm is down too.
-    if (interruptions.length > 0 && error instanceof SwarmError && error.code !== 'DATA_FOREIGN') return [];
+    if (notices.length > 0 && error instanceof SwarmError && error.code !== 'DATA_FOREIGN') return [];
     throw error;
   });
-  return { kind: 'context', event: 'SessionStart', text: [...lines, ...interruptions].join('\n') };
+  return { kind: 'context', event: 'SessionStart', text: [...lines, ...notices].join('\n') };
+}
+
+const OUTDATED_HOOKS =
+  'Tell the user: the raft-manager hooks in .claude/settings.json are outdated. Other agents can be given entries of the task list that are started, blocked or deleted, all subagents are one holder in MCP, and the post hook of a stopped subagent runs late or never. Run "raft-manager init" and restart Claude Code.';
+
+/** Whether the project has the hooks of release 0.7.0 or earlier. Those of the plugin are updated with it. */
+function hasOutdatedHooks({ environment, project }: Session): boolean {
+  const settings = readIfThere(join(environment.CLAUDE_PROJECT_DIR ?? project.project, '.claude/settings.json')) ?? '';
+  const isOld = settings.includes('raft-manager hook') && !/"matcher":\s*"[^"]*TaskUpdate/.test(settings);
+  return isOld && environment.CLAUDE_PLUGIN_ROOT === undefined;
+}
+
+/** Sets the holder of the entries that the session has started or given an owner. */
+function holdOwnEntries(input: HookInput, session: Session, holder: string | undefined): Promise<void> {
+  return setHolders(input, session, (entry) => (entry.session === session.holder ? holder : entry.holder));
 }
 
 async function swarmLines(session: Session): Promise<readonly string[]> {
@@ -65,26 +104,17 @@ function nameShells({ environment, holder }: Session): void {
 /** Claude Code gives all hooks of this event 1.5 s together. */
 const END_TIMEOUT: LinkTimeout = { forMs: 1_000, retry: false };
 
-/** Releases everything that the session and its subagents hold. */
-export async function onSessionEnd(_input: HookInput, session: Session): Promise<Answer> {
-  const names = allNames(session);
-  const subagents = listSubagents(session.folder);
-  forgetSession(session.folder);
-  const index = await session.withNode(END_TIMEOUT, async (node) => {
-    await retireUnhosted(node, session, subagents);
-    return releaseLeases(node, { holders: names, reason: 'its session ended' });
-  });
-  noteSeen(session.folder, index);
+/** Releases everything that the session holds, and ends its subagents. */
+export async function onSessionEnd(input: HookInput, session: Session): Promise<Answer> {
+  // Background subagents outlive `/clear`, and the next session finds them through the MCP server.
+  const continues = input.fields.reason === 'clear' && readHost(session.folder)?.client !== undefined;
+  const release = async (node: NodeLink): Promise<void> =>
+    noteSeen(session.folder, await releaseLeases(node, { holders: ownNames(session), reason: 'its session ended' }));
+  await Promise.all([
+    tolerate(() => session.withNode(END_TIMEOUT, release)),
+    tolerate(() => holdOwnEntries(input, session, undefined)),
+    continues ? endLostSubagents(input, session) : endSubagents(input, session, () => true),
+  ]);
+  if (!continues) forgetSession(session.folder);
   return NOTHING;
-}
-
-/** Removes subagents from the swarm's members. Does nothing if a process hosts the swarm, as that removes them. */
-export async function retireUnhosted(
-  node: NodeLink,
-  { folder }: Session,
-  subagents: readonly Subagent[],
-): Promise<void> {
-  if (holderOf(folder.root) !== undefined) return;
-  const ids = subagents.flatMap(({ memberId }) => memberId ?? []);
-  await Promise.all(ids.map((memberId) => node.execute({ kind: 'retire', memberId })));
 }

@@ -3,12 +3,15 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import { asData } from '#base/values/text.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { releaseLeases } from '#runs/act/leases.ts';
 import {
   beginSubagent,
   endSubagent,
+  findSubagent,
   forgetCall,
   isTeammate,
   listSubagents,
@@ -16,17 +19,19 @@ import {
   noteOutput,
   noteSubagent,
   noteTeammate,
+  noteToolCaller,
   type Subagent,
   subagentName,
   takeCall,
 } from '#swarm/data-dir/claude-session.ts';
+import { endsInterrupted, hasSubagentEnded } from '#swarm/data-dir/claude-transcript.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { fileWithHooks } from '../agent-file.ts';
 import { coordinatorLine, DATA_NOTICE, heldLine, readyLine, reservedLine } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, teamOf, textOf } from '../hook-format.ts';
 import type { NodeLink } from '../node-link.ts';
 import { briefFor, namesOf, ownNames, READ_TIMEOUT, type Session } from '../session.ts';
-import { retireUnhosted } from './session.ts';
+import { setHolders } from '../task-list.ts';
 
 /** Handles a call of the Agent tool before the subagent starts: runs its definition's pre hook, which may block it. */
 export async function beforeAgentCall(input: HookInput, session: Session): Promise<Answer> {
@@ -56,7 +61,7 @@ const LAUNCHED = 'async_launched';
 /** The subagent is a teammate, which works in turns. `SubagentStop` reports the end of each. */
 const SPAWNED = 'teammate_spawned';
 
-/** Handles the end of a call of the Agent tool: runs the post hook, unless `SubagentStop` came first. */
+/** Handles the end of a call of the Agent tool: ends the subagent, unless `SubagentStop` came first. */
 export async function afterAgentCall(input: HookInput, session: Session): Promise<Answer> {
   const { agentType, task } = callOf(input);
   const status = textOf(input.toolResponse, 'status');
@@ -68,10 +73,11 @@ export async function afterAgentCall(input: HookInput, session: Session): Promis
     return NOTHING;
   }
   forgetCall(session.folder, input.toolUseId);
-  const isFirst = agentId === undefined || !session.hasState || endSubagent(session.folder, agentId).isFirst;
-  if (!isFirst) return NOTHING;
-  const success = input.event === 'PostToolUseFailure' ? 'false' : 'true';
-  return runPost(input, session, { agentType, task, success });
+  const hasFailed = input.event === 'PostToolUseFailure' || input.toolResponse.turnLimit !== undefined;
+  const run = { agentType, task, success: hasFailed ? 'false' : 'true' } as const;
+  return agentId === undefined || !session.hasState
+    ? runPost(input, session, run)
+    : finish({ ...input, agentId }, session, run);
 }
 
 /** A failed call does not contain the subagent's id. */
@@ -91,11 +97,13 @@ export async function onSubagentStart(input: HookInput, session: Session): Promi
   const { agentId, agentType } = input;
   if (agentId === undefined || agentType === undefined || !session.hasState) return NOTHING;
   if (isTeammate(session.folder, agentId)) noteTeammate(session.folder, agentId, 'works');
-  const name = subagentName(agentType, agentId);
+  // It may be resumed before a hook has noticed its end.
+  await endSubagents(input, session, (one) => one.agentId === agentId && hasSubagentEnded(session.folder, one));
+  const started = newSubagent({ ...input, agentId, agentType });
   // Recorded first, so that `SubagentStop` finds it after an error.
-  if (!beginSubagent(session.folder, { agentId, agentType, name })) return NOTHING;
+  if (!beginSubagent(session.folder, started)) return NOTHING;
   const call = takeCall(session.folder, agentType);
-  const known: Subagent = { agentId, agentType, name, ...(call === undefined ? {} : { call }) };
+  const known: Subagent = { ...started, ...present({ call }) };
   noteSubagent(session.folder, known);
   const output = call?.output ? `Output of your pre hook: ${asData(call.output)}` : undefined;
   try {
@@ -104,6 +112,29 @@ export async function onSubagentStart(input: HookInput, session: Session): Promi
     if (output === undefined || !(error instanceof SwarmError)) throw error;
     return { kind: 'context', event: 'SubagentStart', text: `${DATA_NOTICE}\n${output}` };
   }
+}
+
+function newSubagent({ agentId, agentType, fields }: Required<HookInput>): Subagent {
+  const sessionTranscript = textOf(fields, 'transcript_path');
+  return present({
+    agentId,
+    agentType,
+    name: subagentName(agentType, agentId),
+    startedAt: Date.now(),
+    sessionTranscript,
+  });
+}
+
+/** Tells the MCP server who makes a call. Answers nothing, so that the user's permissions decide whether it is made. */
+export async function beforeMcpCall(input: HookInput, { folder, hasState }: Session): Promise<Answer> {
+  const { agentId, agentType = 'agent' } = input;
+  if (!hasState) return NOTHING;
+  // It has started before the swarm existed, or another hook has sent it back to work after `SubagentStop`.
+  if (agentId !== undefined && findSubagent(folder, agentId) === undefined) {
+    beginSubagent(folder, newSubagent({ ...input, agentId, agentType }));
+  }
+  noteToolCaller(folder, input.toolUseId, present({ agentId }));
+  return NOTHING;
 }
 
 /** Adds the subagent to the members. `output`: a line about its pre hook. */
@@ -122,7 +153,7 @@ function welcome(session: Session, known: Subagent, output: string | undefined):
       heldLine(brief),
       readyLine(brief),
       reservedLine(brief, own),
-      `On the command line, pass --as ${memberId} to claim tasks and reserve files. Those leases are renewed while you run and released when you stop.`,
+      `On the command line, pass --as ${memberId} to claim tasks and reserve files. Your leases are renewed while you run and released when you stop.`,
     ];
     return {
       kind: 'context',
@@ -136,24 +167,38 @@ async function enrol(node: NodeLink, name: string): Promise<string> {
   return (await node.execute({ kind: 'enrol', name })).memberId;
 }
 
-/**
- * When a subagent ends: releases its leases, removes its node, and runs its post hook. A teammate keeps them between its
- * turns, until it is shut down.
- */
+/** Ends a subagent that has given its answer. A teammate stays between its turns, until it is shut down. */
 export async function onSubagentStop(input: HookInput, session: Session): Promise<Answer> {
   const { agentId, agentType } = input;
   if (agentId === undefined || agentType === undefined || !session.hasState) return NOTHING;
-  if (isTeammate(session.folder, agentId) && (await staysInTeam(agentType, input, session))) {
+  if (!isTeammate(session.folder, agentId)) return finish({ ...input, agentId }, session, { success: 'true' });
+  if (await staysInTeam(agentType, input, session)) {
     noteTeammate(session.folder, agentId, 'pauses');
     return NOTHING;
   }
+  // Only its transcript tells a teammate that was stopped from one that has agreed to shut down.
+  await delay(TRANSCRIPT_DELAY_MS);
+  const isStopped = endsInterrupted(textOf(input.fields, 'agent_transcript_path') ?? '');
+  return finish({ ...input, agentId }, session, { success: isStopped ? 'false' : 'true' });
+}
+
+/** Time for Claude Code to write the last lines of a transcript. */
+const TRANSCRIPT_DELAY_MS = 200;
+
+/** Releases the leases of a subagent that has ended, removes its node, and runs its post hook, all once. */
+async function finish(
+  input: HookInput & { readonly agentId: string },
+  session: Session,
+  run: Partial<PostRun> & Pick<PostRun, 'success'>,
+): Promise<Answer> {
+  const { agentId, agentType = '' } = input;
   const { isFirst, subagent } = endSubagent(session.folder, agentId);
   if (!isFirst) return NOTHING;
   // The post hook runs even if the release fails.
   const [post, left] = await Promise.allSettled([
     // The type of a teammate in these events is its name.
-    runPost(input, session, { agentType, task: '', ...subagent?.call, success: 'true' }),
-    leave(session, subagent),
+    runPost(input, session, { agentType, task: '', ...subagent?.call, ...run }),
+    leave(input, session, subagent),
   ]);
   if (post.status === 'rejected') throw post.reason;
   // A hook answers with one message, so that of the post hook wins. Leases that were not released expire.
@@ -193,20 +238,41 @@ function isInTeam(name: string, input: HookInput, { environment }: Session): boo
   return !Array.isArray(members) || members.some((member) => member?.name === name);
 }
 
-/** Releases the leases of teammates that exited without a `SubagentStop` event. */
-export async function releaseLost(input: HookInput, session: Session): Promise<void> {
-  for (const { agentId, agentType } of listSubagents(session.folder)) {
-    if (!isTeammate(session.folder, agentId) || isInTeam(agentType, input, session)) continue;
-    const { isFirst, subagent } = endSubagent(session.folder, agentId);
-    if (isFirst) await leave(session, subagent);
-  }
+/** Ends the subagents and teammates that are gone without a `SubagentStop` event. */
+export function endLostSubagents(input: HookInput, session: Session): Promise<Answer> {
+  return endSubagents(input, session, (subagent) =>
+    isTeammate(session.folder, subagent.agentId)
+      ? !isInTeam(subagent.agentType, input, session)
+      : // `TaskStop` returns before the transcript is written.
+        subagent.agentId === input.toolResponse.task_id || hasSubagentEnded(session.folder, subagent),
+  );
 }
 
-async function leave(session: Session, subagent: Subagent | undefined): Promise<void> {
+/** Ends, as failed, the subagents that are gone. The answer has the messages of their post hooks. */
+export async function endSubagents(
+  input: HookInput,
+  session: Session,
+  isGone: (one: Subagent) => boolean,
+): Promise<Answer> {
+  const end = ({ agentId, agentType }: Subagent) =>
+    tolerate(() => finish({ ...input, agentId, agentType }, session, { success: 'false' }));
+  const answers = await Promise.all(listSubagents(session.folder).filter(isGone).map(end));
+  const text = answers.flatMap((answer) => (answer?.kind === 'warn' ? answer.text : [])).join('\n');
+  return text === '' ? NOTHING : { kind: 'warn', text };
+}
+
+async function leave(input: HookInput, session: Session, subagent: Subagent | undefined): Promise<void> {
   if (subagent === undefined) return;
+  const { memberId } = subagent;
+  const holders = namesOf(subagent);
+  await tolerate(() =>
+    setHolders(input, session, ({ holder }) => (holders.includes(holder ?? '') ? undefined : holder)),
+  );
   await session.withNode(READ_TIMEOUT, async (node) => {
-    await releaseLeases(node, { holders: namesOf(subagent), reason: 'the subagent has ended' });
-    await retireUnhosted(node, session, [subagent]);
+    await releaseLeases(node, { holders, reason: 'the subagent has ended' });
+    // If a process hosts the session, that removes the member with its node.
+    if (memberId !== undefined && holderOf(session.folder.root) === undefined)
+      await node.execute({ kind: 'retire', memberId });
   });
 }
 

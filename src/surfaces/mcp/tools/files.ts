@@ -2,8 +2,9 @@ import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
 import { newId } from '#base/shell/random-id.ts';
 import { asData } from '#base/values/text.ts';
+import { checkNotSiblings, holderOfCall } from '../call-holder.ts';
 import { LEASE_MS } from '../session.ts';
-import { defineTool, fenceSchema, pathsSchema, type Tool, taskIdSchema } from '../tool.ts';
+import { defineTool, fenceSchema, pathsSchema, type Tool, taskIdSchema, withWarning } from '../tool.ts';
 
 /** Tools that keep agents from editing the same files. */
 export const fileTools: readonly Tool[] = [
@@ -11,7 +12,7 @@ export const fileTools: readonly Tool[] = [
     name: 'files_reserve',
     title: 'Reserve files',
     description:
-      'Atomically reserve globs from the repository root, so that others do not edit them; "merge" is the merge lock. Held until files_release, or the end of the session or task.',
+      'Atomically reserve globs from the repository root, so that others do not edit them; "merge" is the merge lock. Held until files_release, or until you or the task end.',
     annotations: { readOnlyHint: false, destructiveHint: false, openWorldHint: false },
     input: z.strictObject({
       paths: pathsSchema,
@@ -21,14 +22,15 @@ export const fileTools: readonly Tool[] = [
       reservationId: z.string().optional().describe('idempotency key'),
     }),
     output: z.object({ reservationId: z.string(), fence: z.int() }),
-    async run({ fence: taskFence, mode, paths: wanted, reservationId, taskId: id }, { session }) {
+    async run({ fence: taskFence, mode, paths: wanted, reservationId, taskId: id }, call) {
       if ((id === undefined) !== (taskFence === undefined)) {
         throw new SwarmError('BAD_INPUT', 'taskId and fence must be specified together; use the fence of that task');
       }
-      const granted = await session.execute({
+      const { holder, warning } = await holderOfCall(call);
+      const granted = await call.session.execute({
         kind: 'reserve',
         reservationId: reservationId ?? newId('r'),
-        holder: await session.holder(),
+        holder,
         paths: wanted,
         mode,
         leaseMs: LEASE_MS,
@@ -36,7 +38,7 @@ export const fileTools: readonly Tool[] = [
       });
       const { reservationId: name, fence } = granted;
       const text = `created reservation ${name} with fence ${fence}: ${asData(wanted)} (${mode})`;
-      return { data: { reservationId: name, fence }, text };
+      return withWarning({ data: { reservationId: name, fence }, text }, warning);
     },
   }),
   defineTool({
@@ -46,8 +48,9 @@ export const fileTools: readonly Tool[] = [
     annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: true, openWorldHint: false },
     input: z.strictObject({ reservationId: z.string(), fence: fenceSchema.describe('from files_reserve') }),
     output: z.object({ reservationId: z.string() }),
-    async run({ fence, reservationId }, { session }) {
-      await session.execute({ kind: 'release-reservation', reservationId, fence });
+    async run({ fence, reservationId }, call) {
+      await checkNotSiblings(call, fence);
+      await call.session.execute({ kind: 'release-reservation', reservationId, fence });
       return { data: { reservationId }, text: `released reservation ${reservationId}` };
     },
   }),

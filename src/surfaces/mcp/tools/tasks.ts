@@ -13,9 +13,10 @@ import { completeClaim, type OpenedClaim, openClaim, worktreeHint } from '#runs/
 import type { ClaimContext } from '#runs/act/claim-worktree.ts';
 import { renewClaim } from '#runs/act/leases.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
+import { checkNotSiblings, holderOfCall } from '../call-holder.ts';
 import { withInterruptions } from '../run-view.ts';
 import { LEASE_MS } from '../session.ts';
-import { type Call, defineTool, fenceSchema, type Tool, taskIdSchema } from '../tool.ts';
+import { type Call, defineTool, fenceSchema, type Tool, taskIdSchema, withWarning } from '../tool.ts';
 import { claimWhenReady, NOT_ASKED, tryClaim } from './waiting.ts';
 
 const nextInput = z.strictObject({
@@ -42,13 +43,13 @@ export const taskTools: readonly Tool[] = [
     name: 'task_next',
     title: 'Claim the next task',
     description:
-      'Claim a task, or return null after waitSeconds. The claim is renewed while this session runs. Pass its fence to task_update.',
+      'Claim a task, or return null after waitSeconds. The claim is renewed while you run. Pass its fence to task_update.',
     annotations: { readOnlyHint: false, destructiveHint: false, openWorldHint: false },
     input: nextInput,
     output: nextOutput,
     async run(wanted, call) {
       const { session } = call;
-      const id = await session.holder();
+      const { holder: id, warning } = await holderOfCall(call);
       const capabilities = [...new Set([...session.capabilities, ...(wanted.capabilities ?? [])])];
       const requestId = wanted.requestId ?? randomUUID();
       const { taskId: named } = wanted;
@@ -56,12 +57,12 @@ export const taskTools: readonly Tool[] = [
       const scope = present({ runId, taskId: named });
       const asked = { claimant: { id, capabilities }, requestId, leaseMs: LEASE_MS, ...scope };
       const claim = (): Promise<TaskFence> => session.execute({ kind: 'claim', ...asked });
-      if (named !== undefined) return claimResult(await claim(), call);
+      if (named !== undefined) return withWarning(await claimResult(await claim(), call), warning);
       // A repeated call may have claimed its task already, even if nothing is ready now.
       const first = wanted.requestId === undefined ? NOT_ASKED : await tryClaim(claim);
       const waiting = { claim, capabilities, runId, waitMs: wanted.waitSeconds * 1_000 };
       const claimed = first.kind === 'claimed' ? first.claim : await claimWhenReady(waiting, call);
-      if (claimed !== undefined) return claimResult(claimed, call);
+      if (claimed !== undefined) return withWarning(await claimResult(claimed, call), warning);
       const hint = await worktreeHint(session, capabilities);
       const text = `no task became ready within ${wanted.waitSeconds} s; ${hint ?? 'call task_next again to keep waiting, or check task_list'}`;
       return { data: { task: null, next: text }, text };
@@ -76,6 +77,7 @@ export const taskTools: readonly Tool[] = [
     input: updateInput,
     output: z.object({ taskId: z.string(), state: z.string() }),
     async run(update, call) {
+      await checkNotSiblings(call, update.fence);
       const state = await applyUpdate(update, call);
       return { data: { taskId: update.taskId, state }, text: `${update.taskId} is ${state}` };
     },

@@ -44,6 +44,8 @@ describe('init', () => {
     expect(hooks.PreToolUse.map(({ matcher }: { matcher: string }) => matcher)).toEqual([
       'Agent|Task',
       'Edit|MultiEdit|Write|NotebookEdit',
+      'TaskUpdate',
+      'mcp__.*raft.*__(task_next|task_update|files_reserve|files_release)',
     ]);
     expect(JSON.stringify(hooks)).not.toContain('CLAUDE_PLUGIN_ROOT');
   });

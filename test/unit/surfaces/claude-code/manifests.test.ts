@@ -109,9 +109,12 @@ describe('the plugin', () => {
     );
     expect(heard.sort()).toEqual([
       'PostToolUse Agent|Task',
+      'PostToolUse TaskUpdate|TaskStop',
       'PostToolUseFailure Agent|Task',
       'PreToolUse Agent|Task',
       'PreToolUse Edit|MultiEdit|Write|NotebookEdit',
+      'PreToolUse TaskUpdate',
+      'PreToolUse mcp__.*raft.*__(task_next|task_update|files_reserve|files_release)',
       'SessionEnd *',
       'SessionStart *',
       'SubagentStart *',
@@ -119,6 +122,7 @@ describe('the plugin', () => {
       'TaskCompleted *',
       'TaskCreated *',
       'TeammateIdle *',
+      'UserPromptSubmit *',
     ]);
   });
 
@@ -126,7 +130,7 @@ describe('the plugin', () => {
     const agentHookSeconds = 30;
     for (const [event, groups] of Object.entries(hooks)) {
       for (const { matcher, hooks: list } of groups) {
-        const runsHooks = matcher === 'Agent|Task' || event === 'SubagentStop';
+        const runsHooks = /Agent|Subagent|Stop|SessionEnd|TeammateIdle|UserPromptSubmit/.test(`${event} ${matcher}`);
         expect(list.every(({ timeout }) => timeout > (runsHooks ? agentHookSeconds : 0))).toBe(true);
       }
     }
