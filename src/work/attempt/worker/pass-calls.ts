@@ -17,6 +17,7 @@ import { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { withHistoryListener } from '../../executors/history.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import type { Execution, ExecutionResult, Executor, PassSearch } from '../../executors/port.ts';
+import { readPassSearch } from '../../executors/results/pass-answer.ts';
 import { asSuspicions, sendPassUpdate } from '../delivery/second-pass.ts';
 import { resultIn } from '../endings/worktree-ending.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
@@ -114,9 +115,11 @@ export class PassCalls {
     if (isPlainProgram(executor.name) || commands.hasExecuted({ mayBeRefused })) this.#logCommand(brief);
     await this.#ranCommand;
     const concerns = joinedConcerns(end.result?.concerns, concernsIn(end.output)) ?? [];
-    const findings = [...concerns.map(reportOfConcern), ...this.#search.findings, ...(end.search?.findings ?? [])];
-    this.#search = { ...this.#search, ...end.search, findings };
-    return { ...end, ...present({ result: end.result && jointResult(end.result, brief, end.search?.findings) }) };
+    // A call that has crashed has no answer, but may have printed findings.
+    const search = end.search ?? readPassSearch(end.output, undefined, brief.findings);
+    const findings = [...concerns.map(reportOfConcern), ...this.#search.findings, ...search.findings];
+    this.#search = { ...this.#search, ...search, findings };
+    return { ...end, ...present({ result: end.result && jointResult(end.result, brief, search.findings) }) };
   }
 
   /** Logs the first command for an attempt that continues the pass. Without the entry, that one needs a command of its own. */
@@ -130,7 +133,7 @@ export class PassCalls {
  * The result of a call as an account of both agents' work: "no change" accepts the author's, whose reason for changing tests
  * stays. After the search, open `findings` are concerns, as those of any coder.
  */
-function jointResult(own: AgentResult, brief: PassBrief, findings: readonly FindingReport[] = []): AgentResult {
+function jointResult(own: AgentResult, brief: PassBrief, findings: readonly FindingReport[]): AgentResult {
   const reasons = new Set([brief.result.testChanges, own.testChanges].flatMap((text) => text ?? []));
   const testChanges = own.testChanges && shortened([...reasons].join('\nSecond pass: '), MAX_NOTE_CHARS);
   const late = brief.isDone ? findings.filter(({ id, is }) => id === undefined && is !== 'repaired') : [];

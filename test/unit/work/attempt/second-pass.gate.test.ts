@@ -96,6 +96,7 @@ test.each([
 test.each<{ why: string; pass: Script }>([
   { why: 'it was blocked: no compiler', pass: (call) => repair(call, 'BLOCKED: no compiler') },
   { why: 'it ran no command', pass: ({ history: _history, ...call }) => repair(call) },
+  { why: 'exit code 1', pass: (call) => repair(call) && { outcome: 'failed', reason: 'exit code 1', output: REPORT } },
   { why: 'too slow', pass: (call) => ({ ...repair(call), outcome: 'timed-out', reason: 'too slow' }) },
 ])("a failed pass leaves the author's commit to a full review: $why", async ({ pass, why }) => {
   const { calls, landed, one, prompts } = await work(new WorktreeSwarm(REVIEWED), pass);
