@@ -174,12 +174,19 @@ const FINDING_BLOCKS = {
 
 function findingParagraphs({ findings, isModel }: TesterBrief): readonly string[] {
   return Object.entries(FINDING_BLOCKS).flatMap(([label, duty]) => {
-    // A program answers all concerns in each check, and may parse their lines.
+    const listed = findings.filter((one) => (!isModel && isForEveryCheck(one) ? 'concerns' : blockOf(one)) === label);
+    // A program may parse the lines of this block.
     const isPlain = label === 'concerns' && !isModel;
-    const listed = findings.filter((one) => (isPlain ? isConcern(one) : blockOf(one) === label));
     const lines = listed.map(({ id, summary }) => `- ${id}: ${summary}`).join('\n');
     return listed.length === 0 ? [] : `${duty}\n${isPlain ? asBlock(label, lines) : findingsBlock(label, listed)}`;
   });
+}
+
+/** Whether a program gets the finding in each check, even if it is settled. Its answer may rely on that. */
+function isForEveryCheck(finding: Finding): boolean {
+  return (
+    isConcern(finding) && !isTriedAgain(finding) && ![finding.raisedBy.role, finding.state.role].includes('second-pass')
+  );
 }
 
 /** The block that lists a finding. Undefined for one that is settled. */
