@@ -84,7 +84,7 @@ export function reportParts(goal: GoalJson | undefined, tasks: readonly Reported
       ...section('unmet', `criteria not met${age}${overridden}`, withVerdict('unmet', 'blocked')),
       ...section('defects', `still wrong${isInRepair ? ', while a repair is in progress' : age}`, group('defects')),
       ...section('abandoned', 'repairs that are not in the result', abandonedRepairs(tasks)),
-      ...section('behavior', 'changes for existing users', group('behavior')),
+      ...section('behavior', `changes for existing users${age}`, group('behavior')),
       ...section('serious', 'serious older faults', group('serious')),
     ],
     unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),
@@ -106,7 +106,7 @@ export function reportParts(goal: GoalJson | undefined, tasks: readonly Reported
         (count) => `${counted(count, 'assumption')}${overridden}`,
         assumptions.map((text) => ({ text })),
       ),
-      ...fold('changes', (count) => `${counted(count, 'change')} to the plan`, planChanges(tasks)),
+      ...fold('changes', (count) => `${counted(count, 'decision')} of the planner`, planChanges(tasks)),
     ],
   };
 }
@@ -177,7 +177,7 @@ function abandonedRepairs(tasks: readonly ReportedTask[]): readonly ReportItem[]
     .filter(({ abandoned, role }) => abandoned && role === undefined)
     .map(({ branch, id, reason }) => ({
       label: bareId(id),
-      text: branch === null ? reason : `its work is kept on ${branch}, or uncommitted in its worktree; ${reason}`,
+      text: branch === null ? reason : `${reason}; its work is kept on ${branch}, or uncommitted in its worktree`,
     }));
 }
 

@@ -29,6 +29,6 @@ test('every role gets a specification of almost 256 KiB, and the part that the p
   const { exitCode, stderr, stdout } = await project.start(['plan', ...files, ...options], { cwd: top }).ended;
 
   expect(exitCode, stdout + stderr).toBe(0);
-  expect(stdout).toMatch(/unbuilt 1.*^goal met: .*1 change to the plan/ms);
+  expect(stdout).toMatch(/unbuilt 1.*^goal met: .*1 decision of the planner/ms);
   expect(readFileSync(join(top, 'feed'), 'utf8')).toBe('built\n');
 });

@@ -102,6 +102,6 @@ test('JSON has the records, and "status" counts the open ones', () => {
   const findings = collectFindings(NIGHT.tasks);
   for (const json of [reportJson(NIGHT), describeRun(NIGHT)]) expect(json).toMatchObject({ findings });
   expect(agendaLines({ runs: [NIGHT.run], waiting: [], findings }, VIEW).join('\n')).toContain(
-    'open in run plan-0101-2200: 2 regressions, 5 defects, 3 unclassified findings, 5 behavior changes and 11 older faults (of all these, 3 only suspected); see',
+    'open in run plan-0101-2200: 2 regressions, 5 defects, 3 unclassified findings, 5 behavior changes and 11 older faults (3 not reproduced); see',
   );
 });

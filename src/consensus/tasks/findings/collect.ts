@@ -28,7 +28,8 @@ export function collectFindings(tasks: readonly ReportingTask[]): readonly Findi
   const byId = new Map(tasks.map((task) => [bareId(task.id), task]));
   const findings = replay(tasks.map((task) => (task.abandoned ? withoutRepair(task) : task)));
   const originals = new Set(findings.map(({ state }) => state.of));
-  return findings.filter(({ id, kind, state }) => {
+  return findings.filter(({ id, kind, raisedBy, state }) => {
+    if (kind === 'behavior-change' && byId.get(raisedBy.task)?.revertedBy !== undefined) return false;
     const task = byId.get(state.task);
     if (state.role === 'tester' || originals.has(id) || kind === 'older-fault') return true;
     return task?.revertedBy === undefined && (task?.state !== 'cancelled' || kind === 'unclassified');

@@ -60,9 +60,7 @@ export function agendaLines(agenda: Agenda, options: AgendaOptions): readonly st
 function findingLines({ findings = [], runs }: Agenda, command: string): readonly string[] {
   const id = reportedRun(runs)?.id;
   const suspected = findings.filter(({ state }) => state.is === 'suspected').length;
-  const counts =
-    countKinds(findings.filter(isOpenFinding)) +
-    (suspected === 0 ? '' : ` (of all these, ${suspected} only suspected)`);
+  const counts = countKinds(findings.filter(isOpenFinding)) + (suspected === 0 ? '' : ` (${suspected} not reproduced)`);
   return counts === '' ? [] : ['', `open in run ${id}: ${counts}; see "${command} runs show ${id}"`];
 }
 

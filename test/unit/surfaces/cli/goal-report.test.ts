@@ -70,7 +70,7 @@ test('a remaining defect leads the report of a run that succeeds, and each probl
   const report = reportOf({ ...GOAL, status: 'met', criteria: [MET], check }, [work, testerWith(check), repair]);
   const text = reportLines(report, { ...VIEW, rows: 40 }).join('\n');
   expect(text).toContain('criteria, but with 1 defect');
-  expect(text).toContain('fix: its work is kept on kept, or uncommitted in its worktree; broke');
+  expect(text).toContain('fix: broke; its work is kept on kept, or uncommitted in its worktree');
   expect(text.match(/\[.*/g)).toEqual(['[defect] Greets nobody.', '[unclassified] Slow.', '[unclassified] Colours.']);
   expect(reportJson(report)).toMatchObject({ concerns: [{ confirmed: true, duplicates: [{ id: 'pack#3' }] }] });
   expect(hasSucceeded(report)).toBe(true);
@@ -135,7 +135,7 @@ test('the final report and "runs show" have all details, and show no failed chec
       ...['  - [suspected] pack#1: Slow.', '    suspected by pack (coder)', '', '1 finding refuted'],
       ...['  - [unclassified] pack#2: Resolved.', '    refuted by check (tester) on c; raised by pack (coder)', ''],
       ...['1 criterion met', '  - [met] starts: It starts.', '      exit 0', ''],
-      ...['1 assumption', '  - English.', '', '1 change to the plan'],
+      ...['1 assumption', '  - English.', '', '1 decision of the planner'],
     ]);
     expect(lines).toContain('  - replan: added connect');
     expect(lines.join('\n')).toMatch(/^check +completed \(unmet\)/m);

@@ -1,8 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { needsRepair } from '#consensus/tasks/findings/finding.ts';
 import { FindingSet } from '#consensus/tasks/findings/finding-set.ts';
 import { reportOfConcern } from '#consensus/tasks/findings/reports.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
 
 const RELEASED = { summary: 'Lost', evidence: 'try Lost', status: 'defect' };
@@ -112,4 +114,11 @@ test('no duplicates, and no answers of another tester of the same commit, hide a
       expect(set.all.filter(needsRepair)).toHaveLength(1);
     }),
   );
+});
+
+test('a revert takes the changes of behavior with it, but not an older fault or what a tester has reproduced', () => {
+  const log = new CheckedLog({ concerns: ['[behavior-change] New.', '[older-fault] Old.', 'Slow.', 'Racy.'] });
+  log.answer({ answers: ['a#1', 'a#3'].map((id) => ({ id, state: 'reproduced' })) });
+  const [work, check] = [...log.machine.tasks.values()].map(toJson);
+  expect(collectFindings([{ ...work, revertedBy: 'r/undo' }, check]).map(({ id }) => id)).toEqual(['a#2', 'a#3']);
 });
