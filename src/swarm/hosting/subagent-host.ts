@@ -2,6 +2,7 @@ import { existsSync, type FSWatcher, readdirSync, statSync, watch } from 'node:f
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, messageOf, orElse } from '#base/errors/errors.ts';
+import { isReplacedFile } from '#base/shell/file-identity.ts';
 import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
@@ -24,8 +25,9 @@ import {
   silenceOf,
 } from '../data-dir/claude-session.ts';
 import { hasSubagentEnded } from '../data-dir/claude-transcript.ts';
-import { findSwarm } from '../data-dir/discovery.ts';
+import { findSwarm, standingSwarm } from '../data-dir/discovery.ts';
 import { adoptIdentity, memberIdOf } from '../data-dir/identity.ts';
+import { wasReplaced } from '../data-dir/running-record.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import { addressBeside, prepareJoinedFolder } from '../members/joined-folder.ts';
 import { removeMembers } from '../members/membership.ts';
@@ -141,7 +143,8 @@ export class SubagentHost {
   }
 
   async #reconcileAll(): Promise<void> {
-    while (this.#isDue && !this.#isClosing) {
+    // No node may open a restored log before the swarm's next start has compared it with the others.
+    while (this.#isDue && !this.#isClosing && !wasReplaced(standingSwarm(this.#options.project))) {
       this.#isDue = false;
       const working = listSubagents(this.#session).filter((one) => !hasSubagentEnded(this.#session, one));
       // A subagent that has ended and was resumed since the last check has a new member id.
@@ -162,7 +165,11 @@ export class SubagentHost {
 
   async #start(subagent: Subagent): Promise<void> {
     await this.#try(async () => {
-      const node = await startSubagentNode(subagent, { ...this.#options, session: this.#session });
+      const node = await startSubagentNode(subagent, { ...this.#options, session: this.#session }, (error) => {
+        // A later check starts it again from the files that are there then.
+        if (isReplacedFile(error)) this.#nodes.delete(subagent.agentId);
+        else this.#options.onTrouble(error);
+      });
       this.#nodes.set(subagent.agentId, node);
       const { memberId } = node;
       const latest = findSubagent(this.#session, subagent.agentId);
@@ -275,10 +282,14 @@ interface SubagentNode {
 const END_TIMEOUT_MS: Millis = 3_000;
 
 /** Starts a learner for one subagent in this process, with its own folder, log and port. */
-async function startSubagentNode(subagent: Subagent, options: SubagentNodeOptions): Promise<SubagentNode> {
+async function startSubagentNode(
+  subagent: Subagent,
+  options: SubagentNodeOptions,
+  onStopped: StartOptions['onStopped'],
+): Promise<SubagentNode> {
   const name = subagent.name as NodeId;
   const folder = await prepareFolder(subagent, options);
-  const running = await options.start(startOptions(folder, name, options));
+  const running = await options.start({ ...startOptions(folder, name, options), onStopped });
   return {
     memberId: memberIdOf(folder, name),
     async end() {

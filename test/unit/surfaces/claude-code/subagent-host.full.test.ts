@@ -1,9 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { startInstance } from '#compose/instance.ts';
+import { forgetLocks } from '#consensus/storage/folder-lock.ts';
 import { listSubagents, sessionFolder } from '#swarm/data-dir/claude-session.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { SubagentHost } from '#swarm/hosting/subagent-host.ts';
 import {
   eventually,
@@ -61,6 +66,23 @@ test('a subagent is a node of the swarm from its start to its stop', async () =>
   });
   expect((await swarm.client.query({ kind: 'members' })).map(({ id: one }) => one)).toEqual(['raft-manager-1']);
   expect(await registered(swarm)).toEqual([]);
+});
+
+test('the node of a subagent starts again after its log was replaced by a copy', async () => {
+  const play = openPlayground();
+  const swarm = await startSwarm(play);
+  openHost(play).open();
+  await play.hook(START);
+  await eventually('its node to be up', async () => (await registered(swarm)).length === 1);
+  const session = sessionFolder(play.project.state, SESSION);
+  const name = listSubagents(session)[0]?.name as NodeId;
+  const folder = swarmFolder(join(session.nodes, name));
+  const life = findEndpoint(folder, name)?.life;
+  const wal = folder.wal(name);
+  renameSync(wal, `${wal}.original`);
+  cpSync(`${wal}.original`, wal, { recursive: true });
+  forgetLocks(wal);
+  await eventually('another start', () => (findEndpoint(folder, name)?.life ?? life) !== life);
 });
 
 test('a subagent gets no tasks; its own claims are renewed while it runs, and released at its end', async () => {
