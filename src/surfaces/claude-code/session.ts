@@ -36,7 +36,11 @@ export const READ_TIMEOUT: LinkTimeout = { forMs: 2_000, retry: false };
 export const WRITE_TIMEOUT: LinkTimeout = { forMs: 5_000, retry: true };
 
 export function sessionOf(input: HookInput, environment: Readonly<Record<string, string | undefined>>): Session {
-  const project = openProject({ environment, cwd: resolve(environment.CLAUDE_PROJECT_DIR ?? input.cwd) });
+  const project = openProject({
+    environment,
+    cwd: resolve(environment.CLAUDE_PROJECT_DIR ?? input.cwd),
+    allowReplaced: true,
+  });
   return {
     project,
     environment,

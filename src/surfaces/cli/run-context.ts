@@ -29,6 +29,11 @@ export function readContext(options: Options): RunContext {
   return contextOf(openProject({ dir: options.dir }), options);
 }
 
+/** The context for a command that needs no running swarm, and so also works after the swarm has lost its directory. */
+export function offlineContext(options: Options): RunContext {
+  return contextOf(openProject({ dir: options.dir, allowReplaced: true }), options);
+}
+
 /** Opens the project for a command that leaves the state directory as it finds it. */
 export function readProject(options: Options): Project {
   return new Project(readContext(options));

@@ -57,6 +57,8 @@ export interface Where {
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** Default: the current folder. */
   readonly cwd?: string;
+  /** Opens the project also if its swarm has lost its directory, for work that needs no running swarm. */
+  readonly allowReplaced?: boolean;
   readonly findRepository?: Parameters<typeof locateProject>[3];
   /** Throws for a folder that this user may not read. Default: what the file system says. */
   readonly expectAccess?: (folder: string) => void;
@@ -96,7 +98,8 @@ export function openOtherProject(where: Where): ProjectFolder {
     markAsOwn(place.state);
   }
   expectReadable(place, where);
-  if (wasReplaced(swarmFolder(place.standing))) throw replacedError(swarmFolder(place.standing));
+  const standing = swarmFolder(place.standing);
+  if (!where.allowReplaced && wasReplaced(standing)) throw replacedError(standing);
   return place as ProjectFolder;
 }
 

@@ -4,11 +4,13 @@ import type { Command } from 'commander';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { counted } from '#base/values/text.ts';
 import { examineProject } from '#runs/config/readiness.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { replacedError, wasReplaced } from '#swarm/data-dir/running-record.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { type Checkup, examine } from '#swarm/health/doctor.ts';
 import { type Finding, note, type Remark, wrong } from '#swarm/health/doctor-instance.ts';
 import { isSandboxDisabled, sandboxProblem } from '#work/sandbox/availability.ts';
-import { EXIT } from '../exit.ts';
+import { EXIT, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions } from '../options.ts';
 import { nodeRange, ownCommand } from '../own-package.ts';
 import { printResult, tableOptions } from '../reach.ts';
@@ -46,9 +48,11 @@ async function executeDoctor(dir: string | undefined, options: PlaceOptions & { 
   if (options.sandbox) return checkSandboxOnly(options);
   const project = openProject({
     dir: stateOf(dir),
+    allowReplaced: true,
     // The report names each folder that cannot be read.
     expectAccess: () => undefined,
   });
+  if (wasReplaced(standingSwarm(project))) warn(replacedError(standingSwarm(project)).message);
   const runtime = { version: process.versions.node, range: nodeRange() };
   const caller = { cwd: process.cwd(), environment: process.env };
   const found = dir === undefined ? await examineProject(project, runtime, caller) : await examine(project, runtime);

@@ -15,7 +15,7 @@ import { withKeyFlags } from '../key-flags.ts';
 import { budgetOf, withPlace } from '../options.ts';
 import { askToTrustProject } from '../project-trust.ts';
 import { printResult, tableOptions } from '../reach.ts';
-import { readContext, runContext } from '../run-context.ts';
+import { offlineContext, runContext } from '../run-context.ts';
 import { checkReportFile, withRunFlags } from '../run-flags.ts';
 import { type RunFlags, startRun } from '../run-in-terminal.ts';
 import { previewLines } from '../view/runs.ts';
@@ -123,7 +123,7 @@ function warnAboutIgnoredFlags(command: Command): void {
 }
 
 async function preview(file: string, flags: Flags): Promise<void> {
-  const planned = await planRun({ path: file }, flags, readContext(flags));
+  const planned = await planRun({ path: file }, flags, offlineContext(flags));
   checkRunBudget(planned, budgetOf(flags));
   for (const warning of await previewBudget(planned, limitsAtStart(planned, budgetOf(flags)))) warn(warning);
   const found = previewOf(planned);

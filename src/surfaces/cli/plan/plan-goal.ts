@@ -30,7 +30,7 @@ import { ownCommand } from '../own-package.ts';
 import { askToTrustProject } from '../project-trust.ts';
 import { askText, confirm } from '../prompt.ts';
 import { printResult, tableOptions } from '../reach.ts';
-import { readContext, runContext } from '../run-context.ts';
+import { offlineContext, runContext } from '../run-context.ts';
 import { checkReportFile } from '../run-flags.ts';
 import { type RunFlags, startShownRun } from '../run-in-terminal.ts';
 import {
@@ -69,7 +69,7 @@ interface Invocation {
 }
 
 export async function planGoal(goal: string | undefined, flags: PlanFlags): Promise<void> {
-  const context = flags.run ? await runContext(flags) : readContext(flags);
+  const context = flags.run ? await runContext(flags) : offlineContext(flags);
   const invocation = { context, flags };
   checkUsage(goal, flags);
   await askToTrustProject();

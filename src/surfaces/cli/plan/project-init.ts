@@ -20,7 +20,7 @@ import { ownCommand } from '../own-package.ts';
 import { writtenKeyLines } from '../project-trust.ts';
 import { askText } from '../prompt.ts';
 import { printResult } from '../reach.ts';
-import { readContext } from '../run-context.ts';
+import { offlineContext } from '../run-context.ts';
 import { settingLines, usageSettings } from '../view/plan.ts';
 import { wrapLines } from '../view/wrap.ts';
 import { editFile } from './editor.ts';
@@ -53,7 +53,7 @@ const LABELS = {
 type Action = keyof typeof LABELS;
 
 export async function initCommand(flags: InitFlags): Promise<void> {
-  const result = await initProject(flags, readContext(flags));
+  const result = await initProject(flags, offlineContext(flags));
   const next =
     result?.state === 'allowed' && result.trial?.kind === 'passed' ? [`next: ${ownCommand()} plan "GOAL"`] : [];
   if (result !== undefined) printResult(flags, result, () => [outcomeLine(result), ...next]);
