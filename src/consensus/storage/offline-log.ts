@@ -3,17 +3,17 @@ import { readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ifMissing, SwarmError } from '#base/errors/errors.ts';
 import type { Entry, HardState, LogPosition, SnapshotMeta } from '#base/protocol/state.ts';
-import { rename, syncFolder, withFile } from '#base/shell/files.ts';
+import { cp, mkdir, rename, rm, syncFolder, withFile } from '#base/shell/files.ts';
 import type { ClusterId } from '#base/values/ids.ts';
 import { measureSpace, reserveOf } from './disk-space.ts';
 import { holderOf } from './folder-lock.ts';
 import { lastPosition, type ReplayedLog, reconcile, usablePart } from './reconcile.ts';
-import { isDamage } from './salvage.ts';
+import { isDamage, writeSegment } from './salvage.ts';
 import { SnapshotDecoder } from './snapshot-file.ts';
 import { findSnapshot, type StoredSnapshot, searchSnapshots, streamSnapshot } from './snapshot-folder.ts';
 import { openWal } from './wal.ts';
 import { findRecord, isCleanEnd, isReused, isTornTail } from './wal-damage.ts';
-import { readSegments } from './wal-file.ts';
+import { openWalFile, readSegments } from './wal-file.ts';
 import {
   decodeRecord,
   groupAt,
@@ -307,6 +307,22 @@ export async function plantSnapshot(
   await new Promise<void>((resolve, reject) => {
     storage.snapshots.save(meta, pieces, (outcome) => (outcome.ok ? resolve() : reject(outcome.error)));
   }).finally(() => storage.close());
+}
+
+/** Replaces a stopped node's log, if it has one, by `state`. The former log is kept in `FOLDER.replaced`. */
+export async function replaceLog(folder: string, owner: Owner, state: OfflineState): Promise<void> {
+  const [draft, kept] = [`${folder}.draft`, `${folder}.replaced`];
+  for (const path of [draft, kept]) await rm(path, { recursive: true, force: true });
+  await mkdir(draft, { recursive: true, mode: 0o700 });
+  await writeSegment({ ...owner, folder: draft, openFile: openWalFile }, 1, state);
+  if (state.snapshot !== undefined) {
+    const copy = join(draft, basename(state.snapshot.path));
+    await cp(state.snapshot.path, copy);
+    await withFile(copy, 'r+', (file) => file.sync());
+  }
+  await syncFolder(draft);
+  await rename(folder, kept).catch(ifMissing);
+  await renameDurably(draft, folder);
 }
 
 /** Renames within one file system, durably. */

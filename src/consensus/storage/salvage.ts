@@ -103,8 +103,13 @@ async function rewriteReadable(
 ): Promise<void> {
   const { folder } = options;
   await rm(segmentPath(folder, segment), { force: true });
-  const { base, entries } = await readableLog(options);
-  const writer = new SegmentWriter({ ...options, ...files }, 0);
+  await writeSegment({ ...options, ...files }, segment, { ...(await readableLog(options)), hardState });
+}
+
+/** Writes a whole log durably, as one new segment with this number. */
+export async function writeSegment(options: SegmentWriterOptions, segment: number, log: ReplayedLog): Promise<void> {
+  const { base, entries, hardState } = log;
+  const writer = new SegmentWriter(options, 0);
   try {
     await writer.begin(segment, { hardState, last: base });
     for (const slice of slices(entries)) {

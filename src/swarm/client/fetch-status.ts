@@ -3,7 +3,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
-import { findEndpoint, knownAddresses } from '../data-dir/endpoints.ts';
+import { findEndpoint, knownAddresses, knownAddressOf } from '../data-dir/endpoints.ts';
 import { memberIdOf, quarantineOf } from '../data-dir/identity.ts';
 import { bootstrapConfiguration, loadRoster, loadToken, type Roster } from '../data-dir/roster.ts';
 import type { MemberJson } from '../port.ts';
@@ -36,6 +36,17 @@ export async function fetchClusterStatus(
   const others = await lookElsewhere(here, { folder, roster, configuration, asker });
   const byId = new Map([...here, ...others].map((seen) => [seen.id, seen]));
   return summary([...byId.values()], { roster, configuration });
+}
+
+/** Asks one member for its status at its last known address, which needs no running instance in `folder`. */
+export async function fetchMemberStatus(
+  folder: SwarmFolder,
+  id: NodeId,
+  timeoutMs: number,
+): Promise<NodeStatus | undefined> {
+  const url = knownAddressOf(folder, id);
+  if (url === undefined) return undefined;
+  return (await ask(url, { kind: 'status' }, { folder, version: 'unknown', timeoutMs })) as NodeStatus | undefined;
 }
 
 function placesHere(folder: SwarmFolder, roster: Roster): readonly Place[] {

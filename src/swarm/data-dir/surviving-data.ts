@@ -109,7 +109,7 @@ export async function findSurvivingData(
 }
 
 /** The standing swarm with the local instances that joined it, or instances that joined a swarm elsewhere. */
-function foldersOf(project: DataPlace): readonly SwarmFolder[] {
+export function foldersOf(project: DataPlace): readonly SwarmFolder[] {
   const joined = existsSync(project.joined) ? readdirSync(project.joined) : [];
   return [project.standing, ...joined.map((name) => join(project.joined, name))]
     .map(swarmFolder)

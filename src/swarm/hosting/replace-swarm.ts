@@ -11,7 +11,7 @@ const renameDurably = async (from: string, to: string): Promise<void> =>
   (await import('#consensus/storage/offline-log.ts')).renameDurably(from, to);
 
 /** What is to take the place of a project's standing swarm. */
-export interface Replacement {
+interface Replacement {
   readonly roster: Roster;
   readonly initialState: InitialState;
   /** Folders that give way to it. */

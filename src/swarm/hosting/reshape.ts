@@ -8,10 +8,9 @@ import { hasLiveProcess, standingSwarm } from '../data-dir/discovery.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import { createSwarmFolder, loadRoster, type Roster } from '../data-dir/roster.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
-import type { SurvivingData } from '../data-dir/surviving-data.ts';
 import { crewsOf } from './crew.ts';
 import { takeSupervision } from './launch.ts';
-import { type Replacement, replaceSwarm } from './replace-swarm.ts';
+import { replaceSwarm } from './replace-swarm.ts';
 
 /** Whether `run` created the swarm, so that it has no settings of the user's. */
 export function isImplicit({ implicit }: SwarmFolder): boolean {
@@ -39,8 +38,10 @@ export async function reshapeSwarm(project: ProjectFolder, roster: Roster): Prom
   let former = folder.root;
   try {
     if (loadRoster(folder).nodes.some(({ id }) => existsSync(folder.wal(id as NodeId)))) {
-      const { findSurvivingData } = await import('../data-dir/surviving-data.ts');
-      former = await rebuildSwarm(project, await findSurvivingData({ ...project, joined: '' }), { roster });
+      const { findSurvivingData, initialStateFrom } = await import('../data-dir/surviving-data.ts');
+      const initialState = await initialStateFrom(await findSurvivingData({ ...project, joined: '' }));
+      former = await replaceSwarm(project, { roster, initialState, former: [folder.root] });
+      moveDocuments(swarmFolder(join(former, basename(folder.root))), folder);
     }
   } catch (error) {
     unlock();
@@ -49,19 +50,6 @@ export async function reshapeSwarm(project: ProjectFolder, roster: Roster): Prom
   // The lock is in there.
   rmSync(former, { recursive: true, force: true });
   return former === folder.root ? createSwarmFolder(folder.root, roster) : folder;
-}
-
-/** Replaces the project's swarm by one with the state of `data` and the same documents. Returns where the old one is kept. */
-export async function rebuildSwarm(
-  project: ProjectFolder,
-  data: SurvivingData,
-  shape: Pick<Replacement, 'isImplicit' | 'roster'>,
-): Promise<string> {
-  const folder = standingSwarm(project);
-  const initialState = await (await import('../data-dir/surviving-data.ts')).initialStateFrom(data);
-  const kept = await replaceSwarm(project, { ...shape, initialState, former: [folder.root] });
-  moveDocuments(swarmFolder(join(kept, basename(folder.root))), folder);
-  return kept;
 }
 
 /** Shared documents are stored beside the log. Instances that get none receive them from the others. */

@@ -62,17 +62,16 @@ async function mayReplaceMembers(project: ProjectFolder): Promise<boolean> {
 }
 
 /** Whether nothing depends on the members and certificates, which a rebuilt swarm rejects. Sessions join again by themselves. */
-export function areMembersReplaceable(project: ProjectFolder, { configuration }: SurvivingData): boolean {
-  const local = localFolders(project).flatMap((one) =>
+function areMembersReplaceable(project: ProjectFolder, { configuration }: SurvivingData): boolean {
+  const local = [standingSwarm(project), ...learnerFolders(project)].flatMap((one) =>
     loadRoster(one).nodes.map(({ id }) => memberIdOf(one, id as NodeId)),
   );
   return !isSecured(standingSwarm(project)) && members(configuration).every((id) => local.includes(id));
 }
 
-/** The data directories of the project's swarm, of its crews and of the nodes of sessions. */
-export function localFolders(project: ProjectFolder): readonly SwarmFolder[] {
-  const folder = standingSwarm(project);
-  return [folder, ...crewsOf(folder), ...sessionFolders(project)];
+/** The data directories of the swarm's crews and of the nodes of sessions. */
+export function learnerFolders(project: ProjectFolder): readonly SwarmFolder[] {
+  return [...crewsOf(standingSwarm(project)), ...sessionFolders(project)];
 }
 
 function sessionFolders({ state }: ProjectFolder): readonly SwarmFolder[] {

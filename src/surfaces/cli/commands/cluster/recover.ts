@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { forgetRunning, wasReplaced } from '#swarm/data-dir/running-record.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import {
   findSurvivingData,
@@ -38,13 +39,14 @@ Examples:
 }
 
 async function executeRecover(options: PlaceOptions & { readonly iUnderstandDataLoss?: true }): Promise<void> {
-  const project = openProject({ dir: options.dir });
+  const project = openProject({ dir: options.dir, allowReplaced: true });
   if (await finishReplacement(project)) {
     const words = 'completed an interrupted recovery; start the swarm with "raft-manager up"';
     return printResult(options, { recovered: true }, words);
   }
   const surviving = await findSurvivingData(project);
-  if (hasMajority(surviving)) {
+  // The voters in a replaced directory may lack entries that they have acknowledged.
+  if (hasMajority(surviving) && !wasReplaced(standingSwarm(project))) {
     throw new SwarmError(
       'BAD_INPUT',
       `recovery is not needed: a majority of the voters is on this machine (${surviving.instances.map(({ name }) => name).join(', ')}); start them with "raft-manager up"`,
@@ -61,6 +63,7 @@ async function executeRecover(options: PlaceOptions & { readonly iUnderstandData
   const former = surviving.folders.map(({ root }) => root);
   const replacement = { roster: foundersOf(surviving), initialState, former };
   const kept = await replaceSwarm(project, { ...replacement, isImplicit: isImplicit(standingSwarm(project)) });
+  forgetRunning(standingSwarm(project));
   printResult(options, { recovered: true, ...facts, kept }, () => [
     ...wordsOf(surviving, initialState),
     '',
@@ -95,7 +98,7 @@ function wordsOf(surviving: SurvivingData, { incomplete, machine, last }: Initia
   const { instances, best, configuration, lost } = surviving;
   const certain = best.state.snapshot?.meta.index ?? 0;
   return [
-    `voters: ${configuration.voters.join(', ')}; no usable data on this machine for ${lost.join(', ')}`,
+    `voters: ${configuration.voters.join(', ')}${lost.length === 0 ? '' : `; no usable data on this machine for ${lost.join(', ')}`}`,
     ...instances.map(({ name, state }) => {
       const damage = state.damage === undefined ? '' : `; corrupt: ${state.damage.message}`;
       return `${name}: log up to entry ${state.last.index} of term ${state.last.term}${damage}`;
