@@ -28,7 +28,7 @@ test.each([
   { surface: 'planner', keys: 'id title prompt agent acceptance dependsOn files priority' },
   {
     surface: 'mcpRun',
-    keys: 'goal workspace setup verify review sandbox into history batch outageLimit pr follow hardBudget',
+    keys: 'goal workspace setup verify review secondPass sandbox into history batch outageLimit pr follow hardBudget',
   },
   { surface: 'board', keys: 'retries workspace setup verify review into pr follow followBots hardBudget' },
   { surface: 'boardPlan', keys: 'setup verify sandbox into' },
