@@ -71,6 +71,7 @@ export function replacedText({ root }: SwarmFolder): string {
 
 /** The error of every command but a start, for a swarm that `wasReplaced`. */
 export function replacedError(folder: SwarmFolder): SwarmError {
-  const remedy = 'If the directory is missing and you have a copy, put that back. Then run "raft-manager up"';
+  const remedy =
+    'If the directory is missing and you have a copy, put that back; otherwise the swarm starts empty. Then run "raft-manager up", or "raft-manager runs resume" to continue a run';
   return new SwarmError('NOT_RUNNING', `${replacedText(folder)}. ${remedy}`);
 }
