@@ -10,7 +10,7 @@ const MAX_LIST_CHARS = 64 * 1024;
 const MIN_ITEM_CHARS = 120;
 
 /** Defines the kinds and severities. */
-export const FINDING_TERMS =
+const FINDING_TERMS =
   'The kind is "regression" (it worked before this work), "defect" (the requested work is wrong), "older-fault" (it failed before too, and no one asked to fix it) or "behavior-change" (an intended change that can affect existing users). The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner).';
 
 /** Tells a coder or reviewer how to classify a concern. */
