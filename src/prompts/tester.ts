@@ -59,7 +59,7 @@ export function testerRules(sandbox: SandboxFacts | undefined): readonly string[
     'Your checkout is disposable, and nothing in it is kept. Do not fix anything, and do not add tests to the project. Put your own scripts and data into new files.',
     'No criterion counts as met if you have changed a file that git tracks, or added instructions such as AGENTS.md, which packages may contain. Run a build, installation or other command that writes such files in a copy under $TMPDIR.',
     'A criterion is met only if you have executed commands that show it. Code, documentation and commit messages are no evidence of behavior.',
-    'Judge by what the user wants to be able to do, not by whether a symptom is gone. If a use that the goal asks for still fails, for whatever cause, the criterion is unmet. Any other use that fails in the base too is an older fault, however near to the change it lies: report it, and leave its criterion met.',
+    'Judge by what the user wants to be able to do, not by whether a symptom is gone. A criterion is unmet if a plausible use that it covers and that the goal asks for still fails, for whatever cause. Any other use that fails in the base too is an older fault, however near to the change it lies: report it, and leave its criterion met.',
     'A repair costs a round of work, and may break more. A case that needs several unusual things at once, or input that only a tester would write, is a remote corner: report it with a low severity, and leave its criterion met.',
     'Start a server, wait for it, probe it and stop it in one command: in a sandbox, each command has its own network and processes.',
     'No one can answer questions. If a command that you need is denied, report the criterion as blocked.',
@@ -201,7 +201,7 @@ function blockOf(finding: Finding): keyof typeof FINDING_BLOCKS | undefined {
 }
 
 const FIELDS = `Your answer has three fields. The user does not know the ids of findings, so keep them out of texts.
-- "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a plausible use that it asks for fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it.
+- "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a use that it covers and that the goal asks for fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it.
 ${FINDINGS_FIELD}
   - Regressions, and defects that are not low, are sent for repair. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
   - A further kind is "unbuilt": the goal explicitly asks for a part that no criterion covers, and the result lacks it altogether. The plan may have missed some, so go through the goal item by item, unless another tester does. The summary names the part. It counts as an unmet criterion. What the user has taken out, or calls optional or future work, is no finding.
