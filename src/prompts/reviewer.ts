@@ -18,7 +18,7 @@ import { ASSUMPTIONS_NOTICE, baseMessageLines, COMMENTS_NOTICE } from './passage
 export interface ReviewedWork {
   /** The commit at which the change starts. */
   readonly start: string;
-  /** `holds`: a second pass has searched the change, so the packaged reviewer judges only holds and earlier objections. */
+  /** `holds`: a second pass has searched the change, so the packaged reviewer judges only holds and earlier requests for changes. */
   readonly scope?: 'holds' | undefined;
   /** What the automatic checks object to, which an approval accepts. */
   readonly holds: readonly Hold[];

@@ -19,7 +19,7 @@ import {
 
 type Task = CheckedTask & Pick<TaskJson, 'abandoned' | 'endedAt' | 'id'>;
 
-/** With more names, a count of tasks would not fit on one line. */
+/** The most tasks that are named after their count. More would not fit on one line. */
 const MAX_NAMED_TASKS = 3;
 
 /** The tasks that passed one `verify` command. */

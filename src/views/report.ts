@@ -63,7 +63,7 @@ export interface ReportParts {
   readonly folded: readonly ReportSection[];
 }
 
-/** More notes of second passes than these are folded. */
+/** The most notes of second passes that a report shows unfolded. */
 const MAX_UNFOLDED_NOTES = 5;
 
 export function reportParts(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): ReportParts {

@@ -38,7 +38,7 @@ const FRAME_CHARS = 2_500;
 const SECTION_CHARS = 10_000;
 /** The length of a finding outside the folded details. */
 const MAX_LINE_CHARS = 160;
-/** A longer list of tasks is folded. */
+/** The most tasks that the description lists unfolded. */
 const MAX_UNFOLDED_TASKS = 10;
 
 /**

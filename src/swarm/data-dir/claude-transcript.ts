@@ -8,7 +8,7 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { isTeammate, type SessionFolder, type Subagent } from './claude-session.ts';
 import { modifiedAt, readIfThere, readTail, writeNew } from './files.ts';
 
-/** The line of an interruption has about 600 bytes. */
+/** How much is read of the end of a transcript. The line of an interruption has about 600 bytes. */
 const TAIL_BYTES = 8_192;
 
 interface TranscriptLine {

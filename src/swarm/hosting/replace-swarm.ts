@@ -22,7 +22,7 @@ interface Replacement {
 
 /**
  * Lays a new swarm out beside the old one, puts that aside, and only then lets the new one take its place. After a crash
- * `finishReplacement` completes it, or it begins anew. Returns where the old one is kept.
+ * `finishReplacement` completes it, or it starts over. Returns where the old one is kept.
  */
 export async function replaceSwarm(
   project: ProjectFolder,
@@ -32,7 +32,7 @@ export async function replaceSwarm(
   rmSync(next, { recursive: true, force: true });
   const { implicit } = await (await import('../data-dir/surviving-data.ts')).bootstrapFrom(next, roster, initialState);
   if (isImplicit) writeWhole(implicit, '', 0o600);
-  // The standing swarm goes last: as long as it is there, all of this begins anew.
+  // The standing swarm goes last: as long as it is there, all of this starts over.
   const isStanding = (path: string): number => (path === project.standing ? 1 : 0);
   const kept = await putAside(
     project.state,

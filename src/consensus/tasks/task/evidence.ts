@@ -154,7 +154,7 @@ export interface Review {
   readonly restatesConcerns?: true;
   /** Its answers about earlier findings. From log level 11. */
   readonly findings?: readonly FindingReport[];
-  /** `holds`: the reviewer has judged only the holds and earlier objections. Absent for a full review. From log level 11. */
+  /** `holds`: the reviewer has judged only the holds and earlier requests for changes. Absent for a full review. From log level 11. */
   readonly scope?: 'holds';
   /**
    * How much the reviewer has read of a diff that was too long for its message. `partial`: it has left some unread.
