@@ -6,7 +6,7 @@ import type { AgentResult, Review } from '../task/evidence.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { FINDING_LEVEL, type FindingReport, formatFindingId, type LoggedReport, type Witness } from './finding.ts';
 import { readOldReports } from './old-logs.ts';
-import { reportOfComment, reportOfConcern, reportsOfResult } from './reports.ts';
+import { reportOfConcern, reportsOfReview } from './reports.ts';
 
 /** One answer of an agent, and the commit that it is about. */
 interface Statement extends Pick<Witness, 'role'> {
@@ -65,6 +65,5 @@ export function withResultFindings(
 
 /** The record with the answers, concerns and comments of a review that it does not have yet. */
 export function withReviewFindings(change: Change, record: TaskRecord, review: Omit<Review, 'index'>): TaskRecord {
-  const reports = [...reportsOfResult(review), ...review.comments.map(reportOfComment)];
-  return withFindings(change, record, { role: 'reviewer', commit: review.commit, reports });
+  return withFindings(change, record, { role: 'reviewer', commit: review.commit, reports: reportsOfReview(review) });
 }

@@ -1,6 +1,6 @@
 /** Reads the concerns and comments of coders and reviewers as reports of findings. */
 import { present } from '#base/values/present.ts';
-import type { AgentResult, ReviewComment } from '../task/evidence.ts';
+import type { Review, ReviewComment } from '../task/evidence.ts';
 import { FINDING_KINDS, type FindingReport, SEVERITIES } from './finding.ts';
 
 /** The optional start of a concern, such as `[regression, high] `. */
@@ -21,7 +21,11 @@ export function reportOfComment({ file, finding, text }: ReviewComment): Finding
   return { is: 'suspected', summary: `${file}: ${text}`, kind: 'defect', isChangeRequest: true };
 }
 
-/** All that a result says about findings. */
-export function reportsOfResult(result: Pick<AgentResult, 'concerns' | 'findings'> = {}): readonly FindingReport[] {
-  return [...(result.findings ?? []), ...(result.concerns ?? []).map(reportOfConcern)];
+/** The answers, concerns and comments of a review as reports. */
+export function reportsOfReview({
+  comments,
+  concerns = [],
+  findings = [],
+}: Omit<Review, 'index'>): readonly FindingReport[] {
+  return [...findings, ...concerns.map(reportOfConcern), ...comments.map(reportOfComment)];
 }

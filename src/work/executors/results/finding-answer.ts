@@ -87,13 +87,15 @@ export function reportAnswers(answers: readonly FindingAnswer[], given: readonly
 /** A draft as the log takes it: without empty or foreign fields, and with limited texts. */
 export function toReport(draft: DraftReport): FindingReport {
   const { duplicates, evidence, id, is, isChangeRequest, isFromRepair, of, summary } = draft;
-  // JSON can encode lone surrogates, and the log cannot store them.
-  const limited = (whole: string | undefined) =>
-    whole ? shortened(whole.replaceAll(/\p{Cs}/gu, '\uFFFD'), MAX_STATEMENT_CHARS) : undefined;
   return {
     is,
     ...present({ id, of, kind: draft.kind, severity: draft.severity, isChangeRequest, isFromRepair }),
-    ...present({ summary: limited(summary), evidence: limited(evidence) }),
+    ...present({ summary: toStatement(summary), evidence: toStatement(evidence) }),
     ...(duplicates?.length && { duplicates }),
   };
+}
+
+/** An agent's text as the log takes it: limited, and without the lone surrogates that JSON allows. Undefined if it is empty. */
+export function toStatement(whole: string | undefined): string | undefined {
+  return whole ? shortened(whole.replaceAll(/\p{Cs}/gu, '\uFFFD'), MAX_STATEMENT_CHARS) : undefined;
 }

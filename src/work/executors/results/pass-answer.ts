@@ -1,8 +1,7 @@
 /** Reads what a second pass adds to a coder's result: as fields of structured output, or as marked lines of its text. */
 import * as z from 'zod';
-import { MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { shortened } from '#base/values/text.ts';
+import { present } from '#base/values/present.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import type { PassSearch } from '../port.ts';
 import {
@@ -11,6 +10,7 @@ import {
   newFindingSchema,
   reportAnswers,
   reportNewFindings,
+  toStatement,
   withoutNulls,
 } from './finding-answer.ts';
 
@@ -49,7 +49,7 @@ export function readPassSearch(text: string, structured: unknown, given: readonl
   const valid = answers.flatMap((one) => findingAnswerSchema.safeParse(withoutNulls(one)).data ?? []);
   return {
     findings: [...reportAnswers(valid, given), ...reportNewFindings(findings.filter(isStated).map(draftOf))],
-    ...(isStated(gap) && { notSearched: shortened(gap.trim().replaceAll(/\p{Cs}/gu, '\uFFFD'), MAX_STATEMENT_CHARS) }),
+    ...(isStated(gap) && present({ notSearched: toStatement(gap.trim()) })),
   };
 }
 
