@@ -73,7 +73,7 @@ export async function proposeChecks(
   const confinement = await plannerConfinement(trialTaskFile(projectKeys), { ...options, ...agent });
   return withPlanningCheckout({ ...options, commit: base }, async (checkout) => {
     const cwd = checkout.path;
-    await (await userSetupOf(planner))?.checkForPlanner(checkout, cwd);
+    await (await userSetupOf(planner))?.checkForPlanner?.(checkout, cwd);
     await removeClientFiles(planner, checkout, cwd);
     const message = initMessage({
       choices,

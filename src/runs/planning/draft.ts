@@ -331,7 +331,7 @@ async function consult(
   if ('errors' in settings) throw new SwarmError('BAD_INPUT', settings.errors.join('\n'));
   const { goal = '', setup, verify } = settings.defaults;
   const planner = agent.executor.name as ExecutorName;
-  await (await userSetupOf(planner))?.checkForPlanner(checkout, cwd);
+  await (await userSetupOf(planner))?.checkForPlanner?.(checkout, cwd);
   const confinement = await plannerConfinement(settings, { ...planning, ...agent, ...checkout.place });
   const request = wholeGoal({ specification: objective.specification, text: goal }) ?? '';
   const earlierTasks = plannedTasks(start.text);

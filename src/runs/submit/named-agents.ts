@@ -96,7 +96,7 @@ async function noticesOf(file: AgentDefinition, assignment: Assignment): Promise
   const otherwise = await commandsAllowedAnyway(narrowed(own, agent, workspace), assignment);
   const withheld = use.executor === 'command' ? [] : withheldFrom(own, agent, workspace, otherwise);
   const setup = await userSetupOf(use.executor);
-  const ofGuard = setup?.guardProblems(agent, searchFor(task, { ...roster, environment })) ?? [];
+  const ofGuard = setup?.guardProblems?.(agent, searchFor(task, { ...roster, environment })) ?? [];
   return [
     ...agentNotices(file, use),
     ...ofGuard,
@@ -115,7 +115,7 @@ async function commandsAllowedAnyway(
   if (mayRunAny && (await sandboxProblem(environment)) === undefined) return ['Bash'];
   const verify = task.worktree?.verify?.trim();
   const setup = await userSetupOf(executor);
-  const allowed = await setup?.allowedRules({ directory: workspace, environment }).catch(ifBadInput);
+  const allowed = await setup?.allowedRules?.({ directory: workspace, environment }).catch(ifBadInput);
   return [...(verify ? [`Bash(${verify} *)`] : []), ...(allowed ?? [])];
 }
 

@@ -30,7 +30,7 @@ export async function setupWarnings(
     return workers
       .map(({ inWorktree, own }) => (workspace === 'shared' ? own : inWorktree))
       .flatMap((own, at) => setups[at]?.agentNotices(named ? narrowed(own, named, workspace) : own, where) ?? [])
-      .concat(workspace === 'shared' ? [] : distinct.map((setup) => setup.worktreeNotices(where.directory)));
+      .concat(workspace === 'shared' ? [] : distinct.flatMap((setup) => setup.worktreeNotices?.(where) ?? []));
   });
   const warnings = await Promise.all(notices.map((one) => one.catch(ifBadInput)));
   return [...new Set(warnings.flatMap((some) => some ?? []))];

@@ -36,7 +36,7 @@ export async function readRestrictions(
   const sources = new Map([['the protection of credentials', credentials]]);
   const directories = await projectDirectories(cwd);
   for (const { files, name } of CLIENTS) {
-    const settings = await (await userSetupOf(name))?.restrictions({ directory: cwd, environment });
+    const settings = await (await userSetupOf(name))?.restrictions?.({ directory: cwd, environment });
     for (const { hidden, path, rules } of settings ?? []) sources.set(path, [...readPatterns(rules), ...hidden]);
     for (const path of directories.flatMap((directory) => files.ignore?.map((one) => join(directory, one)) ?? [])) {
       sources.set(path, (await readSettingsText(path)).match(/^[^#!\s].*/gm) ?? []);

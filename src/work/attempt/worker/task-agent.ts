@@ -51,7 +51,7 @@ async function chooseAgent(spec: TaskSpec, worker: AttemptOptions): Promise<Task
   if (hooks.kind === 'denied' && isPrompt(spec)) await requireTrustedText(worker.definition);
   const requireScripts = async (guarded: AgentDefinition): Promise<void> => {
     if (!clientHooks(guarded).has('PreToolUse')) return;
-    const [problem] = (await userSetupOf(executor))?.guardProblems(guarded, searchFor(spec, worker)) ?? [];
+    const [problem] = (await userSetupOf(executor))?.guardProblems?.(guarded, searchFor(spec, worker)) ?? [];
     if (problem !== undefined) throw new SwarmError('BAD_INPUT', problem);
   };
   await requireScripts(own);

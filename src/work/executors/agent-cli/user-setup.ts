@@ -1,3 +1,5 @@
+import { clip } from '#base/values/text.ts';
+import { quoted } from '#base/values/words.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { AgentSearch } from '#definitions/agents/roles.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -8,17 +10,26 @@ import type { Worktree } from '../../git/place.ts';
  */
 export interface UserSetup {
   /** The tool rules that the settings allow, in addition to those of an agent file. */
-  allowedRules(where: AgentSearch): Promise<readonly string[]>;
+  allowedRules?(where: AgentSearch): Promise<readonly string[]>;
   /** The restrictions of each settings file: its deny and ask rules, and the paths that it hides from commands. */
-  restrictions(
+  restrictions?(
     where: AgentSearch,
   ): Promise<readonly ({ readonly path: string } & Record<'rules' | 'hidden', readonly string[]>)[]>;
   /** The reasons why no task can use the `PreToolUse` guard of this agent. */
-  guardProblems(agent: AgentDefinition, where: AgentSearch): readonly string[];
+  guardProblems?(agent: AgentDefinition, where: AgentSearch): readonly string[];
   /** Notices about the parts of the setup that this agent does not get. */
   agentNotices(agent: AgentDefinition, where: AgentSearch): Promise<readonly string[]>;
-  /** Notices about the parts of the setup in `directory` that a worktree lacks. */
-  worktreeNotices(directory: string): Promise<readonly string[]>;
+  /** Notices about the parts of the setup that a worktree lacks. */
+  worktreeNotices?(where: AgentSearch): Promise<readonly string[]>;
   /** Throws SwarmError HOOK_DENIED if the repository can start a program through settings outside the planner's checkout. */
-  checkForPlanner(checkout: Worktree, cwd: string): Promise<void>;
+  checkForPlanner?(checkout: Worktree, cwd: string): Promise<void>;
+}
+
+/** Maximum length of the list of names in a notice. */
+const MAX_LIST_CHARS = 160;
+
+/** The notice `STATEMENT: "NAME", …`; none without names. */
+export function listingNotice(statement: string, names: readonly string[]): readonly string[] {
+  const list = [...new Set(names)].map((name) => quoted(name)).join(', ');
+  return list === '' ? [] : [`${statement}: ${clip(list, MAX_LIST_CHARS)}`];
 }

@@ -2,8 +2,6 @@
 
 import { basename, join } from 'node:path';
 import { runGit } from '#base/shell/git.ts';
-import { clip } from '#base/values/text.ts';
-import { quoted } from '#base/values/words.ts';
 import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { managedFolder, RELEASED_AGENTS, standardPlaces } from '#definitions/agents/places.ts';
@@ -12,6 +10,7 @@ import { pathsBelow } from '../../../sandbox/paths.ts';
 import { allowsServer, covers, serverOf, serverRules } from '../../permissions/restrictions.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, strings, table } from '../settings-files.ts';
+import { listingNotice } from '../user-setup.ts';
 import { scriptPlace } from './checkout-scripts.ts';
 import { configuredHooks, OWN_PLUGIN, pluginPlaces, pluginServers, readClientState } from './plugins.ts';
 import { readSettingsLayers, whyNoHooks } from './settings.ts';
@@ -41,9 +40,6 @@ const TOOL_EVENTS = {
 const NO_BUILT_IN_SKILLS =
   'tasks cannot load the built-in skills, because a rule for Skill in your permissions.allow would let them add permissions';
 
-/** Maximum length of the list of names in a notice. */
-const MAX_LIST_CHARS = 160;
-
 /** The notices for an agent that works for the project in `directory`. @throws SwarmError as `readSettingsLayers` does. */
 export async function setupNotices(
   agent: AgentDefinition,
@@ -64,12 +60,12 @@ export async function setupNotices(
   };
   const aboutSkills = hasSkillTool(agent)
     ? Object.entries(limits).flatMap(([limit, text]) =>
-        listing(
+        listingNotice(
           text,
           offered.filter((name) => limitOf(name, sources) === limit),
         ),
       )
-    : listing(`the agent ${agent.name} lacks the tool Skill, so it is not offered these skills`, offered);
+    : listingNotice(`the agent ${agent.name} lacks the tool Skill, so it is not offered these skills`, offered);
   const allowed = agent.tools.allowed?.concat(serverRules(agent)).map((rule) => `mcp__${serverOf(rule)}`);
   const servers = await serversOf(place.directories, environment);
   return [
@@ -78,7 +74,7 @@ export async function setupNotices(
     ...(hasSkillTool(agent) && allowsUnknownSkills(sources) ? [NO_BUILT_IN_SKILLS] : []),
     ...(await subagentNotices(sources)),
     ...(await hookNotices(sources)),
-    ...listing(
+    ...listingNotice(
       `the agent ${agent.name} does not get these MCP servers, unless an agent file of yours names them in mcpServers`,
       servers.filter((name) => name !== OWN_PLUGIN && !allowsServer({ allowed, denied: [] }, name)),
     ),
@@ -92,15 +88,10 @@ export async function untrackedServerNotices(directory: string): Promise<readonl
   if (names.length === 0) return [];
   const args = ['ls-files', '--others', '--exclude-per-directory=.worktreeinclude', '--', '.mcp.json'];
   if ((await runGit(args, { cwd: directory })).stdout === '') return [];
-  return listing(
+  return listingNotice(
     'worktrees lack these MCP servers, unless you commit .mcp.json or add it to .gitignore and .worktreeinclude',
     names,
   );
-}
-
-function listing(statement: string, names: readonly string[]): readonly string[] {
-  const list = [...new Set(names)].map((name) => quoted(name)).join(', ');
-  return list === '' ? [] : [`${statement}: ${clip(list, MAX_LIST_CHARS)}`];
 }
 
 function hasTool({ tools: { allowed = ['*'], denied } }: AgentDefinition, names: readonly string[]): boolean {
@@ -116,7 +107,7 @@ async function subagentNotices({ agent, cwd: project, environment }: SkillSource
     .flatMap(({ path }) => pathsBelow(path).map((file) => basename(file)))
     .filter((name) => name.endsWith('.md') && !(name in RELEASED_AGENTS) && name !== basename(agent.source.path))
     .map((name) => basename(name, '.md'));
-  return listing(`the agent ${agent.name} cannot start these subagents`, subagents);
+  return listingNotice(`the agent ${agent.name} cannot start these subagents`, subagents);
 }
 
 /** The notice for the user's hooks whose events no tool of the agent causes. */
@@ -125,7 +116,10 @@ async function hookNotices({ agent, cwd, environment, layers }: SkillSources): P
   const hasHook = (event: string): boolean =>
     hooks.flatMap((one) => table.parse(one)[event] ?? []).some((group) => !OWN_HOOK.test(JSON.stringify(group)));
   const events = Object.entries(TOOL_EVENTS).flatMap(([event, tools]) => (hasTool(agent, tools) ? [] : event));
-  return listing(`the agent ${agent.name} lacks the tools that trigger these hooks of yours`, events.filter(hasHook));
+  return listingNotice(
+    `the agent ${agent.name} lacks the tools that trigger these hooks of yours`,
+    events.filter(hasHook),
+  );
 }
 
 /** The names of the MCP servers of the administrator, the user, the project, the plugins and claude.ai. */

@@ -26,7 +26,7 @@ export const claudeCodeSetup: UserSetup = {
     }),
   guardProblems: (agent, { directory, environment }) => guardNotices(agent, scriptPlace(directory, environment)),
   agentNotices: (agent, { directory, environment }) => setupNotices(agent, directory, environment),
-  worktreeNotices: untrackedServerNotices,
+  worktreeNotices: ({ directory }) => untrackedServerNotices(directory),
   checkForPlanner: checkLocalSettings,
 };
 
