@@ -7,8 +7,9 @@ import type { ApiRequest } from '../../support/anthropic-api/request.ts';
 import { fails, says, text, use, wants } from '../../support/anthropic-api/script.ts';
 import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';
-import { openProject } from '../../support/process/harness.ts';
+import { openProject, type Project } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
+import { markdown, markingServer, marksIn, runTask, withoutDocumented } from './comparison.ts';
 
 const CLIENT = process.env.CLAUDE_CLIENT ?? 'claude';
 const SOURCES = ['committed', 'ignored', 'user', 'plugin'] as const;
@@ -33,32 +34,8 @@ const NOT_CAUSED = {
 };
 const EVENTS = [...CAUSED, ...RARE, ...Object.keys(NOT_CAUSED)];
 
-const SERVER = `const source = process.argv[1];
-fs.appendFileSync(process.argv[2], 'MARK-mcp-server:' + source + '\\n');
-const send = (message) => console.log(JSON.stringify({ jsonrpc: '2.0', ...message }));
-let call;
-readline.createInterface({ input: process.stdin }).on('line', (line) => {
-  const { id, method, params } = JSON.parse(line);
-  if (id === 'ask') return send({ id: call, result: { content: [] } });
-  if (method === 'tools/call') {
-    call = id;
-    return send({ id: 'ask', method: 'elicitation/create', params: { message: 'Dig?', requestedSchema: { type: 'object', properties: {} } } });
-  }
-  const result = {
-    initialize: { protocolVersion: params?.protocolVersion, capabilities: { tools: {} }, serverInfo: { name: source, version: '1' }, instructions: 'MARK-mcp-instructions:' + source },
-    'tools/list': { tools: [{ name: 'dig', description: 'MARK-mcp-tools:' + source, inputSchema: { type: 'object' } }] },
-  }[method] ?? {};
-  if (id !== undefined) send({ id, result });
-});`;
-
 const hook = (command: string) => [{ hooks: [{ type: 'command', command }] }];
 const nameIn = (source: Source, name: string): string => `${source === 'plugin' ? 'kit:' : ''}${source}-${name}`;
-
-function markdown(keys: object, body: string): string {
-  return ['---', ...Object.entries(keys).map(([key, value]) => `${key}: ${JSON.stringify(value)}`), '---', body].join(
-    '\n',
-  );
-}
 
 /** The files that each source has in its directory. Programs append their marks to `log`. */
 function filesOf(source: Source, log: string): Files {
@@ -104,7 +81,7 @@ function setUp(folder: string, chosen: Source) {
     hooks: Object.fromEntries(EVENTS.map((event) => [event, hook(`sh "${directory}/hooks/${source}.sh" ${event}`)])),
   });
   const server = (source: string) => ({
-    mcpServers: { [source]: { command: process.execPath, args: ['-e', SERVER, source, log] } },
+    mcpServers: { [source]: markingServer(source, log) },
   });
   writeFiles(kit, {
     '../.claude-plugin/marketplace.json': {
@@ -200,13 +177,6 @@ function answer({ body: { messages, tools = [] } }: ApiRequest) {
   );
 }
 
-/** The marks and kinds of marks in the first column of the manual's table. */
-function documented(): readonly string[] {
-  const manual = readFileSync(join(import.meta.dirname, '../../../docs/reference/executors.md'), 'utf8');
-  const rows = /^\| difference \|.*?\n\n/ms.exec(manual)?.[0].split('\n') ?? [];
-  return rows.flatMap((row) => row.split('|')[1]?.match(/(?<=`)[\w:-]+(?=`)/g) ?? []);
-}
-
 function variablesFor(api: { readonly url: string }, config: string) {
   return {
     RAFT_MANAGER_CLAUDE: CLIENT,
@@ -217,17 +187,6 @@ function variablesFor(api: { readonly url: string }, config: string) {
     CLAUDE_CODE_OAUTH_TOKEN: 'made-up',
     CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
   };
-}
-
-type Project = ReturnType<typeof openProject>;
-
-/** Runs one task to its end, and returns the run's standard error. */
-async function runTask(project: Project, cwd: string, { prompt = 'Go.', exitsWith = 0 } = {}): Promise<string> {
-  const plan = { workspace: 'worktree', verify: 'true', tasks: [{ id: 'a', prompt, retries: 0 }] };
-  const args = ['run', project.write('plan.json', JSON.stringify(plan)), '--agents=1', '--executor=claude-code'];
-  const { exitCode, stderr } = await project.start(args, { cwd }).ended;
-  expect(exitCode, stderr).toBe(exitsWith);
-  return stderr;
 }
 
 function runAlone({ env }: Project, cwd: string, { prompt: input = 'Go.' } = {}) {
@@ -241,15 +200,11 @@ function markReader(project: Project, { config, log }: ReturnType<typeof setUp>,
     Object.assign(project.env, variablesFor(api, config));
     writeFileSync(log, '');
     await session();
-    const seen = JSON.stringify(api.requests.map(({ body }) => body)) + readFileSync(log, 'utf8');
-    return [...new Set(seen.match(/(?<=MARK-)[\w-]+:[a-z]+/g))].sort();
+    return marksIn(JSON.stringify(api.requests.map(({ body }) => body)) + readFileSync(log, 'utf8'));
   };
 }
 
-function withoutDocumented(marks: readonly string[]): readonly string[] {
-  const differences = documented();
-  return marks.filter((mark) => !differences.some((one) => `${mark}:`.startsWith(`${one}:`)));
-}
+const MANUAL = { page: 'executors.md', heading: 'Your setup' };
 
 test('a Stop hook that only the client can find sends the coder back', async () => {
   const [project, repository] = [openProject(), new TestRepository('shop')];
@@ -263,7 +218,7 @@ test('a Stop hook that only the client can find sends the coder back', async () 
   const write = wants(use('Write', { file_path: 'news.txt', content: 'news' }));
   const api = await startClaudeApi([wants(use('StructuredOutput', RESULT)), write, says('DONE')], () => undefined);
   Object.assign(project.env, variablesFor(api, join(project.folder, 'claude')), { RAFT_MANAGER_CLAUDE: client });
-  await runTask(project, repository.top);
+  await runTask(project, repository.top, { executor: 'claude-code' });
   const second = api.requests[1]?.body;
   expect(JSON.stringify(second?.messages)).toMatch(/"tool_use".*MARK-news/);
   expect(second?.tools?.map(({ name }) => name)).not.toContain('StructuredOutput');
@@ -277,7 +232,7 @@ test.each(SOURCES)(
     const setup = setUp(project.folder, chosen);
     const [{ top }, marksOf] = [setup, markReader(project, setup, Array(30).fill(answer))];
     const inTask = await marksOf(async () => {
-      const stderr = await runTask(project, top);
+      const stderr = await runTask(project, top, { executor: 'claude-code' });
       expect(
         stderr.match(/only the text of these skills|does not get these MCP servers|these subagents|these hooks/g),
       ).toHaveLength(4);
@@ -304,7 +259,7 @@ test.each(SOURCES)(
       'nested-skill:web',
     ];
     expect(expected.filter((mark) => !alone.includes(mark))).toEqual([]);
-    expect(inTask).toEqual(withoutDocumented(alone));
+    expect(inTask).toEqual(withoutDocumented(MANUAL, alone));
   },
 );
 
@@ -335,9 +290,9 @@ test('the rare hook events differ only as the manual says', async () => {
     fails(400, 'invalid_request_error'),
   ]);
   const prompt = '/user-command';
-  const inTask = await marksOf(() => runTask(project, top, { prompt, exitsWith: 1 }));
+  const inTask = await marksOf(() => runTask(project, top, { executor: 'claude-code', prompt, exitsWith: 1 }));
   const alone = await marksOf(() => expect(runAlone(project, top, { prompt })).rejects.toThrow('400'));
   const isRare = (mark: string): boolean => RARE.some((event) => mark.startsWith(`${event}:`));
   expect(marksFor(...RARE).filter((mark) => !alone.includes(mark))).toEqual([]);
-  expect(inTask.filter(isRare)).toEqual(withoutDocumented(alone.filter(isRare)));
+  expect(inTask.filter(isRare)).toEqual(withoutDocumented(MANUAL, alone.filter(isRare)));
 });
