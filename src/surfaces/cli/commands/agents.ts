@@ -8,7 +8,7 @@ import { lintKeys } from '#definitions/agents/key-lint.ts';
 import type { AgentPlace } from '#definitions/agents/places.ts';
 import { type RegisteredAgent, scanAgents } from '#definitions/agents/registry.ts';
 import { defaultAgentFiles, shortPath } from '#runs/config/agent-files.ts';
-import { scriptPlace } from '#work/executors/agent-cli/claude-code/checkout-scripts.ts';
+import { scriptPlace } from '#work/executors/agent-cli/checkout-scripts.ts';
 import { guardProblem } from '#work/executors/agent-cli/claude-code/guard-scripts.ts';
 import { searchPlaces } from '#work/executors/agent-files/agent-search.ts';
 import { EXIT } from '../exit.ts';

@@ -2,7 +2,7 @@
 import { shellWord } from '#base/values/shell-word.ts';
 import { type ClientLaunch, clientHooks, type HookGroup, PERMISSION_EVENTS } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { type ScriptPlace, scriptWithCheckoutScripts, withCheckoutScripts } from './checkout-scripts.ts';
+import { type ScriptPlace, scriptWithCheckoutScripts, withCheckoutScripts } from '../checkout-scripts.ts';
 
 export interface HookPlace extends ScriptPlace {
   /** The path of a file with `FILTER_SCRIPT`. */

@@ -4,9 +4,9 @@ import { clip, oneLine } from '#base/values/text.ts';
 import { quoted } from '#base/values/words.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { type ScriptPlace, type Scripts, scriptsOf } from '../checkout-scripts.ts';
 import { realPathOf } from '../settings-files.ts';
 import type { HookPlace } from './agent-hooks.ts';
-import { type ScriptPlace, type Scripts, scriptsOf } from './checkout-scripts.ts';
 import { rulePath } from './checkout-settings.ts';
 import type { Settings } from './parent-settings.ts';
 

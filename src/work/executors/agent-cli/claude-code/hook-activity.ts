@@ -1,8 +1,8 @@
 /** Tells a worktree's `HookWatch` which files the hooks of Claude Code may write, and when the agent's own tools write. */
 import type { HookWatch, WritingCall } from '../../../worktree/commit/hook-files.ts';
+import { scriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { table } from '../settings-files.ts';
-import { scriptPlace } from './checkout-scripts.ts';
 import { STRUCTURED_TOOL } from './descriptor.ts';
 import type { AssistantEvent, ClaudeEvent } from './events.ts';
 import { outputsOf } from './hook-outputs.ts';

@@ -7,8 +7,8 @@ import { basename, resolve } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { HOOK_GROUPS } from '#definitions/agents/client-keys.ts';
 import { type HookSigns, hasWord } from '../../../worktree/commit/hook-files.ts';
+import { type ScriptPlace, scriptsOf } from '../checkout-scripts.ts';
 import { table } from '../settings-files.ts';
-import { type ScriptPlace, scriptsOf } from './checkout-scripts.ts';
 
 /**
  * Maximum size of a script whose text is searched. A larger file is a compiled or bundled program, whose text has many

@@ -8,10 +8,10 @@ import { managedFolder, RELEASED_AGENTS, standardPlaces } from '#definitions/age
 import { toolOf } from '#definitions/agents/tool-rule.ts';
 import { pathsBelow } from '../../../sandbox/paths.ts';
 import { allowsServer, covers, serverOf, serverRules } from '../../permissions/restrictions.ts';
+import { scriptPlace } from '../checkout-scripts.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, strings, table } from '../settings-files.ts';
 import { listingNotice } from '../user-setup.ts';
-import { scriptPlace } from './checkout-scripts.ts';
 import { configuredHooks, OWN_PLUGIN, pluginPlaces, pluginServers, readClientState } from './plugins.ts';
 import { readSettingsLayers, whyNoHooks } from './settings.ts';
 import { findSkills } from './skill-files.ts';

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { scriptWithCheckoutScripts } from '#work/executors/agent-cli/checkout-scripts.ts';
 import { agentHooks, FILTER_SCRIPT } from '#work/executors/agent-cli/claude-code/agent-hooks.ts';
-import { scriptWithCheckoutScripts } from '#work/executors/agent-cli/claude-code/checkout-scripts.ts';
 import { writeFiles } from '../../../../../support/executors/agent-cli/files.ts';
 import { agentWith } from '../../../../../support/executors/execution.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';

@@ -1,16 +1,16 @@
 /**
- * Makes the hooks and servers of an agent file run their scripts from the user's checkout, where a task cannot rewrite
+ * Makes the hooks and servers of a client run their scripts from the user's checkout, where a task cannot rewrite
  * them. They still run in the task's directory, and all their other paths name its files.
  */
 import { isAbsolute, join } from 'node:path';
 import type { Word } from 'unbash';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { ClientLaunch } from '#definitions/agents/client-keys.ts';
-import { nodesOf, wordsOf } from '../../permissions/script-syntax.ts';
-import { checkoutOf } from '../../trust/sandbox-trust.ts';
-import type { Environment } from '../client.ts';
-import { directoriesUpTo, homeOf, isFile, realPathOf } from '../settings-files.ts';
+import { nodesOf, wordsOf } from '../permissions/script-syntax.ts';
+import { checkoutOf } from '../trust/sandbox-trust.ts';
+import type { Environment } from './client.ts';
 import { type Operand, operandOf } from './command-operand.ts';
+import { directoriesUpTo, homeOf, isFile, realPathOf } from './settings-files.ts';
 
 export interface ScriptPlace {
   /** The task's directory. */
