@@ -40,9 +40,9 @@ interface Rewritten extends Scripts {
 
 type Nodes = NonNullable<ReturnType<typeof nodesOf>>;
 
-/** The start of a path in the project: the client's variable, with or without a default, or the top of the repository. */
+/** The start of a path in the project: a client's variable, with or without a default, or the top of the repository. */
 const PROJECT =
-  /^(\$CLAUDE_PROJECT_DIR|\$\{CLAUDE_PROJECT_DIR(:?-[^}]*)?\}|\$PWD|\$\(git rev-parse --show-toplevel\))(\/|$)/;
+  /^(\$[A-Z]+_PROJECT_DIR|\$\{[A-Z]+_PROJECT_DIR(:?-[^}]*)?\}|\$PWD|\$\(git rev-parse --show-toplevel\))(\/|$)/;
 
 const HOME = /^(~|\$HOME|\$\{HOME\})\//;
 

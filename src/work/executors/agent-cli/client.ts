@@ -23,7 +23,7 @@ export interface AgentClient extends ProgramDescriptor {
    * @throws SwarmError BAD_INPUT when its settings cannot be read.
    */
   access?(request: AccessRequest): Promise<ClientAccess>;
-  /** Adapts the client's own sandbox, if it has one, to run inside ours under `sandbox: strict`. */
+  /** Adapts the client, and its own sandbox if it has one, to run inside ours under `sandbox: strict`. */
   nest?(request: NestingRequest): Promise<Nesting>;
   /** Whether the client receives the messages of users during a turn. If the method is absent, it never does. */
   isSteerable?(processEnv: Environment): boolean;
@@ -47,7 +47,7 @@ export interface AgentClient extends ProgramDescriptor {
   retryNoticeIn?(stderr: string): string | undefined;
 }
 
-/** A request to run a client that has its own sandbox inside ours. For `unasked`, see `SandboxPolicy`. */
+/** A request to run a client inside our sandbox. For `unasked`, see `SandboxPolicy`. */
 export interface NestingRequest extends Pick<ClientCommand, 'args'>, Pick<ClientCall, 'tempDir'> {
   readonly unasked: boolean | undefined;
   readonly user: Environment;
@@ -55,8 +55,8 @@ export interface NestingRequest extends Pick<ClientCommand, 'args'>, Pick<Client
 
 /** How a client starts inside our sandbox. */
 export interface Nesting extends Pick<ClientCommand, 'args'> {
-  /** Whether our sandbox must forbid edits. */
-  readonly isReadOnly: boolean;
+  /** Whether our sandbox must forbid edits. By default the agent's tools decide. */
+  readonly isReadOnly?: boolean;
   /** Lines of POSIX shell that run in our sandbox before the client. */
   readonly prelude: string;
 }

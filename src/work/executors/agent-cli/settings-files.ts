@@ -9,6 +9,9 @@ import { ifMissing, isCode, messageOf, orElse } from '#base/errors/errors.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { settingsError } from '../results/causes.ts';
 
+/** The content of a settings file. */
+export type Settings = Readonly<Record<string, unknown>>;
+
 /** A list in a settings file; empty when it is missing. */
 export const strings = z
   .array(z.unknown())
@@ -17,6 +20,18 @@ export const strings = z
 
 /** A table in a settings file; empty when it is missing. */
 export const table = z.record(z.string(), z.unknown()).catch(() => ({}));
+
+/** Merges two sets of settings: joins lists and merges tables. For any other value, `other` takes precedence. */
+export function merged(one: Settings, other: Settings): Settings {
+  const result = { ...one };
+  for (const [key, value] of Object.entries(other)) {
+    const known = result[key];
+    if (Array.isArray(value)) result[key] = [...new Set([...(Array.isArray(known) ? known : []), ...value])];
+    else if (typeof value === 'object') result[key] = merged(table.parse(known), table.parse(value));
+    else result[key] = value ?? known;
+  }
+  return result;
+}
 
 /** The home directory of a client with this environment. */
 export function homeOf(environment: Environment): string {

@@ -6,7 +6,7 @@
 
 import { sha256Of } from '#base/shell/digest.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import type { Settings } from './parent-settings.ts';
+import type { Settings } from '../settings-files.ts';
 
 export interface HookRules {
   /** The commands that are allowed, exactly as written. */

@@ -5,10 +5,9 @@ import { quoted } from '#base/values/words.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { type ScriptPlace, type Scripts, scriptsOf } from '../checkout-scripts.ts';
-import { realPathOf } from '../settings-files.ts';
+import { realPathOf, type Settings } from '../settings-files.ts';
 import type { HookPlace } from './agent-hooks.ts';
 import { rulePath } from './checkout-settings.ts';
-import type { Settings } from './parent-settings.ts';
 
 /** Maximum length of the quoted word in a failure reason. It leaves room for the remedy. */
 const MAX_WORD_CHARS = 80;

@@ -4,12 +4,18 @@ import { join } from 'node:path';
 import { splitDenied } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
 import type { Environment } from '../client.ts';
-import { checkoutOf, directoriesUpTo, homeOf, readSettingsFile, realPathOf, table } from '../settings-files.ts';
+import {
+  checkoutOf,
+  directoriesUpTo,
+  homeOf,
+  merged,
+  readSettingsFile,
+  realPathOf,
+  type Settings,
+  table,
+} from '../settings-files.ts';
 import { absolutePaths, anchored, restrictionsSchema } from './checkout-settings.ts';
 import { directoryOf } from './descriptor.ts';
-
-/** The content of a settings file. */
-export type Settings = Readonly<Record<string, unknown>>;
 
 /**
  * Adds to `settings`, the JSON for `--settings`, the restrictions that the client would apply at the top of the worktree
@@ -72,16 +78,4 @@ function isRelative(rule: string): boolean {
 /** Rewrites a rule with a relative path so that it matches that path at any depth of the project. */
 function fromProject(rule: string): string {
   return rule.replace(RELATIVE_RULE, '$1(/**/$2)');
-}
-
-/** Merges two sets of settings: joins lists and merges tables. For any other value, `other` takes precedence. */
-export function merged(one: Settings, other: Settings): Settings {
-  const result = { ...one };
-  for (const [key, value] of Object.entries(other)) {
-    const known = result[key];
-    if (Array.isArray(value)) result[key] = [...new Set([...(Array.isArray(known) ? known : []), ...value])];
-    else if (typeof value === 'object') result[key] = merged(table.parse(known), table.parse(value));
-    else result[key] = value ?? known;
-  }
-  return result;
 }

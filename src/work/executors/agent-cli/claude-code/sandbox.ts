@@ -7,10 +7,10 @@ import { temporaryVariables } from '../../../sandbox/variables.ts';
 import { grantedCommands } from '../../permissions/denials.ts';
 import { editsOf } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
+import type { Settings } from '../settings-files.ts';
 import { isUnproxied, LOOPBACK, PRIVATE_NETWORKS } from '../unproxied-hosts.ts';
 import { rulePath } from './checkout-settings.ts';
 import { grantHook } from './grant-hook.ts';
-import type { Settings } from './parent-settings.ts';
 import { commandPatterns, type SandboxSettings } from './sandbox-settings.ts';
 
 type Task = Pick<Execution, 'agent' | 'granted' | 'worktree'>;

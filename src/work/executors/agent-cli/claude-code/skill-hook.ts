@@ -8,8 +8,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import { covers } from '../../permissions/restrictions.ts';
-import { strings, table } from '../settings-files.ts';
-import type { Settings } from './parent-settings.ts';
+import { type Settings, strings, table } from '../settings-files.ts';
 import { whyNoHooks } from './settings.ts';
 import { skillNamed } from './skill-files.ts';
 import {
