@@ -74,13 +74,13 @@ export const MAX_EARLIER_ATTEMPTS = 50;
 /** Executor state kept in the log. Larger state is stored as a blob. */
 export const MAX_TURN_STATE_BYTES = 16 * KIB;
 
-/** Executor state of all open tasks, which every snapshot contains. Beyond that new state is stored as blobs. */
+/** Executor state of all tasks, which every snapshot contains. Beyond that new state is stored as blobs. */
 export const MAX_KEPT_STATE_BYTES = 64 * MIB;
 
 /** One blob; it is sent in a single frame. */
 export const MAX_BLOB_BYTES = 8 * MIB;
 
-/** Blobs referenced by open tasks, and all blobs stored on one node, including unreferenced ones. */
+/** Blobs referenced by tasks, and all blobs stored on one node, including unreferenced ones. */
 export const MAX_NAMED_BLOB_BYTES = 512 * MIB;
 export const MAX_STORED_BLOB_BYTES = 1024 * MIB;
 

@@ -99,6 +99,7 @@ const RESULTS: Conversions<ResultValues, ResultValues<BareId>> = {
   'save-turn': renameTaskId,
   progress: renameTaskId,
   'record-pass': renameTaskId,
+  'record-time': renameTaskId,
   'report-phase': renameTaskId,
   'report-capacity': renameTaskId,
   enqueue: renameTaskId,

@@ -65,6 +65,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'report-phase': 'work',
   'report-capacity': 'work',
   'record-pass': 'work',
+  'record-time': 'work',
   'start-review': 'work',
   'record-review': 'work',
   'record-delivery': 'work',

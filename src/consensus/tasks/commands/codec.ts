@@ -211,6 +211,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     { ...fenced, turn: positive, usage },
     { state: binary, blob: record<BlobName>({ sha256: text, bytes: positive }) },
   ],
+  'record-time': [{ ...fenced, workedMs: natural, usage }],
   progress: [{ ...fenced, text }, { source: oneOf('check', 'failure', 'pre') }],
   complete: [
     { ...fenced, ...attempt },

@@ -139,7 +139,7 @@ export function asksForSecondPass(command: TaskCommand): boolean {
 }
 
 function usesLevel11Fields(command: TaskCommand): boolean {
-  if (command.kind === 'record-pass' || asksForSecondPass(command)) return true;
+  if (command.kind === 'record-pass' || command.kind === 'record-time' || asksForSecondPass(command)) return true;
   if (command.kind === 'progress') return command.source === 'pre';
   if ('result' in command && 'findings' in (command.result ?? {})) return true;
   const { comments = [], coverage, findings, scope } = (command.kind === 'record-review' && command.review) || {};

@@ -8,6 +8,7 @@ import type { QueueResultValues, RequestId } from './queue-command.ts';
 
 /** The answers to successful commands. */
 export interface ResultValues<Id extends TaskId = TaskId> extends QueueResultValues, ReviewResultValues {
+  readonly 'record-time': { readonly taskId: Id; readonly fence: number };
   readonly 'record-pass': { readonly taskId: Id; readonly fence: number };
   readonly submit: { readonly taskIds: readonly Id[]; readonly repeated: boolean };
   readonly assign: {

@@ -217,6 +217,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     state: turnState.exactOptional(),
     blob: blob.exactOptional(),
   }),
+  z.strictObject({ kind: z.literal('record-time'), ...fenced, workedMs: z.int().nonnegative(), usage: usageSchema }),
   z.strictObject({
     kind: z.literal('progress'),
     ...fenced,

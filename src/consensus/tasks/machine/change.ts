@@ -207,6 +207,7 @@ function foldWork(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.usageBefore !== usageBefore) hash.value({ usageBefore });
   if (before?.progress !== progress) hash.value({ progress });
   if (before?.saved !== saved) hash.value({ saved });
+  if (before?.workedMs !== after.workedMs) hash.value({ workedMs: after.workedMs });
   if (before?.earlier !== earlier) hash.value({ earlier: earlier?.at(-1) });
   if (before?.approvedCommit !== approvedCommit) hash.value({ approvedCommit });
   if (before?.approvals !== approvals) hash.value({ approval: approvals?.at(-1) });

@@ -35,7 +35,7 @@ import type { RunRecord } from '../run/run-record.ts';
 import { takeRun } from '../run/succession.ts';
 import { grant } from '../task/grant.ts';
 import { expire, renew } from '../task/lease.ts';
-import { note, prioritize, progress, release, retry, saveTurn, start } from '../task/lifecycle.ts';
+import { note, prioritize, progress, recordTime, release, retry, saveTurn, start } from '../task/lifecycle.ts';
 import { comment, recordDelivery } from '../task/messages.ts';
 import { recordReview, startReview } from '../task/review.ts';
 import { recordPass } from '../task/second-pass.ts';
@@ -246,11 +246,16 @@ export class TaskMachine {
     return exhaustionOf(this.#state, undefined);
   }
 
+  /** Why the budget of a run, or else of the swarm, allows no new work; undefined while some is left. */
+  exhaustionOf(runId: string | undefined): string | undefined {
+    return exhaustionOf(this.#state, runId);
+  }
+
   hardBudgetLeft(runId: string | undefined): BudgetLeft {
     return hardBudgetLeft(this.#state, runId);
   }
 
-  /** SHA-256 of the blobs that hold the saved state of open tasks. */
+  /** SHA-256 of the blobs that hold the saved state of tasks. */
   namedBlobs(): ReadonlySet<string> {
     return new Set([...this.#state.tasks.values()].flatMap(({ saved }) => saved?.blob?.sha256 ?? []));
   }
@@ -454,6 +459,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'report-phase': reportPhase,
   'report-capacity': reportCapacity,
   'record-pass': recordPass,
+  'record-time': recordTime,
   'start-review': startReview,
   'record-review': recordReview,
   'record-delivery': recordDelivery,

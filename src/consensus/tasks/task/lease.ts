@@ -13,6 +13,7 @@ import { requestersOf } from '../queue/queue-lease.ts';
 import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
 import type { Attempt } from './attempt-record.ts';
 import { CAUSE_LEVEL } from './cause.ts';
+import { evictConversations, resumesAfterEnd, withoutConversation } from './conversation.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { POST_HOOK_MISSED, postHookFate } from './post-hook.ts';
@@ -205,6 +206,11 @@ interface Failure extends Pick<CommandOf<'fail'>, 'cause' | 'code' | 'next' | 'r
   readonly result: AttemptResult;
 }
 
+/** The number of failed attempts that ends a task. */
+export function allowedAttempts({ spec }: TaskRecord, settings: { readonly attempts: number }): number {
+  return spec.retries === undefined ? settings.attempts : spec.retries + 1;
+}
+
 /** Counts a failed attempt, and queues the task again after a delay or ends it. */
 export function failLease(change: Change, held: Held, failure: Failure): 'queued' | 'failed' | 'parked' {
   // A claimant may be of a release without `cause`, whatever the level of the log.
@@ -216,7 +222,7 @@ export function failLease(change: Change, held: Held, failure: Failure): 'queued
   const isJudged = change.state.level >= HANDOVER_LEVEL && result.work && !ended.spec.worktree?.review;
   const judged = isJudged ? withoutPendingReview(ended) : ended;
   const record = { ...withoutDeclines(withoutRequest(judged)), failures: ended.failures + 1 };
-  const allowed = record.spec.retries === undefined ? change.state.settings.attempts : record.spec.retries + 1;
+  const allowed = allowedAttempts(record, change.state.settings);
   if (failure.next === 'park') {
     const phase: TaskPhase = { state: 'parked', cause: taskExhaustion(record) === undefined ? 'asked' : 'budget' };
     return park(change, { ...record, phase, reason: failure.reason }, ended.merge);
@@ -260,9 +266,10 @@ export function finishTask(
   end: { readonly state: 'completed' | 'failed' | 'cancelled'; readonly reason: string },
 ): void {
   const phase: TaskPhase = { state: end.state, endedAt: change.at, finishedIndex: change.index };
-  // The saved state is dropped: a later `retry` starts from the beginning.
-  const { pendingReview: _pending, saved: _dropped, ...rest } = withoutDeclines(withoutRequest(record));
-  putTask(change, { ...rest, phase, reason: end.reason });
+  const { pendingReview: _pending, ...rest } = withoutDeclines(withoutRequest(record));
+  const finished = { ...rest, phase, reason: end.reason };
+  putTask(change, resumesAfterEnd(change.state, finished) ? finished : withoutConversation(finished));
+  if (finished.saved !== undefined) evictConversations(change);
   updateDependents(change, record.id);
   if (record.spec.worktree !== undefined) dropQueueIfDone(change, record.spec.worktree.run);
 }

@@ -23,6 +23,7 @@ import { noteHold } from '../run/incidents.ts';
 import { hasEnded, RUN_LEVEL } from '../run/run.ts';
 import { refuseMixed } from '../run/strict-results.ts';
 import type { Attempt } from './attempt-record.ts';
+import { resumesAfterRevision, withoutConversation } from './conversation.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
 import { declineLease, endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
 import { noteKind } from './legacy-text.ts';
@@ -31,6 +32,7 @@ import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { hasMessageAfter } from './note.ts';
 import { withReviewsFor } from './review.ts';
 import { leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
+import { isNothing } from './usage.ts';
 import { VERSION_LEVEL } from './version.ts';
 import type { WorktreeResult } from './worktree.ts';
 
@@ -207,9 +209,10 @@ function queueAgain(change: Change, { taskId, pausedUntil }: CommandOf<'retry'>)
   return accept({ taskIds: roots.map((root) => root.id) });
 }
 
-/** The fields with which usage so far no longer counts against the task's budget. */
-export function freshBudget({ reviewSpending: spending, usage }: TaskRecord): Partial<TaskRecord> {
-  return present({ usageBefore: usage, reviewSpending: spending && { ...spending, before: spending.total } });
+/** The fields with which usage and time so far no longer count against the task's limits. */
+export function freshBudget({ reviewSpending: spending, usage, workedMs }: TaskRecord): Partial<TaskRecord> {
+  const reviewSpending = spending && { ...spending, before: spending.total };
+  return present({ usageBefore: usage, reviewSpending, workedMs: workedMs === undefined ? undefined : 0 });
 }
 
 /** The failed or cancelled tasks that keep `record` from running, including itself unless it is only blocked. */
@@ -243,8 +246,8 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   }
   const lease = leaseOf(record);
   if (lease !== undefined) returnLease(change, { ok: true, record, lease }, 'its work was changed');
-  // A conversation about the former work is dropped.
-  const { saved: _dropped, ...rest } = withoutRequest(change.state.tasks.get(task.id) ?? record);
+  const former = withoutRequest(change.state.tasks.get(task.id) ?? record);
+  const rest = resumesAfterRevision(change.state, former, task) ? former : withoutConversation(former);
   const kept = change.state.level >= REVISED_APPROVAL_LEVEL ? withApprovalFor(task, rest) : rest;
   const revised = withSpec(change, withReviewsFor(task, withoutDeclines(kept)), task);
   const { phase } = revised;
@@ -348,6 +351,15 @@ export function saveTurn(change: Change, command: CommandOf<'save-turn'>): TaskR
   const ended = endLease(change, { ok: true, record: after, lease }, { outcome: 'over-budget' });
   putTask(change, { ...ended, phase: { state: 'parked', cause: 'budget' }, reason: exhausted });
   return accept({ taskId, fence, state: 'parked' });
+}
+
+/** Stores how long the task's coder has worked, and counts the usage of its attempt. */
+export function recordTime(change: Change, command: CommandOf<'record-time'>): TaskResult<'record-time'> {
+  const held = findHeld(change.state, command);
+  if (!held.ok) return held;
+  const counted = isNothing(command.usage) ? held.record : countUsage(change, held.record, command);
+  putTask(change, { ...counted, workedMs: Math.max(command.workedMs, counted.workedMs ?? 0) });
+  return accept(fenceOf(command));
 }
 
 /** Emits the output of an attempt as an event, and renews the lease. */

@@ -116,8 +116,10 @@ export interface TaskRecord extends GoalMarks {
   readonly usageBefore?: Usage;
   /** The progress of the last attempt that reported any. */
   readonly progress?: Progress;
-  /** Kept until the task is finished. */
+  /** The conversation that the next attempt continues. See `conversation.ts` for how long it is kept. */
   readonly saved?: SavedState;
+  /** The duration of its coder's calls since the last `retry`. Counted only for a task that may get overtime. */
+  readonly workedMs?: number;
   /** The commit that a person has approved for merging. */
   readonly approvedCommit?: string;
   /** Oldest first; the latest `MAX_EVIDENCE_ITEMS`, as are `reviews`. */

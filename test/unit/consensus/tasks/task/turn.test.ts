@@ -13,9 +13,9 @@ const used = (turns: number, tokens = turns * 100): Usage => ({
 });
 
 /** A log of a level with turns, and one task with a worker. */
-function atWork(spec: Readonly<Record<string, unknown>> = {}): { log: Log; fence: number } {
+function atWork(spec: Readonly<Record<string, unknown>> = {}, level = LATEST_LEVEL): { log: Log; fence: number } {
   const log = new Log();
-  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
+  log.ok({ kind: 'raise-level', level });
   log.submit({ id: 'a', prompt: 'think', ...spec });
   return { log, fence: log.claim('a') };
 }
@@ -100,15 +100,38 @@ describe('a saved turn', () => {
 
   test.each([
     { why: 'completed', end: { kind: 'complete' as const } },
-    { why: 'cancelled', end: { kind: 'cancel' as const } },
-    { why: 'failed', end: { kind: 'fail' as const, reason: 'no', next: 'final' } },
-  ])('is dropped when its task is $why; the number of turns stays in the record', ({ end }) => {
-    const { log, fence } = atWork();
+    { why: 'refused by the model', end: { kind: 'fail' as const, reason: 'no', next: 'final', code: 'REFUSED' } },
+    { why: 'cancelled at level 10', level: 10, end: { kind: 'cancel' as const } },
+    { why: 'failed at level 10', level: 10, end: { kind: 'fail' as const, reason: 'no', next: 'final' } },
+  ])('is dropped when its task is $why; the number of turns stays in the record', ({ end, level }) => {
+    const { log, fence } = atWork({}, level);
     save(log, fence, 4);
     log.ok(end.kind === 'cancel' ? { ...end, taskId: 'a' } : { ...end, taskId: 'a', fence });
     expect(log.task('a').saved).toBe(undefined);
     expect('saved' in log.task('a')).toBe(false);
     expect(toJson(log.task('a')).turn).toBe(4);
+  });
+
+  test.each(['fail', 'cancel'] as const)('is kept for a retry after %s, which resets the time worked', (kind) => {
+    const { log, fence } = atWork({ retries: 0 });
+    save(log, fence, 4);
+    for (const workedMs of [9, 5]) log.ok({ kind: 'record-time', taskId: 'a', fence, workedMs, usage: used(5) });
+    log.ok({ kind, taskId: 'a', reason: 'no', ...(kind === 'fail' && { fence }) });
+    expect(log.task('a')).toMatchObject({ workedMs: 9, usage: used(5) });
+    log.ok({ kind: 'retry', taskId: 'a' });
+    expect(log.task('a')).toMatchObject({ saved: { turn: 4 }, workedMs: 0 });
+  });
+
+  test.each([
+    { why: 'a higher timeout', edit: { timeoutMs: 9_000 }, isKept: true },
+    { why: 'a higher timeout at level 10', level: 10, edit: { timeoutMs: 9_000 }, isKept: false },
+    { why: 'another prompt', edit: { prompt: 'act' }, isKept: false },
+    { why: 'another goal', edit: { goal: 'Speed.' }, isKept: false },
+  ])('is kept after a revision with $why: $isKept', ({ edit, isKept, level }) => {
+    const { log, fence } = atWork({}, level);
+    save(log, fence, 4);
+    log.ok({ kind: 'revise', task: { ...log.task('a').spec, ...edit } });
+    expect('saved' in log.task('a')).toBe(isKept);
   });
 
   test('counts towards the limit of blobs that open tasks refer to', () => {
