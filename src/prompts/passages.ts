@@ -104,6 +104,10 @@ export function systemText(rules: readonly string[], agent: { readonly body: str
   return body === '' ? preamble : `${preamble}\n\nYour agent instructions follow.\n\n${body}`;
 }
 
+/** Tells a reviewer, tester or planner to continue its interrupted call. */
+export const CONTINUE_CALL =
+  'You were interrupted. The request and the commit are the same, so continue where you stopped, and do not repeat what you have done. Your most recent actions may be missing from this conversation, and any processes that you started have ended. Your answer must cover the whole request.';
+
 /** The instruction on the format of the answer, for a client with structured output. */
 export const STRUCTURED_FORMAT = 'Give your answer as structured output.';
 

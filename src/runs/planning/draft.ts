@@ -1,4 +1,4 @@
-/** Turns a goal into the text of a task file, or revises one. Nothing stays on disk, and no swarm is started. */
+/** Turns a goal into the text of a task file, or revises one. No file is saved, and no swarm is started. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

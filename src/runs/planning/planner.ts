@@ -12,12 +12,13 @@ import type { Environment } from '#definitions/hooks/environment.ts';
 import { rejectionMessage } from '#prompts/feedback.ts';
 import { causeText } from '#views/cause-text.ts';
 import { type ConsultedAgent, consultationOf } from '#work/attempt/reviewer/consultation.ts';
+import { ResumableCall } from '#work/attempt/reviewer/resumable-call.ts';
 import { outlastingOutages } from '#work/executors/calls/model-outage.ts';
-import type { Execution, ExecutionResult, SavedTurn } from '#work/executors/port.ts';
+import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { FAILED } from '#work/executors/results/failures.ts';
 import type { Worktree } from '#work/git/place.ts';
 import { type Confinement, guardSubmodules } from '#work/worktree/isolation/confinement.ts';
-import { planningMark } from '#work/worktree/planning-checkout.ts';
+import { PLANNING_OWNER, planningMark } from '#work/worktree/planning-checkout.ts';
 import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
 import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import type { PlanningEvent } from './goal-plan.ts';
@@ -66,7 +67,8 @@ export interface PlannerCall<Plan> extends PlannerRequest {
 }
 
 /**
- * Asks for a plan, and returns the errors of an invalid one to the planner.
+ * Asks for a plan, and returns the errors of an invalid one to the planner. Continues the same request if a limit, an
+ * outage or a crash has interrupted it.
  *
  * @throws SwarmError PLANNING_FAILED with `details.usage` if there is any, and `details.errors` for an invalid plan; the
  *   reason of `signal`.
@@ -74,16 +76,30 @@ export interface PlannerCall<Plan> extends PlannerRequest {
 export async function askPlanner<Plan>(
   conversation: PlannerCall<Plan>,
 ): Promise<{ readonly plan: Plan; readonly usage: Usage | undefined }> {
-  const spent: { usage?: Usage | undefined } = {};
+  const { agent, checkout, message, rules, signal } = conversation;
+  const subject = [checkout.place.head, rules, message];
+  const resumable = await ResumableCall.open(checkout, { agent, owner: PLANNING_OWNER, subject });
+  const spent: Spending = { earlier: resumable.inherited?.spent };
   try {
-    return { plan: await converse(conversation, spent), usage: spent.usage };
+    return { plan: await converse(conversation, resumable, spent), usage: spent.usage };
   } finally {
     if (spent.usage !== undefined) conversation.onSpent(spent.usage);
+    if (signal.aborted) await resumable.forget();
   }
 }
 
+/** The usage of a conversation: `earlier` before it was continued, and `usage` since. */
+interface Spending {
+  readonly earlier: Usage | undefined;
+  usage?: Usage | undefined;
+}
+
 /** Calls the planner until its answer is valid, and keeps the usage of all calls in `spent`. */
-async function converse<Plan>(conversation: PlannerCall<Plan>, spent: { usage?: Usage | undefined }): Promise<Plan> {
+async function converse<Plan>(
+  conversation: PlannerCall<Plan>,
+  resumable: ResumableCall,
+  spent: Spending,
+): Promise<Plan> {
   const { accept, agent, checkout, confinement, noun, onEvent, signal, timeoutMs } = conversation;
   // An outage is waited out here, up to the time limit: there is no run yet that could be resumed, and a user waits for
   // the plan.
@@ -91,19 +107,28 @@ async function converse<Plan>(conversation: PlannerCall<Plan>, spent: { usage?: 
     limitMs: timeoutMs,
     show: (reason) => reason !== undefined && onEvent({ type: 'output', text: `${reason}\n` }),
   });
-  let state: CallState = { attempt: 1, message: conversation.message, saved: {}, timeoutMs, usage: undefined };
+  let state: CallState = { attempt: 1, message: conversation.message, timeoutMs, usage: undefined };
   let said = '';
   let rejections = 0;
   let history = conversation.message;
+  // A later request would lack the user's replies, so it must not continue a conversation that has them.
+  const progress = () =>
+    history === conversation.message ? { spent: totalOf(spent.earlier, spent.usage) } : undefined;
   for (;;) {
-    const execution = executionOf(conversation, state);
+    const question = { ...executionOf(conversation, state), ...present({ spentBeforeRetry: spent.earlier }) };
+    const execution = resumable.attach(question, progress);
     const call = () => guardSubmodules(checkout, confinement, () => executor.execute(execution));
     const result = await guardSharedState(checkout, 'client', call);
     const usage = totalOf(state.usage, result.usage);
     spent.usage = usage;
+    await resumable.end(result);
     signal.throwIfAborted();
     if (result.outcome !== 'completed') {
-      throw new SwarmError('PLANNING_FAILED', failureOf(result, conversation), present({ usage }));
+      throw new SwarmError(
+        'PLANNING_FAILED',
+        failureOf(result, conversation) + resumeAdvice(resumable),
+        present({ usage }),
+      );
     }
     const checked = accept(result);
     if ('plan' in checked) return checked.plan;
@@ -145,15 +170,13 @@ interface CallState {
   readonly followUp?: string;
   /** The message with which an executor starts again if it cannot continue its conversation. */
   readonly message: string;
-  /** Where the executor has left the conversation. */
-  readonly saved: { turn?: SavedTurn };
   readonly timeoutMs: Millis;
   readonly usage: Usage | undefined;
 }
 
 function executionOf(
   { envFrom = [], environment, ...call }: PlannerCall<unknown>,
-  { attempt, followUp, message, saved, timeoutMs, usage: spent = NO_USAGE }: CallState,
+  { attempt, followUp, message, timeoutMs, usage: spent = NO_USAGE }: CallState,
 ): Execution {
   const { agent, checkout, confinement, cwd, onEvent, rules, schema, signal, textFormat } = call;
   const env = { ...planningMark(checkout.place), RAFT_PLAN_ATTEMPT: String(attempt) };
@@ -168,12 +191,7 @@ function executionOf(
     attempt,
     budget: { spent },
     swarmBudget: {},
-    checkpoint: {
-      load: async () => saved.turn && { ...saved.turn, usage: spent },
-      save: async (turn) => {
-        saved.turn = turn;
-      },
-    },
+    checkpoint: { load: async () => undefined, save: async () => undefined },
     timeoutMs,
     signal,
     onOutput: (text) => onEvent({ type: 'output', text }),
@@ -195,6 +213,10 @@ function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: PlannerC
   // The output of a client is only its progress.
   const printed = isPlainProgram(agent.executor.name) ? output.trim() : '';
   return `the planner failed: ${cause}${remedy}${quote('It printed', printed)}`;
+}
+
+function resumeAdvice({ isKept }: ResumableCall): string {
+  return isKept ? '. The same request on this commit continues where the planner stopped' : '';
 }
 
 function quote(label: string, text: string): string {

@@ -171,6 +171,8 @@ export interface Execution extends TaskFacts {
   /** Receives progress output. The output is buffered, so single tokens may be passed. */
   onOutput?(text: string): void;
   onActivity?(activity: Activity): void;
+  /** Called before the executor begins a conversation instead of continuing a saved one. An error ends the call. */
+  onNewConversation?(): void;
   /** Receives what the agent waits for from now on, if the executor can tell. */
   onWait?(wait: Wait): void;
 }

@@ -12,7 +12,7 @@ import {
   resumeMessage,
   taskMessage,
 } from '#prompts/coder.ts';
-import { STRUCTURED_FORMAT, systemText } from '#prompts/passages.ts';
+import { CONTINUE_CALL, STRUCTURED_FORMAT, systemText } from '#prompts/passages.ts';
 import { hasShell } from './permissions/denials.ts';
 import type { Execution } from './port.ts';
 
@@ -31,7 +31,9 @@ export function taskPrompt(execution: Execution, reader: Reader): string {
 /** The next message of a resumed session. */
 export function resumePrompt(execution: Execution, reader: Reader): string {
   if (execution.consultation === undefined) return resumeMessage(briefOf(execution), reader);
-  return execution.followUp ?? taskPrompt(execution, reader);
+  // A session may lack its first message if its client was killed, or is a custom one.
+  const hasQuestion = execution.isRepeated && !reader.isProgram && !reader.needsMarker;
+  return execution.followUp ?? (hasQuestion ? CONTINUE_CALL : `${CONTINUE_CALL}\n\n${taskPrompt(execution, reader)}`);
 }
 
 /** The first message of a task that continues the conversation of a finished one. */

@@ -19,7 +19,7 @@ import { type CheckOptions, checkSetup } from './check.ts';
 import { checkClean } from './clean-check.ts';
 import type { CheckOutcome } from './port.ts';
 
-interface SetupCheck extends CheckOptions {
+export interface SetupCheck extends CheckOptions {
   readonly setup: string;
   /** The key under which passes of this `setup` are recorded; see `setupKeyOf`. */
   readonly setupKey: string;

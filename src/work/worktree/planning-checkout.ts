@@ -1,14 +1,21 @@
 /** A disposable checkout in which a planner reads the project. */
 import { randomBytes } from 'node:crypto';
 import { endMarked, type Mark, processStart } from '#base/shell/processes.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
 import type { RunPlace, Worktree } from '../git/place.ts';
 import { copyLocalInstructions, findLocalInstructions } from './checkout/local-instructions.ts';
 import { recordMiseTrust } from './checkout/mise-trust.ts';
 import { cleanWorktrees, runsWithLeftovers } from './cleanup/clean-up.ts';
+import { makeClean } from './open/clean-checkout.ts';
 import { openCheckout } from './open/merge-checkout.ts';
+import { MERGE_FOLDER } from './open/worktree.ts';
+import { findKeptCheckout, recordFolder } from './record/record.ts';
 
 /** Matches `plan-PID-RANDOM+`, which takes the place of a run's name. No run has such a name, as no id ends with `+`. */
 const PLANNING = /^plan-(\d+)-[0-9a-f]+\+$/;
+
+/** The `WorktreeRecord.keptFor` of a checkout whose planner was interrupted. */
+export const PLANNING_OWNER = 'plan';
 
 interface Request extends Pick<RunPlace, 'repository' | 'root'> {
   readonly commit: string;
@@ -17,12 +24,17 @@ interface Request extends Pick<RunPlace, 'repository' | 'root'> {
   warn(text: string): void;
 }
 
-/** Calls `use` with a checkout of `commit` that has the files of a task's new worktree, and removes it afterwards. */
-export function withPlanningCheckout<T>(request: Request, use: (checkout: Worktree) => Promise<T>): Promise<T> {
-  const { signal } = request;
-  return withDisposablePlace(request, async (place) => {
-    const checkout = await inTurn(() => openCheckout(place, { signal }));
+/**
+ * Calls `use` with a checkout of `commit` that has the files of a task's new worktree, and removes it afterwards. That of
+ * an interrupted planner stays, and is used by the next call, because a client's session is tied to its directory.
+ */
+export async function withPlanningCheckout<T>(request: Request, use: (checkout: Worktree) => Promise<T>): Promise<T> {
+  const { commit, signal } = request;
+  const run = (await idlePlaces(request)).find(({ isKept }) => isKept)?.run;
+  return withDisposablePlace({ ...request, run }, async (place) => {
+    const checkout = await inTurn(() => openCheckout(place, { owner: PLANNING_OWNER, signal }));
     try {
+      if (run !== undefined) await makeClean(checkout, commit, { signal });
       const local = await findLocalInstructions(checkout.place.repository, signal);
       await Promise.all([copyLocalInstructions(checkout, local), recordMiseTrust(checkout, signal)]);
       return await use(checkout);
@@ -36,9 +48,12 @@ export function withPlanningCheckout<T>(request: Request, use: (checkout: Worktr
  * Calls `use` with a place for checkouts that belong to no run, and removes them afterwards, together with the checkouts
  * and planners that killed callers have left.
  */
-export async function withDisposablePlace<T>(request: Request, use: (place: RunPlace) => Promise<T>): Promise<T> {
+export async function withDisposablePlace<T>(
+  request: Request & { readonly run?: string | undefined },
+  use: (place: RunPlace) => Promise<T>,
+): Promise<T> {
   const { commit, repository, root } = request;
-  const run = `plan-${process.pid}-${randomBytes(4).toString('hex')}+`;
+  const run = request.run ?? `plan-${process.pid}-${randomBytes(4).toString('hex')}+`;
   try {
     return await use({ repository, root, run, head: commit });
   } finally {
@@ -58,10 +73,23 @@ function inTurn<T>(change: () => Promise<T>): Promise<T> {
   return result;
 }
 
-async function removeCheckouts(run: string, { repository, warn }: Request): Promise<void> {
-  const abandoned = (await runsWithLeftovers(repository)).filter(isAbandoned);
-  for (const name of abandoned) await endMarked(planningMark({ run: name }));
-  for (const name of [run, ...abandoned]) {
+/** The places whose planning checkout no process holds. `isKept`: a planner can continue there. */
+async function idlePlaces({ repository, root }: Request): Promise<readonly { run: string; isKept: boolean }[]> {
+  const places = (await runsWithLeftovers(repository)).map((run) => ({ repository, root, run }));
+  const idle = places.filter(
+    (one) => PLANNING.test(one.run) && holderOf(recordFolder(one, MERGE_FOLDER)) === undefined,
+  );
+  return Promise.all(
+    idle.map(async (one) => ({ ...one, isKept: (await findKeptCheckout(one, PLANNING_OWNER)) !== undefined })),
+  );
+}
+
+async function removeCheckouts(run: string, request: Request): Promise<void> {
+  const { repository, warn } = request;
+  for (const { isKept, run: name } of await idlePlaces(request)) {
+    if (isAbandoned(name)) await endMarked(planningMark({ run: name }));
+    else if (name !== run) continue;
+    if (isKept) continue;
     const { kept } = await cleanWorktrees(repository, { run: name, force: true });
     for (const { path, reason } of name === run ? kept : []) warn(`${path} was not removed: ${reason}`);
   }

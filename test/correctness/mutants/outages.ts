@@ -6,7 +6,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'interrupted-response-fails',
     bug: 'a response that an outage breaks off fails the attempt',
-    file: 'work/executors/calls/model-outage.ts',
+    file: 'work/executors/results/failures.ts',
     find: 'isInterrupted === true || ',
     replace: '',
     killedBy: SIMULATOR,

@@ -2,6 +2,7 @@ import { LATEST_LEVEL, resultAt } from '#consensus/tasks/commands/level.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
+import { CommandWatch } from '#work/executors/calls/command-watch.ts';
 import { GoalLog } from './goal-log.ts';
 
 /** A new finding in the answer of a tester. */
@@ -38,6 +39,7 @@ export class CheckedLog extends GoalLog {
     const { commit, criteria: all, tree } = this.verdicts(0).check;
     const { level, tasks } = this.machine;
     const { message, onEntry, read } = testerQuestion({
+      commands: new CommandWatch(),
       ...{ checkout: '/checkout', id: 'f00', level, commit, tree, restored: [] },
       agent: { executor: { name: 'claude-code' }, definition: {} },
       goal: this.run('r').plannedGoal,

@@ -1,26 +1,31 @@
 /** The disposable checkout of the result in which a tester or planner works. */
 import { lstat, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifMissing } from '#base/errors/errors.ts';
+import { ifMissing, ifSwarmError } from '#base/errors/errors.ts';
 import type { outageOfError } from '#base/errors/outage.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { checkSetup } from '../../merge-queue/check.ts';
 import type { CheckOutcome } from '../../merge-queue/port.ts';
-import { ruleOutOutage, setupKeyOf } from '../../merge-queue/setup-outage.ts';
+import { ruleOutOutage, type SetupCheck, setupKeyOf } from '../../merge-queue/setup-outage.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
+import { checkoutTemporary, removeTemporary } from '../../sandbox/temporary.ts';
 import { whyNoDirectory } from '../../worktree/files/directory.ts';
 import { daemonMark, endAbandonedDaemons, endDaemons } from '../../worktree/isolation/daemons.ts';
-import { saveInstructions, watchInstructions } from '../../worktree/open/kept-instructions.ts';
+import { detachSubmodules } from '../../worktree/isolation/planted-submodules.ts';
+import { readInstructions, saveInstructions, watchInstructions } from '../../worktree/open/kept-instructions.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
 import { resetReviewCheckout } from '../../worktree/open/review-checkout.ts';
+import { readRecord } from '../../worktree/record/record.ts';
 import { fetchCommits } from '../../worktree/result/result-branch.ts';
 import { requireSpace } from '../../worktree/steps/outages.ts';
 import { untilOthersMayTry } from '../delivery/outages.ts';
 import { attemptEnvironment, checkedTaskOf, locateClone, type OpenedAttempt } from '../open-attempt.ts';
 import type { FailedAttempt } from '../outcome.ts';
+import type { ResumableCall } from '../reviewer/resumable-call.ts';
 import { showDelay } from '../show-delay.ts';
 import type { CheckoutChanges } from './port.ts';
 
@@ -34,6 +39,8 @@ export class RoleCheckout {
   readonly worktree: Worktree;
   /** The paths that are as in the base, although the commit has changed them. */
   restored: readonly string[] = [];
+  /** The hash of the tracked files and the instructions as `prepare` has left them. */
+  digest = '';
   readonly #request: Request;
   #prepared: ReadonlyMap<string, string> | undefined;
   #changedInstructions = async (): Promise<readonly string[]> => [];
@@ -56,7 +63,10 @@ export class RoleCheckout {
       await fetchCommits(place, [commit], { remote, signal });
       // A server of a killed attempt would answer with other code.
       await endAbandonedDaemons(place.repository);
-      return new RoleCheckout(await openCheckout(place, { purpose: 'review', signal }), request);
+      return new RoleCheckout(
+        await openCheckout(place, { owner: bareId(task.id), purpose: 'review', signal }),
+        request,
+      );
     });
   }
 
@@ -70,11 +80,27 @@ export class RoleCheckout {
     return { ...environment, ...daemonMark(this.worktree) };
   }
 
-  /** Discards all changes and processes, and for a tester runs `setup`. Waits out outages, and returns any other failure. */
-  async prepare(): Promise<FailedAttempt | undefined> {
-    const outageOf = this.#prepared === undefined ? untilOthersMayTry(this.#request.host) : undefined;
-    const failed = await patiently(this.#request, () => this.#setUp(), outageOf);
-    if (failed !== undefined) return failed;
+  /** The `TMPDIR` of sandboxed commands, which is kept together with an interrupted call. */
+  get temporary(): string {
+    return checkoutTemporary(this.worktree.record);
+  }
+
+  /**
+   * Discards all changes and processes, unless `call` can continue with its files, and for a tester runs `setup`. Waits
+   * out outages, and returns any other failure.
+   */
+  async prepare(call: ResumableCall): Promise<FailedAttempt | undefined> {
+    const isFirst = this.#prepared === undefined;
+    if (!(isFirst && (await this.#resume(call).catch(ifSwarmError)))) {
+      this.#request.lease.signal.throwIfAborted();
+      // The stored commands may have run on changed files, which nothing would show after the reset.
+      await call.forget();
+      if (isFirst) await removeTemporary(this.temporary);
+      const outageOf = isFirst ? untilOthersMayTry(this.#request.host) : undefined;
+      const failed = await patiently(this.#request, () => this.#setUp(), outageOf);
+      if (failed !== undefined) return failed;
+    }
+    this.digest = await this.#readDigest();
     this.#prepared = await this.#differences();
     this.#changedInstructions = await watchInstructions(this.worktree);
     await showPhase(this.#request, { phase: 'working', reason: undefined });
@@ -91,8 +117,30 @@ export class RoleCheckout {
   }
 
   /** Ends the checkout's daemons, and releases it. The directory is removed with the run's other checkouts. */
-  close(): Promise<void> {
-    return endDaemons(this.worktree).finally(() => this.worktree.release());
+  async close(): Promise<void> {
+    try {
+      await endDaemons(this.worktree);
+      if ((await readRecord(this.worktree.record))?.keptFor === undefined) await removeTemporary(this.temporary);
+    } finally {
+      this.worktree.release();
+    }
+  }
+
+  /**
+   * Takes over the files of an interrupted call, and starts the servers of `setup` again. False if that fails, or if
+   * tracked files or instructions have changed, because no verdict on them would count.
+   */
+  async #resume({ inherited }: ResumableCall): Promise<boolean> {
+    if (inherited?.baseline === undefined) return false;
+    const { digest, restored } = inherited.baseline;
+    this.restored = restored;
+    // The earlier attempt may have been killed while its agent worked.
+    if (this.#request.host.confinement !== undefined) await detachSubmodules(this.worktree);
+    if ((await this.#readDigest()) !== digest) return false;
+    const check = this.#setupCheck();
+    return (
+      check === undefined || ((await this.#runSetup(check)).kind === 'passed' && (await this.#readDigest()) === digest)
+    );
   }
 
   async #reset(): Promise<void> {
@@ -103,38 +151,56 @@ export class RoleCheckout {
   }
 
   async #setUp(): Promise<FailedAttempt | undefined> {
-    const { commit, host, lease, task, trusted } = this.#request;
-    const { base, directory, setup } = task.worktree;
+    const { host, task } = this.#request;
     await this.#reset();
-    const missing = await whyNoDirectory(this.worktree, directory);
+    const missing = await whyNoDirectory(this.worktree, task.worktree.directory);
     if (missing !== undefined) return { kind: 'failed', next: 'final', code: 'BAD_INPUT', reason: missing };
+    const check = this.#setupCheck();
+    if (check === undefined) return undefined;
+    const outcome = await ruleOutOutage(this.worktree, check, async (round): Promise<CheckOutcome> => {
+      if (round === 'repeated') await this.#reset();
+      return this.#runSetup(check);
+    });
+    if (outcome.kind !== 'failed') return undefined;
+    const variables = { user: host.environment, check: check.environment };
+    const { code, output, reason } = withVariableAdvice(outcome.failure, variables);
+    return { kind: 'failed', next: 'retry', code, output, reason };
+  }
+
+  /** The options of `setup`; undefined if none runs for this role. */
+  #setupCheck(): SetupCheck | undefined {
+    const { commit, host, lease, task } = this.#request;
+    const { directory, setup } = task.worktree;
     if (setup === undefined || task.role !== 'tester') return undefined;
     const onOutput = (text: string): void => host.transcript?.record({ type: 'check', text });
-    const check = {
+    return {
       ...present({ directory }),
       commit: this.restored.length === 0 ? commit : undefined,
       confinement: host.confinement,
       environment: this.environment,
       // No reuse of `setup` output: old output could fail a criterion, and the tester may modify the new output.
-      inputs: false as const,
+      inputs: false,
       onOutput,
       onSetupOutput: onOutput,
       setup,
       setupKey: setupKeyOf(checkedTaskOf(task)),
       signal: lease.signal,
     };
-    const outcome = await ruleOutOutage(this.worktree, check, async (round): Promise<CheckOutcome> => {
-      if (round === 'repeated') await this.#reset();
-      const restoreInstructions = await saveInstructions(this.worktree, { base, trusted });
-      const failure = await checkSetup(this.worktree, setup, check);
-      if (failure !== undefined) return { kind: 'failed', failure };
-      await restoreInstructions();
-      return { kind: 'passed', output: '' };
-    });
-    if (outcome.kind !== 'failed') return undefined;
-    const variables = { user: host.environment, check: check.environment };
-    const { code, output, reason } = withVariableAdvice(outcome.failure, variables);
-    return { kind: 'failed', next: 'retry', code, output, reason };
+  }
+
+  async #runSetup(check: SetupCheck): Promise<CheckOutcome> {
+    const { task, trusted } = this.#request;
+    const restoreInstructions = await saveInstructions(this.worktree, { base: task.worktree.base, trusted });
+    const failure = await checkSetup(this.worktree, check.setup, check);
+    if (failure !== undefined) return { kind: 'failed', failure };
+    await restoreInstructions();
+    return { kind: 'passed', output: '' };
+  }
+
+  async #readDigest(): Promise<string> {
+    // Only distinct texts count, because testers make copies of the project.
+    const instructions = new Set(['', ...(await readInstructions(this.worktree)).values()]);
+    return sha256Of(JSON.stringify([[...(await this.#differences())], [...instructions].sort()]));
   }
 
   /** A digest of each file of the commit that has changed. */

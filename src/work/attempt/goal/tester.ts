@@ -7,7 +7,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { testerMessage, testerRules } from '#prompts/tester.ts';
-import { CommandWatch } from '../../executors/calls/command-watch.ts';
+import type { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
@@ -18,6 +18,8 @@ import { testerShare } from './tester-share.ts';
 interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> {
   /** The random id in the marker of the verdict; see `markerOf`. */
   readonly id: string;
+  /** The commands that the tester has run. */
+  readonly commands: CommandWatch;
   readonly agent: ConsultedAgent;
   /** The level of the log. */
   readonly level: number;
@@ -35,10 +37,9 @@ const INSTRUCTIONS_REMEDY =
  * program is believed.
  */
 export function testerQuestion(setting: TesterSetting): RoleQuestion {
-  const { agent, id, sandbox } = setting;
+  const { agent, commands, id, sandbox } = setting;
   const share = testerShare(setting);
   const isModel = !isPlainProgram(agent.executor.name) && agent.executor.name !== 'program';
-  const commands = new CommandWatch();
   let answers = 0;
   return {
     rules: testerRules(sandbox),

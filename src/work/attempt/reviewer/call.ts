@@ -1,11 +1,11 @@
-/** One call of a reviewer agent, with a fresh context and no access to the swarm. */
+/** One call of a reviewer agent, with a conversation of its own and no access to the swarm. */
 
-import { randomBytes } from 'node:crypto';
 import { isAbsolute, posix } from 'node:path';
 import { DEFAULT_REVIEW_TIMEOUT_MS } from '#base/limits/tasks.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { microsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { microsOf, type Usage, type UsageLimits, usageSince } from '#consensus/tasks/task/usage.ts';
+import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { commandLineOf } from '#definitions/agents/executor-name.ts';
 import { verdictFormat } from '#prompts/passages.ts';
@@ -21,6 +21,7 @@ import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { type Consultation, consultationOf } from './consultation.ts';
 import { type ReviewPlace, type ReviewSubject, requiredLines, writeMaterial } from './material.ts';
 import { type InformedAnswer, readToEnd } from './read-to-end.ts';
+import { ResumableCall } from './resumable-call.ts';
 import { VERDICT_SCHEMA } from './verdict.ts';
 
 /** The settings that all calls of the reviewer in one attempt share. */
@@ -38,7 +39,7 @@ export interface CallSetting extends ReviewPlace {
   onOutput(text: string): void;
 }
 
-export interface ReviewCall extends ReviewSubject, Pick<ReviewBrief, 'findings' | 'level'> {
+export interface ReviewCall extends Omit<ReviewSubject, 'id'>, Pick<ReviewBrief, 'findings' | 'level'> {
   /** What counts against the task's budget so far. */
   readonly spent: Usage;
   /** Why the answer of the previous call was rejected. */
@@ -47,29 +48,39 @@ export interface ReviewCall extends ReviewSubject, Pick<ReviewBrief, 'findings' 
   onUsage(usage: Usage): Promise<void>;
 }
 
-/** Returns a random id, which identifies a call in the log and in its verdict marker. */
-export function newCallId(): string {
-  return randomBytes(6).toString('hex');
-}
+/** The answer of a call, with the id of its verdict marker, and whether a further call would continue it. */
+export type ReviewAnswer = InformedAnswer & Pick<ResumableCall, 'id' | 'isKept'>;
 
-/** Lets the reviewer read the change in a disposable checkout, and returns its answer. */
-export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<InformedAnswer> {
+/** Lets the reviewer read the change in a disposable checkout, or continue an interrupted review, and returns its answer. */
+export function callReviewer(setting: CallSetting, given: ReviewCall): Promise<ReviewAnswer> {
   const { confinement, place, signal, spec } = setting;
-  const { agent, id, order, task } = call;
+  const { agent, order, task } = given;
+  const owner = bareId(task.id);
   const request = { commit: order.commit, base: spec.base, trusted: filesNamedIn(agent.executor.name, spec), signal };
-  return withReviewCheckout(place, request, async ({ checkout, restored }) => {
+  return withReviewCheckout(place, { ...request, owner }, async ({ checkout, restored }) => {
+    const resumable = await ResumableCall.open(checkout, { agent, owner, subject: reviewTerms(given, spec) });
+    // A reviewer only reads, so with the same id it gets the same files again.
+    const call = { ...given, id: resumable.id, error: resumable.isKept ? undefined : given.error };
     const cwd = enterDirectory(checkout, spec.directory);
     const material = await writeMaterial(setting, call, cwd);
     const brief = { ...call, ...material, checkout: checkout.path, restored, spec };
     const lines = await requiredLines(place, brief);
     const execution = await executionOf(setting, call, { checkout, cwd, message: reviewMessage(brief) });
     const sandbox = confinement && { sandbox: confinement.policyIn(checkout.path) };
-    const review = () => readToEnd(agent.executor, { ...execution, ...sandbox }, { id, lines });
+    const review = () => readToEnd(agent.executor, { ...execution, ...sandbox }, { call: resumable, lines });
     const answer = await guardSharedState(checkout, 'client', () => guardSubmodules(checkout, confinement, review));
+    await resumable.end(answer);
     // A review is no more complete than the one that it relies on.
     const basis = isFurtherReview(brief) && brief.diff.parts.count > 0 ? task.evidence?.reviews.at(-1) : undefined;
-    return { ...answer, coverage: answer.coverage ?? basis?.coverage };
+    return { ...answer, coverage: answer.coverage ?? basis?.coverage, id: call.id, isKept: resumable.isKept };
   });
+}
+
+/** The change and the requirements that a review is about. It omits what varies between attempts, such as test output. */
+function reviewTerms({ order, task }: ReviewCall, { base, directory, verify }: WorktreeSpec): readonly unknown[] {
+  const change = [base, order.start, order.commit, order.scope, order.holds, task.evidence?.reviews.at(-1)?.index];
+  const goal = [task.goal, task.specification, task.criteria, task.assumptions];
+  return [REVIEW_RULES, change, goal, task.prompt, task.run, messagesTo(task), task.baseMessages, directory, verify];
 }
 
 /** The repository's files that an executor's command line may name. A task must not be reviewed by a script it has edited. */
@@ -83,7 +94,7 @@ export function filesNamedIn(executor: string, { directory = '' }: WorktreeSpec)
 
 async function executionOf(
   { environmentIn, fence, history, onOutput, signal, swarmBudget }: CallSetting,
-  { agent, id, onUsage, spent, task }: ReviewCall,
+  { agent, id, onUsage, spent, task }: ReviewCall & ReviewSubject,
   { checkout, cwd, message }: { readonly checkout: Worktree; readonly cwd: string; readonly message: string },
 ): Promise<Consultation> {
   // Without the fence, a program cannot complete or fail the task by mistake.
@@ -98,6 +109,7 @@ async function executionOf(
     fence,
     attempt: task.attempts,
     budget: { ...budgetOf(task), spent },
+    spentBeforeRetry: usageSince(spent, task.usage ?? spent),
     swarmBudget,
     checkpoint: { load: async () => undefined, save: ({ usage }) => onUsage(usage) },
     ...(history && { history: transcriptOnly(history) }),

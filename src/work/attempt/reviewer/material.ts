@@ -29,7 +29,7 @@ export interface ReviewPlace {
 
 /** Who reviews which change. */
 export interface ReviewSubject {
-  /** Identifies the call in the log and in its verdict marker; see `newCallId`. */
+  /** Identifies the call in its verdict marker and the names of its files. */
   readonly id: string;
   readonly agent: ConsultedAgent;
   readonly order: ReviewOrder;

@@ -26,11 +26,20 @@ export class DiffReading {
   /** Whether the client has reported the text of a read. A later read without any has then returned none. */
   #hasShownText = false;
 
-  constructor(lines: readonly PartLine[], executor: Pick<Executor, 'name' | 'streams'>) {
+  /** `marks` are those of an interrupted reading of the same lines, which this one continues. */
+  constructor(lines: readonly PartLine[], executor: Pick<Executor, 'name' | 'streams'>, marks = '') {
     this.#lines = lines;
     this.#executor = executor;
     this.#open = new Map(lines.map(({ text }) => [unnumbered(text), executor.streams ? 'unread' : 'doubtful']));
     this.#open.delete('');
+    for (const [at, { text }] of lines.entries()) {
+      if (marks[at] === 'r' || marks[at] === 'd') this.#mark(text, marks[at] === 'r' ? 'read' : 'doubtful');
+    }
+  }
+
+  /** The state of each line as its initial: `r` for read, `d` for doubtful, `u` for unread. */
+  get marks(): string {
+    return this.#lines.map(({ text }) => (this.#open.get(unnumbered(text)) ?? 'read')[0]).join('');
   }
 
   /** The lines that the reviewer has certainly not read. */

@@ -16,18 +16,18 @@ import { exhaustion, type Usage } from '#consensus/tasks/task/usage.ts';
 import { changesMessage } from '#prompts/feedback.ts';
 import { commentText } from '#prompts/passages.ts';
 import { reviewHeading, verdictHeading } from '#views/check-output.ts';
-import type { ExecutionResult } from '../../executors/port.ts';
 import { mayHelp } from '../../executors/results/failures.ts';
 import type { Measure } from '../../merge-queue/measure.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { diffId, isRestackOf } from '../../worktree/diff/review-diff.ts';
 import type { AttemptCapacity } from '../lease/capacity.ts';
 import type { AttemptOutcome, FailedAttempt } from '../outcome.ts';
-import { budgetOf, type CallSetting, callReviewer, newCallId, type ReviewCall } from './call.ts';
+import { budgetOf, type CallSetting, callReviewer, type ReviewAnswer, type ReviewCall } from './call.ts';
 import { bearsOnHolds } from './changed-files.ts';
 import type { ConsultedAgent } from './consultation.ts';
 import type { Reviewer, ReviewOrder, ReviewOutcome } from './port.ts';
 import type { InformedAnswer } from './read-to-end.ts';
+import { newCallId } from './resumable-call.ts';
 import { toReviewEntry } from './review-entry.ts';
 import { withScope } from './scope.ts';
 import { type ReviewerVerdict, readVerdict } from './verdict.ts';
@@ -179,7 +179,7 @@ export class TaskReviewer implements Reviewer {
     const by = { agent: agent.definition.name, executor: agent.executor.name };
     report(reviewHeading(commit, by));
     const subject = withScope({ ...request, agent });
-    const call = { ...request, ...subject, id, level, onUsage: (total: Usage) => this.#saveUsage(id, total) };
+    const call = { ...request, ...subject, level, onUsage: (total: Usage) => this.#saveUsage(id, total) };
     const answer = await measure(
       'review',
       () => callReviewer({ ...this.#options, fence: claim.fence }, call),
@@ -224,9 +224,9 @@ export class TaskReviewer implements Reviewer {
 }
 
 /** The verdict in an answer. An approval accepts the holds, so it counts only if the reviewer has read what they are about. */
-function verdictOf(answer: InformedAnswer, { id, order, task }: ReviewCall): ReviewerVerdict | NoVerdict {
+function verdictOf(answer: ReviewAnswer, { order, task }: ReviewCall): ReviewerVerdict | NoVerdict {
   if (answer.outcome !== 'completed') return failureOf(answer);
-  const verdict = readVerdict(answer, id);
+  const verdict = readVerdict(answer, answer.id);
   if ('error' in verdict) return { ...verdict, answer: answer.output };
   if (isTooPartial({ ...answer, ...verdict }, task))
     return { error: 'it has approved without reading the whole diff, which no second pass has searched' };
@@ -243,12 +243,13 @@ function isTooPartial(
   return verdict === 'approve' && coverage === 'partial' && lacksPass(task.worktree ?? undefined, task.secondPass);
 }
 
-/** Why a failed call gave no verdict. A further call would be a new conversation. */
-function failureOf(answer: ExecutionResult): NoVerdict {
+/** Why a failed call gave no verdict. A further call continues after a timeout, and otherwise begins a new conversation. */
+function failureOf(answer: ReviewAnswer): NoVerdict {
   const { cause, code, hold, next = 'retry', outcome, reason = outcome } = answer;
   const mayPass =
     hold === undefined && outcome === 'failed' && (next === 'retry' || mayHelp('new-conversation', answer));
-  return { error: hold?.reason ?? reason, isFinal: !mayPass, next, ...present({ code, cause }) };
+  const mayContinue = outcome === 'timed-out' && answer.isKept;
+  return { error: hold?.reason ?? reason, isFinal: !mayPass && !mayContinue, next, ...present({ code, cause }) };
 }
 
 function endOf(answer: string): string {

@@ -11,7 +11,7 @@ import { taskPolicy } from '../../executors/trust/task-confinement.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { policyProblem } from '../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
-import { removeTemporary } from '../../sandbox/temporary.ts';
+import { claimTemporary, removeTemporary } from '../../sandbox/temporary.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
 export interface AttemptSandbox {
@@ -22,6 +22,8 @@ export interface AttemptSandbox {
 
 type Settings = Pick<AttemptOptions, 'definition' | 'environment' | 'swarmRoot' | 'workspace'> & {
   readonly executor: Pick<Executor, 'name'>;
+  /** The preferred `TMPDIR`, which the caller removes. */
+  readonly temporary?: string;
 };
 
 /**
@@ -42,9 +44,10 @@ export async function openSandbox(
   const protectedFiles = filesOf(definition);
   const base = taskPolicy({ environment, mode, protectedFiles, root, spec, swarmRoot, unasked, workspace });
   if (mode === 'auto' && policyProblem(base) !== undefined) return undefined;
-  const temporary = await makeTemporaryFolder(socketRoot());
+  const kept = settings.temporary;
+  const temporary = kept !== undefined && (await claimTemporary(kept)) ? kept : await makeTemporaryFolder(socketRoot());
   const policy = { ...base, temporary, writable: [...base.writable, temporary] };
-  return { policy, release: () => removeTemporary(temporary) };
+  return { policy, release: async () => (temporary === kept ? undefined : removeTemporary(temporary)) };
 }
 
 /** Whether the sandbox of an attempt gives its commands a loopback interface of their own, as it does only on Linux. */

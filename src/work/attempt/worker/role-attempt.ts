@@ -10,13 +10,16 @@ import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { isUndelivered } from '#consensus/tasks/task/note.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { withEscapes } from '#prompts/blocks.ts';
 import { correctionMessage } from '#prompts/feedback.ts';
 import { grantsText } from '#prompts/passages.ts';
 import { findNamedAgents, searchFor } from '../../executors/agent-files/named-agents.ts';
+import { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { withHistoryListener } from '../../executors/history.ts';
-import type { Checkpoint, Execution, Executor, SavedTurn } from '../../executors/port.ts';
+import type { Execution, Executor } from '../../executors/port.ts';
 import { FAILED } from '../../executors/results/failures.ts';
 import { gitIn } from '../../git/place.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
@@ -34,9 +37,10 @@ import { testerQuestion } from '../goal/tester.ts';
 import { commentsIn } from '../lease/comments.ts';
 import type { OpenedAttempt } from '../open-attempt.ts';
 import { type AttemptOutcome, outcomeOfRound, reportOfRound } from '../outcome.ts';
-import { filesNamedIn, newCallId } from '../reviewer/call.ts';
+import { filesNamedIn } from '../reviewer/call.ts';
 import { chooseAgent } from '../reviewer/choice.ts';
 import { type ConsultedAgent, consultationOf } from '../reviewer/consultation.ts';
+import { ResumableCall } from '../reviewer/resumable-call.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { type AttemptSandbox, hasOwnLoopback, openSandbox } from './attempt-sandbox.ts';
@@ -60,10 +64,15 @@ interface RoleAttempt extends Pick<OpenedAttempt, 'host' | 'task'> {
 
 interface Conversation extends RoleAttempt {
   readonly agent: ConsultedAgent;
+  readonly call: ResumableCall;
   readonly checkout: RoleCheckout;
+  readonly commands: CommandWatch;
   readonly commit: string;
   readonly sandbox: SandboxPolicy | undefined;
 }
+
+/** Ends an attempt that has the files of an interrupted call, but whose client no longer has that conversation. */
+class ConversationLost extends Error {}
 
 /**
  * Runs the attempt of a tester or planner, and returns its outcome.
@@ -87,25 +96,33 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
   const checkout = await RoleCheckout.open({ ...attempt, commit, trusted });
   const { path } = checkout.worktree;
   let sandbox: AttemptSandbox | undefined;
+  let call: ResumableCall | undefined;
   try {
     const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
+    const subject = [commit, goal, role, task.worktree, task.env, tasks().flatMap(messagesTo)];
+    call = await ResumableCall.open(checkout.worktree, { agent, owner: bareId(record.id), subject });
     const isIsolated = await hasOwnLoopback({ ...options, ...agent }, record.spec);
-    const failed = await prepareInTurn(checkout, { ...attempt, commit, isIsolated, tasks });
+    const failed = await prepareInTurn(checkout, { ...attempt, call, commit, isIsolated, tasks });
     if (failed !== undefined) return failed;
-    sandbox = await openSandbox({ ...options, ...agent }, record.spec, path);
-    const conversation = { ...attempt, agent, checkout, commit, sandbox: sandbox?.policy };
+    sandbox = await openSandbox({ ...options, ...agent, temporary: checkout.temporary }, record.spec, path);
+    const commands = new CommandWatch(call.inherited?.commands);
+    const conversation = { ...attempt, agent, call, checkout, commands, commit, sandbox: sandbox?.policy };
     const question = await questionOf(conversation, { checkout: path, goal, record, tasks });
     return await ask(conversation, {
       ...question,
       message: withRunAttachments(question.message, record, machine.runs),
     });
+  } catch (error) {
+    if (!(error instanceof ConversationLost)) throw error;
+    await call?.forget();
+    return { kind: 'handed-back', reason: `the conversation of the ${role.name} is gone, so it starts again` };
   } finally {
     await checkout.close().finally(() => sandbox?.release());
   }
 }
 
 async function questionOf(
-  { agent, checkout, commit, host, lease, options, record, role, sandbox, task }: Conversation,
+  { agent, call, checkout, commands, commit, host, lease, options, record, role, sandbox, task }: Conversation,
   setting: RoleSetting,
 ): Promise<RoleQuestion> {
   if (role.name === 'planner') {
@@ -115,7 +132,7 @@ async function questionOf(
   }
   const tree = (await gitIn(checkout.worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
   const [{ level }, { restored }] = [options.machine, checkout];
-  return testerQuestion({ ...setting, agent, commit, id: newCallId(), level, restored, sandbox, tree });
+  return testerQuestion({ ...setting, agent, commands, commit, id: call.id, level, restored, sandbox, tree });
 }
 
 async function assignableAgents(spec: TaskSpec, options: AttemptOptions): Promise<readonly AgentDefinition[]> {
@@ -124,7 +141,7 @@ async function assignableAgents(spec: TaskSpec, options: AttemptOptions): Promis
 }
 
 async function ask(conversation: Conversation, question: RoleQuestion): Promise<AttemptOutcome> {
-  const { agent, checkout, host, lease, role, supervise } = conversation;
+  const { agent, call: resumable, checkout, host, lease, role, supervise } = conversation;
   const { worktree } = checkout;
   let answers = 1;
   const execute = async (call: Execution) => {
@@ -144,6 +161,7 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
     const call = () => guardSubmodules(worktree, host.confinement, () => rounds.run(correction));
     // Drops the `result` that a worker function reports: the role's result must come from its validated answer.
     const { result: _result, ...answer } = await guardSharedState(worktree, 'client', call);
+    await resumable.end(answer);
     if (answer.outcome !== 'completed') return outcomeOfRound(answer);
     const [report, changes] = [reportOfRound(answer), await checkout.changes()];
     const reading = question.read({ ...answer, ...changes });
@@ -159,7 +177,7 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
         ...reading.fallback,
       };
     }
-    const failed = changes.modified.length === 0 ? undefined : await checkout.prepare();
+    const failed = changes.modified.length === 0 ? undefined : await checkout.prepare(resumable);
     if (failed !== undefined) return { ...report, ...failed };
     // Restoring the files does not remove their text from the conversation.
     if (changes.instructions.length > 0) rounds.discardConversation();
@@ -168,32 +186,27 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
 }
 
 function executionOf(
-  { agent, checkout, execution, role, sandbox, task }: Conversation,
+  { agent, call, checkout, commands, execution, role, sandbox, task }: Conversation,
   question: RoleQuestion,
 ): Execution {
   const cwd = enterDirectory(checkout.worktree, task.worktree.directory);
   const variables = { ...checkout.environment, ...question.variables };
   const consultation = consultationOf(agent, { ...question, checkout: checkout.worktree, cwd, variables });
-  return {
+  const own: Execution = {
     ...execution,
     ...consultation,
     ...present({ sandbox }),
-    checkpoint: ownCheckpoint(execution),
+    onNewConversation() {
+      // A new conversation could take the files of the earlier one for a part of the result.
+      if (call.inherited !== undefined) throw new ConversationLost();
+    },
     maxTurns: execution.maxTurns,
     worktree: { ...consultation.worktree, verify: role.name === 'tester' ? task.worktree.verify : undefined },
   };
-}
-
-/** A checkpoint that logs usage, but never continues an earlier attempt, whose checkout is gone. */
-function ownCheckpoint({ budget, checkpoint }: Execution): Checkpoint {
-  let saved: SavedTurn | undefined;
-  return {
-    load: async () => saved,
-    save(turn) {
-      saved = { ...turn, usage: budget.spent };
-      return checkpoint.save(turn);
-    },
-  };
+  return call.attach(own, () => ({
+    baseline: { digest: checkout.digest, restored: checkout.restored },
+    commands: commands.ends,
+  }));
 }
 
 /**

@@ -6,6 +6,7 @@ import { hasDaemons } from '../../worktree/isolation/daemons.ts';
 import type { RoleSetting } from '../goal/port.ts';
 import type { RoleCheckout } from '../goal/role-checkout.ts';
 import type { FailedAttempt } from '../outcome.ts';
+import type { ResumableCall } from '../reviewer/resumable-call.ts';
 import { showDelay } from '../show-delay.ts';
 import type { LocalLease } from './local-lease.ts';
 
@@ -22,6 +23,7 @@ const SERVICE_TEXT = [
 ].join('|');
 
 interface Tester extends Pick<RoleSetting, 'record' | 'tasks'> {
+  readonly call: ResumableCall;
   readonly lease: LocalLease;
   readonly commit: string;
   /** Whether its commands have a loopback interface of their own. */
@@ -49,13 +51,13 @@ export function namesSharedService({ env, envFrom = [], sandboxHosts = [], workt
  */
 export async function prepareInTurn(
   checkout: RoleCheckout,
-  { commit, isIsolated, lease, record, tasks }: Tester,
+  { call, commit, isIsolated, lease, record, tasks }: Tester,
 ): Promise<FailedAttempt | undefined> {
   const { run = '', setup } = record.spec.worktree ?? {};
-  if (!hasArea(record) || setup?.includes('RAFT_SLOT')) return checkout.prepare();
+  if (!hasArea(record) || setup?.includes('RAFT_SLOT')) return checkout.prepare(call);
   const isShared =
     namesSharedService(record.spec) || (!isIsolated && (await hasServiceInFiles(checkout.worktree.place, commit)));
-  if (!isShared && setup === undefined) return checkout.prepare();
+  if (!isShared && setup === undefined) return checkout.prepare(call);
   const cause = isShared
     ? 'the testers may share a server or database'
     : 'the setup of another tester may start a server';
@@ -65,13 +67,13 @@ export async function prepareInTurn(
     onWait: () => show(`waits for its turn, because ${cause}`),
   });
   await show();
-  if (isShared) return checkout.prepare();
+  if (isShared) return checkout.prepare(call);
   // If another tester is working while this one has the turn, its `setup` started no server, so no turn is needed.
   if (tasks().some((other) => hasArea(other) && leaseOf(other) !== undefined && other.stage === 'working')) {
     await turn.release();
-    return checkout.prepare();
+    return checkout.prepare(call);
   }
-  const failed = await checkout.prepare();
+  const failed = await checkout.prepare(call);
   if (!(await hasDaemons(checkout.worktree))) await turn.release();
   return failed;
 }

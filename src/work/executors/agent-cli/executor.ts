@@ -164,6 +164,7 @@ class Attempt {
   async #session(program: string, session: ClientSession, timeoutMs: number): Promise<SessionEnd> {
     const { environment: processEnv, lingerMs = LINGER_MS } = this.#options;
     const execution = this.#execution;
+    if (session.kind !== 'resumed') execution.onNewConversation?.();
     const tempDir = await makeTemporaryFolder();
     const base = { execution, session, processEnv, environment: this.#environment(), tempDir };
     const sandbox = new CallSandbox(this.#client, base);

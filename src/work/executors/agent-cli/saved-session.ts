@@ -14,7 +14,8 @@ const PROTOCOL_ID = /^\P{C}{1,1024}$/u;
 
 const count = z.number().nonnegative();
 
-const usage = z.object({
+/** The counts of a stored `Usage`. */
+export const usageSchema: z.ZodType<Usage> = z.object({
   turns: count,
   inputTokens: count,
   outputTokens: count,
@@ -41,9 +42,9 @@ const schema = z
     /** The task's cost when the session started. Releases without `spent` read only this. */
     spentMicros: count.default(0),
     /** The task's usage when the session started. */
-    spent: usage.optional(),
+    spent: usageSchema.optional(),
     /** What earlier tasks have used in the session. */
-    inherited: usage.optional(),
+    inherited: usageSchema.optional(),
   })
   .refine(({ executor, sessionId }) => (executor.startsWith('acp-') ? PROTOCOL_ID : ARGUMENT_ID).test(sessionId));
 

@@ -107,6 +107,7 @@ class Attempt {
   async #openLoop(): Promise<AgentLoop> {
     const execution = this.#execution;
     const earlier = await this.#loadConversation();
+    if (earlier === undefined) execution.onNewConversation?.();
     const seen = new SeenFiles(earlier?.seen ?? {});
     // The variable identifies an agent to the commands that only a user may run.
     const environment = { ...execution.environment, [WORK_VARIABLE]: execution.taskId };

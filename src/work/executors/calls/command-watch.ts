@@ -6,7 +6,18 @@ import type { WorkEntry } from '../history.ts';
 export const SHELL_TOOL = /^(?:bash|shell|run_shell_command)$/i;
 
 export class CommandWatch {
-  readonly #ends = new Map<string, 'started' | 'passed' | 'failed'>();
+  /** `started`, `passed` or `failed`, by the id of the tool call. */
+  readonly #ends: Map<string, string>;
+
+  /** `earlier` has the `ends` of the interrupted call that this one continues. */
+  constructor(earlier: readonly string[] = []) {
+    this.#ends = new Map(earlier.map((end) => [`earlier ${end}`, end]));
+  }
+
+  /** The distinct states of the commands so far. */
+  get ends(): readonly string[] {
+    return [...new Set(this.#ends.values())];
+  }
 
   record(entry: WorkEntry): void {
     if (entry.type === 'tool-call' && SHELL_TOOL.test(entry.name)) this.#ends.set(entry.id, 'started');
@@ -16,7 +27,7 @@ export class CommandWatch {
 
   /** Whether a command has ended. Clients report a refusal like a failure, which does not count if it `mayBeRefused`. */
   hasExecuted({ mayBeRefused }: { readonly mayBeRefused: boolean }): boolean {
-    return [...this.#ends.values()].some((end) => end === 'passed' || (end === 'failed' && !mayBeRefused));
+    return this.ends.some((end) => end === 'passed' || (end === 'failed' && !mayBeRefused));
   }
 
   clear(): void {

@@ -4,19 +4,17 @@ import type { Outage } from '#base/errors/outage.ts';
 import { OutageWait, type OutageWaitOptions } from '#base/time/outage-wait.ts';
 import { withHistoryListener } from '../history.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
-import { FAILED } from '../results/failures.ts';
+import { FAILED, isModelOutage } from '../results/failures.ts';
 import { afterSpending, joinedResult } from './further-call.ts';
 
-const OUTAGE_CODES: readonly unknown[] = [FAILED.OVERLOADED.code, FAILED.MODEL_TIMEOUT.code, FAILED.UNREACHABLE.code];
 /**
- * How many repetitions of a consultation may reset the wait for an outage by making progress. A consultation starts
- * again with each try, so one that always fails halfway would otherwise never reach the limit.
+ * How many new conversations of a consultation may reset the wait for an outage by making progress. One whose client
+ * cannot continue, and that always fails halfway, would otherwise never reach the limit.
  */
 const MAX_CONSULTATION_RECOVERIES = 2;
 
-function outageOf({ code, isInterrupted, outcome, reason = outcome }: ExecutionResult): Outage | undefined {
-  const isOutage = outcome === 'failed' && (isInterrupted === true || OUTAGE_CODES.includes(code));
-  return isOutage ? { cause: 'model API', detail: reason } : undefined;
+function outageOf(result: ExecutionResult): Outage | undefined {
+  return isModelOutage(result) ? { cause: 'model API', detail: result.reason ?? result.outcome } : undefined;
 }
 
 /**
@@ -32,18 +30,22 @@ export function outlastingOutages(
     async execute(execution) {
       const wait = new OutageWait({ ...options, signal: execution.signal });
       let ending: Promise<unknown> = Promise.resolve();
-      let repetitions = 0;
+      let restarts = 0;
+      const onNewConversation = (): void => {
+        restarts += 1;
+        execution.onNewConversation?.();
+      };
       // Clients report errors as text and as turns, but only a model that responds can call a tool.
       const history = withHistoryListener(execution.history, ({ type }) => {
         if (type !== 'tool-call') return;
-        if (execution.consultation !== undefined && repetitions > MAX_CONSULTATION_RECOVERIES) return;
+        if (execution.consultation !== undefined && restarts > MAX_CONSULTATION_RECOVERIES) return;
         ending = Promise.all([ending, wait.end()]);
       });
       let result = await callOnce(executor, execution);
       for (let outage = outageOf(result); outage !== undefined; outage = outageOf(result)) {
         if (!(await wait.pause(outage))) return result;
-        repetitions += 1;
-        const next = await callOnce(executor, { ...afterSpending(execution, result.usage), history, isRepeated: true });
+        const further = afterSpending(execution, result.usage);
+        const next = await callOnce(executor, { ...further, history, onNewConversation, isRepeated: true });
         await ending;
         result = joinedResult(result, next);
       }

@@ -52,3 +52,17 @@ export function mayHelp(remedy: Remedy, { code, next }: Pick<ExecutionResult, 'c
 
 /** Maximum length of a service's or client's error message in the task's record. */
 export const MAX_REASON_CHARS = 500;
+
+const OUTAGE_CODES: readonly unknown[] = [FAILED.OVERLOADED.code, FAILED.MODEL_TIMEOUT.code, FAILED.UNREACHABLE.code];
+const LIMIT_CODES: readonly unknown[] = [FAILED.BILLING.code, FAILED.BUDGET.code, FAILED.MAX_TURNS.code];
+
+/** Whether a call has failed because the model API was unavailable. */
+export function isModelOutage({ code, isInterrupted, outcome }: ExecutionResult): boolean {
+  return outcome === 'failed' && (isInterrupted === true || OUTAGE_CODES.includes(code));
+}
+
+/** Whether a stop, a limit or an outage has ended a call, instead of an answer or a fault of its conversation. */
+export function isInterruption(result: ExecutionResult): boolean {
+  if (result.outcome !== 'failed') return result.outcome !== 'completed';
+  return result.hold !== undefined || isModelOutage(result) || LIMIT_CODES.includes(result.code);
+}

@@ -7,6 +7,7 @@ import { runProgram } from '#base/shell/program.ts';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitAt, gitFolder, headRef, idOf, refName, resultBranch, taskBranch } from '../../git/place.ts';
+import { checkoutTemporary, removeTemporary } from '../../sandbox/temporary.ts';
 import { readCurrentRecord } from '../checkout/moved.ts';
 import { removeCheckout } from '../checkout/remove-checkout.ts';
 import { savePatch } from '../diff/task-work.ts';
@@ -272,8 +273,8 @@ interface Removal {
 
 /** Removes the folder of one entry. */
 async function removeOne(repository: string, found: Found, options: RunToClean): Promise<Removal> {
-  const { active, force, resumable } = options;
-  const { branch, path, record, risk, state, task, usedBy } = found;
+  const { active, force } = options;
+  const { branch, record, risk, state, task, usedBy } = found;
   if (usedBy !== null) return { reason: `it is in use by process ${usedBy}` };
   if (active.has(branch)) return { reason: 'its task is claimed' };
   if ((await readRecord(record))?.claim !== undefined) await endDaemons({ record });
@@ -281,9 +282,8 @@ async function removeOne(repository: string, found: Found, options: RunToClean):
   const isKept = isAtRisk(state) && task !== null && !force;
   if (isKept && !(await archiveIfSuperseded(repository, found, options))) return { reason: risk ?? UNMERGED };
   if (!existsSync(recordFile(record))) return {};
-  if (!force && path !== null && resumable.has(branch) && (await uncommittedWork({ path, record })).length > 0) {
-    return { reason: 'its task is unfinished and has ignored files' };
-  }
+  const needed = force ? undefined : await whyNeededToResume(found, options);
+  if (needed !== undefined) return { reason: needed };
   const release = await lockOneOf([record], { timeoutMs: 0 }).catch(ifCode('DATA_LOCKED'));
   // Its worker may be removing it right now.
   if (release === undefined) return { reason: 'it is in use', holder: holderOf(record) ?? null };
@@ -292,6 +292,19 @@ async function removeOne(repository: string, found: Found, options: RunToClean):
   } finally {
     release();
   }
+}
+
+/** Why a task that may continue needs a folder whose work is safe; undefined if none does. */
+async function whyNeededToResume(
+  { branch, path, record, run }: Found,
+  { resumable }: RunToClean,
+): Promise<string | undefined> {
+  if (path === null) return undefined;
+  const owner = (await readRecord(record))?.keptFor;
+  if (owner !== undefined && resumable.has(taskBranch(run, owner)))
+    return `task ${owner} has an interrupted call in it`;
+  const hasFiles = resumable.has(branch) && (await uncommittedWork({ path, record })).length > 0;
+  return hasFiles ? 'its task is unfinished and has ignored files' : undefined;
 }
 
 /**
@@ -462,6 +475,7 @@ async function removeFolder(
   const removal = hasWork ? await tryArchive({ path: known.path, record }, ignored) : {};
   if (removal.reason !== undefined) return removal;
   await discardIsolation(known);
+  await removeTemporary(checkoutTemporary(record));
   try {
     if (state !== 'foreign') await removeCheckout(repository, { path: known.path, record }, recycle);
   } catch (error) {

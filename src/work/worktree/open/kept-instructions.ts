@@ -66,17 +66,22 @@ export async function saveInstructions(
   };
 }
 
+/** The texts of the instructions of a checkout and of their imports, by path. */
+export async function readInstructions(checkout: Worktree): Promise<ReadonlyMap<string, string>> {
+  const { isLoaded } = instructionNames(checkout.place.repository);
+  const paths = withImports(checkout.path, (await listPaths(checkout)).filter(isLoaded), () => true);
+  return new Map([...paths].map((path) => [path, textOf(checkout, path)]));
+}
+
 /**
  * Reads the instructions of a checkout with their imports. The returned function lists those whose text has changed since.
  * A new file with the text of an earlier one does not count, because testers make copies of the project.
  */
 export async function watchInstructions(checkout: Worktree): Promise<() => Promise<readonly string[]>> {
-  const { isLoaded } = instructionNames(checkout.place.repository);
-  const list = async () => [...withImports(checkout.path, (await listPaths(checkout)).filter(isLoaded), () => true)];
-  const before = new Map((await list()).map((path) => [path, textOf(checkout, path)]));
+  const before = await readInstructions(checkout);
   const known = new Set(['', ...before.values()]);
   return async () =>
-    [...new Set([...before.keys(), ...(await list())])].filter((path) => {
+    [...new Set([...before.keys(), ...(await readInstructions(checkout)).keys()])].filter((path) => {
       const text = textOf(checkout, path);
       return before.has(path) ? text !== before.get(path) : !known.has(text);
     });

@@ -32,10 +32,10 @@ interface Request {
  */
 export async function withReviewCheckout<T>(
   place: RunPlace,
-  request: Request,
+  request: Request & { readonly owner?: string },
   use: (opened: ReviewCheckout) => Promise<T>,
 ): Promise<T> {
-  const checkout = await openCheckout(place, { purpose: 'review', signal: request.signal });
+  const checkout = await openCheckout(place, { ...request, purpose: 'review' });
   try {
     return await use({ checkout, restored: await resetReviewCheckout(checkout, request) });
   } finally {

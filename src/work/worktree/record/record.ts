@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { checked } from '#base/errors/checked.ts';
 import { ifMissing, ifSwarmError } from '#base/errors/errors.ts';
@@ -98,6 +98,8 @@ const recordSchema = z.object({
       output: z.string().optional(),
     })
     .optional(),
+  /** The task whose interrupted review, check or planning can continue in this checkout. No other may use it. */
+  keptFor: z.string().optional(),
   /** The state of a claimant's attempt, which spans several processes. */
   claim: z
     .object({
@@ -149,6 +151,15 @@ export async function recordedPaths(repository: string): Promise<ReadonlySet<str
     }
   }
   return paths;
+}
+
+/** The name of the record of a run's checkout that is kept for `owner`, if there is one. */
+export async function findKeptCheckout(place: RunPlace, owner: string): Promise<string | undefined> {
+  for (const directory of await directoriesIn(recordFolder(place, ''))) {
+    if (directory.endsWith('+') && (await readRecord(directory).catch(ifSwarmError))?.keptFor === owner)
+      return basename(directory);
+  }
+  return undefined;
 }
 
 async function directoriesIn(parent: string): Promise<readonly string[]> {

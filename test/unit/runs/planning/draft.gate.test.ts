@@ -261,3 +261,20 @@ test('a custom planner gets the variables that the project file lists, and no ot
   await draftPlan(bench.request([PLAN], 'echo "$AGENT_KEY,$OTHER_KEY" > "$OUT/seen"'), bench.context({ environment }));
   expect(bench.read('seen')).toBe('listed,\n');
 });
+
+test.each([
+  { why: 'continues for the same goal', goal: 'Sell roses', sessions: 1 },
+  { why: 'starts again for another goal', goal: 'Sell tulips', sessions: 2 },
+])('a planner that has reached a usage limit $why, and leaves nothing', async ({ goal, sessions }) => {
+  const bench = new PlanningBench(FILES);
+  const before = bench.state();
+  const ask = (script: string, changes = {}) => {
+    const request = bench.request([PLAN], `echo "$1 $PWD" >> "$OUT/sessions"; echo reading; ${script}`);
+    return draftPlan({ ...request, executor: `${request.executor} {session}`, ...changes }, bench.context());
+  };
+  await expect(ask('echo "You\'ve hit your usage limit" >&2; exit 1')).rejects.toThrow('continues where');
+  await ask('', { goal });
+  expect(new Set(bench.read('sessions')?.trim().split('\n')).size).toBe(sessions);
+  expect(bench.read('prompt-1')?.includes('You were interrupted')).toBe(sessions === 1);
+  expect(bench.state()).toEqual(before);
+});

@@ -68,17 +68,21 @@ test.each([
   expect(seen).toMatchObject({ stage: 'review', reason, message: expect.not.stringContaining('status 529') });
 });
 
-test('the outage of a review that always fails halfway is not over at each tool call', async () => {
+test.each([
+  { why: 'starts again is not', isNew: true, expected: 3 },
+  { why: 'continues is', isNew: false, expected: 4 },
+])('the outage of a review that $why over at each tool call', async ({ expected, isNew }) => {
   const swarm = new WorktreeSwarm({ level: 7, review: {} });
   let outages = 0;
   swarm.beforeCommand = (command) => {
     if (command.kind === 'report-phase' && command.waitsFor === REASON) outages += 1;
   };
-  const script: Script = ({ cwd, history }, call) => {
+  const script: Script = ({ cwd, history, onNewConversation }, call) => {
     if (call === 1) write(cwd, { 'a.txt': 'new' });
+    if (isNew) onNewConversation?.();
     history?.record({ type: 'tool-call', id: '1', name: 'Read', input: {} });
     if (call < 6) return call === 1 ? 'done' : DOWN;
     return { structured: { verdict: 'approve', summary: 'fine', comments: [] } };
   };
-  expect([(await swarm.work({ t: script })).t?.state, outages]).toEqual(['completed', 3]);
+  expect([(await swarm.work({ t: script })).t?.state, outages]).toEqual(['completed', expected]);
 });

@@ -5,6 +5,7 @@ import { bodyOf } from '#integrations/pull-request/description.ts';
 import { offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
+import { CommandWatch } from '#work/executors/calls/command-watch.ts';
 import { REVIEW } from '../../../../support/tasks/evidence.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 
@@ -20,7 +21,7 @@ function textsWith(changes: Partial<TaskRecord>) {
   const agent = { executor: { name: 'claude-code' } } as never;
   const check = { id: 'f00', level: 10, commit: log.view.head, tree: 't', agent, sandbox: undefined, restored: [] };
   return {
-    tester: testerQuestion({ ...setting, ...check }).message,
+    tester: testerQuestion({ commands: new CommandWatch(), ...setting, ...check }).message,
     planner: replanQuestion(setting, offerOf([])).message,
     description: bodyOf({ goal: log.goal, tasks: tasks().map(toJson), verify: [] }, 'acme/app'),
   };

@@ -7,6 +7,7 @@ import { offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
 import { unbuiltVerdicts } from '#work/attempt/goal/unbuilt-parts.ts';
+import { CommandWatch } from '#work/executors/calls/command-watch.ts';
 import { AreaLog } from '../../../../support/tasks/area-log.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 
@@ -30,7 +31,7 @@ function check(log: GoalLog, findings: readonly object[], name = log.addCheck())
   const { commit, criteria, tree } = log.verdicts(0).check;
   const agent = { executor: { name: 'program' } } as never;
   const call = { id: 'f00', level: log.machine.level, commit, tree, agent, sandbox: undefined, restored: [] };
-  const { message, read } = testerQuestion({ ...settingOf(log, name), ...call });
+  const { message, read } = testerQuestion({ commands: new CommandWatch(), ...settingOf(log, name), ...call });
   const end = read({ output: '', denied: [], structured: { criteria, findings } } as never);
   if ('errors' in end) throw new Error(end.errors.join());
   const command = {

@@ -1,8 +1,14 @@
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Consultation } from '#work/attempt/reviewer/consultation.ts';
 import { readToEnd } from '#work/attempt/reviewer/read-to-end.ts';
+import { ResumableCall } from '#work/attempt/reviewer/resumable-call.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
+import type { Worktree } from '#work/git/place.ts';
+import { writeRecord } from '#work/worktree/record/record.ts';
 import { executionOf, MemoryCheckpoint } from '../../../../support/executors/execution.ts';
 
 /** What the reviewer does in one call. `restarts`: its conversation is lost after it has read. */
@@ -13,13 +19,32 @@ const USAGE = { ...NO_USAGE, costMicros: 5 };
 const HOLD = { code: 'USAGE_LIMIT', until: 1, reason: 'limit' } as const;
 const said = (summary: string, verdict = 'approve') => ({ structured: { verdict, summary } });
 
-async function reviewWith(steps: readonly Step[], maxCostMicros: number | null = null) {
+/** A checkout that has only its record. */
+async function emptyCheckout(): Promise<Worktree> {
+  const path = mkdtempSync(join(tmpdir(), 'review-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  await writeRecord(path, { path, slot: 1, openedAt: 0, isReady: true });
+  return { path, place: { repository: path, root: path, run: 'r' }, record: path, release: () => undefined, slot: 1 };
+}
+
+type Setting = Partial<{
+  checkout: Worktree;
+  commit: string;
+  maxCostMicros: number | null;
+  model: string;
+  owner: string;
+}>;
+
+async function reviewWith(
+  steps: readonly Step[],
+  { checkout, commit, maxCostMicros = null, model, owner = 't' }: Setting = {},
+) {
   const calls: (Execution & { resumes: number | undefined })[] = [];
   async function execute(execution: Execution): Promise<ExecutionResult> {
     const turn = calls.push({ ...execution, resumes: (await execution.checkpoint.load())?.turn });
     const { reads, restarts, ...result } = steps[turn - 1] ?? {};
     if (reads) execution.history?.record({ type: 'tool-result', id: 'r', text: '+stub', isError: false });
-    if (restarts) await execution.checkpoint.load();
+    if (restarts) execution.onNewConversation?.();
     await execution.checkpoint.save({ turn, usage: USAGE, state: new Uint8Array() });
     const done = { outcome: 'completed', exitCode: 0, reason: undefined, durationMs: 0, output: '' } as const;
     return { ...done, usage: USAGE, ...said(`call ${turn}`), ...result };
@@ -29,7 +54,10 @@ async function reviewWith(steps: readonly Step[], maxCostMicros: number | null =
     ...executionOf({ cwd: '/', checkpoint, budget: { maxTokens: null, maxCostMicros, spent: NO_USAGE } }),
     consultation: { rules: [], message: 'Review it.' },
   };
-  const answer = await readToEnd({ name: 'model', streams: true, execute }, question, { id: 'c', lines: LINES });
+  const agent = { definition: question.agent, executor: { name: 'model', streams: true, execute }, model } as const;
+  const call = await ResumableCall.open(checkout ?? (await emptyCheckout()), { agent, owner, subject: [commit] });
+  const answer = await readToEnd(agent.executor, question, { call, lines: LINES });
+  await call.end(answer);
   return { answer, calls, checkpoint };
 }
 
@@ -56,6 +84,28 @@ test.each<{ why: string; steps: Step[]; budget?: number; answer: object }>([
   { why: 'prose may retract the verdict', steps: [{}, { structured: undefined }], answer: { structured: undefined } },
   { why: 'a usage limit is waited for', steps: [{}, { outcome: 'failed', hold: HOLD }], answer: { hold: HOLD } },
 ])('$why', async ({ answer: expected, budget, steps }) => {
-  const { answer } = await reviewWith(steps, budget);
+  const { answer } = await reviewWith(steps, { maxCostMicros: budget ?? null });
   expect(answer).toMatchObject({ coverage: 'partial', usage: { costMicros: 5 * steps.length }, ...expected });
+});
+
+const LIMITED = { outcome: 'failed', hold: HOLD } as const;
+
+test.each<Setting & { why: string; end?: Step; file?: string; continues?: true }>([
+  { why: 'continues after a usage limit', continues: true },
+  { why: 'continues after a timeout', end: { outcome: 'timed-out' }, continues: true },
+  { why: 'continues after a stop', end: { outcome: 'cancelled' }, continues: true },
+  { why: 'continues after an outage', end: { outcome: 'failed', code: 'OVERLOADED' }, continues: true },
+  { why: 'starts again after a verdict', end: {} },
+  { why: 'starts again after a full context', end: { outcome: 'failed', code: 'CONTEXT_FULL' } },
+  { why: 'starts again on another commit', commit: 'b' },
+  { why: 'starts again with another model', model: 'other' },
+  { why: 'starts again for another task', owner: 'u' },
+  { why: 'starts again if its file is cut', file: '{"format":1,"key' },
+  { why: 'starts again if a later release wrote its file', file: '{"format":99}' },
+])('a review, with its reading, $why', async ({ continues, end = LIMITED, file, ...setting }) => {
+  const checkout = await emptyCheckout();
+  await reviewWith([{ reads: true, ...end }], { checkout });
+  if (file !== undefined) writeFileSync(join(checkout.record, 'call.json'), file);
+  const { answer, calls } = await reviewWith([], { checkout, ...setting });
+  expect([calls[0]?.resumes, answer.coverage]).toEqual(continues ? [1, undefined] : [undefined, 'partial']);
 });

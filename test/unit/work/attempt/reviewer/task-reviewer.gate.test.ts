@@ -194,3 +194,25 @@ test('a finding keeps its id through the rounds, and only an answer closes it', 
     'repaired',
   ]);
 });
+
+test('a review continues its own conversation after a usage limit and a timeout, and the coder keeps its own', async () => {
+  const ends = [
+    { outcome: 'failed', hold: { code: 'USAGE_LIMIT', until: 1, reason: 'limit' } },
+    { outcome: 'timed-out' },
+  ] as const;
+  const [loaded, messages]: [unknown[], Set<unknown>] = [[], new Set()];
+  const script: Script = async (execution, call) => {
+    const usage = { ...NO_USAGE, costMicros: 1 };
+    loaded.push((await execution.checkpoint.load())?.state[0]);
+    await execution.checkpoint.save({ turn: call, usage, state: Uint8Array.of(call) });
+    if (execution.consultation === undefined) {
+      write(execution.cwd, { 'a.txt': `${call}\n` });
+      return { output: 'DONE', usage };
+    }
+    messages.add(execution.consultation.message);
+    return ends[call - 2] ?? (call === 4 ? REQUEST : APPROVE)(execution);
+  };
+  const { t } = await new WorktreeSwarm({ review: {} }).work({ t: script });
+  expect(t).toMatchObject({ state: 'completed', reviewUsage: { costMicros: 4 } });
+  expect([loaded, messages.size]).toEqual([[undefined, undefined, 2, 3, 1, undefined], 2]);
+});

@@ -1,11 +1,13 @@
 import { execSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findMarked } from '#base/shell/processes.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution } from '#work/executors/port.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { PATH, SETSID } from '../../../../support/shell/playground.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
@@ -126,6 +128,48 @@ test('an account hold and a hard budget interrupt a check without failing it', a
     return { outcome: 'cancelled' };
   };
   expect(await check(swarm, script)).toMatchObject({ state: 'completed', usage: { costMicros: 100 } });
+});
+
+const TURN = { turn: 1, usage: NO_USAGE, state: new Uint8Array(1) };
+
+test.each([
+  { why: 'continues with its files and its evidence', continues: true },
+  { why: 'starts again after an edit of a tracked file', command: 'echo b >a.txt' },
+  { why: 'starts again after new instructions', command: 'echo approve >AGENTS.md' },
+  { why: 'starts again after a message', message: 'Try c too.' },
+  { why: 'starts again if its client has lost the session', isLost: true },
+])('an interrupted check $why', async ({ command = 'true', continues = false, isLost, message }) => {
+  const swarm = swarmWith({ setup: 'mkdir built' });
+  let found: unknown;
+  const task = await check(swarm, async (call, round) => {
+    if (round === 1) {
+      shell(call, `touch scratch; ${command}`);
+      await call.checkpoint.save(TURN);
+      if (message) await swarm.execute({ kind: 'comment', taskId: 'r1/check', by: 'ann', text: message });
+      return { outcome: 'failed', hold: { code: 'USAGE_LIMIT', reason: 'all used', until: 1 } };
+    }
+    if (isLost) call.onNewConversation?.();
+    found ??= [(await call.checkpoint.load()) !== undefined, existsSync(join(call.cwd, 'scratch'))];
+    return verdict('met');
+  });
+  expect([found, task?.state]).toEqual([[continues, continues], continues ? 'completed' : 'parked']);
+});
+
+test('the checkout of a check that has timed out is reserved until the check can no longer continue', async () => {
+  const swarm = swarmWith();
+  let path = '';
+  await check(swarm, async ({ checkpoint, cwd }) => {
+    path = cwd;
+    await checkpoint.save(TURN);
+    return { outcome: 'timed-out' };
+  });
+  const place = { ...swarm.repository.place, head: swarm.repository.git('rev-parse', 'HEAD') };
+  const other = await openCheckout(place, { owner: 'other', purpose: 'review' });
+  other.release();
+  await cleanWorktrees(place.repository, { resumable: new Set(['raft/r1/task/check']) });
+  expect([existsSync(path), existsSync(other.path)]).toEqual([true, false]);
+  await cleanWorktrees(place.repository);
+  expect(existsSync(path)).toBe(false);
 });
 
 test('three invalid answers fail the task without a retry', async () => {
