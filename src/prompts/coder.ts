@@ -29,7 +29,7 @@ export interface TaskFacts extends PlanContext {
   readonly answeredFence?: number;
   /** The messages of users to earlier tasks that the saved conversation has not received yet. */
   readonly newBaseMessages?: PlanContext['baseMessages'];
-  /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
+  /** The call repeats one that an outage or a timeout has ended, so a client's session may already have its prompt. */
   readonly isRepeated?: true;
   /** Shell commands that the user has allowed, exactly as written. Deny rules take precedence. */
   readonly granted?: readonly string[];

@@ -1,7 +1,7 @@
 /** What the planner of a goal is told. */
 
 import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS, MAX_QUESTIONS } from '#base/limits/task-files.ts';
-import { DEFAULT_MAX_TURNS, DEFAULT_REVIEW_TIMEOUT_MS, DEFAULT_TASK_TIMEOUT_MS } from '#base/limits/tasks.ts';
+import { DEFAULT_MAX_TURNS, DEFAULT_TASK_TIMEOUT_MS, MAX_WORKED_MS } from '#base/limits/tasks.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -59,7 +59,7 @@ export type CoderShell =
 
 export interface TaskLimits {
   /** The limits that the user has set. */
-  readonly fixed: { readonly timeout?: Millis; readonly maxTurns?: number };
+  readonly fixed: { readonly timeout?: Millis; readonly maxTurns?: number; readonly retries?: number };
   /** The defaults that apply to the tasks, and that the planner is invited to raise. */
   readonly raisable: readonly ('timeout' | 'maxTurns')[];
 }
@@ -218,15 +218,19 @@ Only the user chooses commands, variables, models and permissions, so keys for t
 
 /** The paragraph about the time and turns that a task may take. */
 export function limitsText({ fixed, raisable }: TaskLimits): string {
+  const byDefault =
+    fixed.retries === 0
+      ? `A coder is stopped after ${durationText(DEFAULT_TASK_TIMEOUT_MS)}. A task of thousands of lines needs more: give it the key "timeout" with a generous value such as "3h".`
+      : `A coder that keeps changing files may work for ${durationText(MAX_WORKED_MS)}, so even a large task needs no "timeout". One that you write is a fixed limit for each call of its coder and reviewer.`;
   return [
     fixed.timeout === undefined
-      ? `A coder is stopped after ${durationText(DEFAULT_TASK_TIMEOUT_MS)}, and a reviewer after ${durationText(DEFAULT_REVIEW_TIMEOUT_MS)}. A task of thousands of lines needs more: give it the key "timeout" with a generous value such as "3h", which then applies to each of them.`
+      ? byDefault
       : `The user has limited each call of a coder or reviewer to ${durationText(fixed.timeout)}, which you cannot raise.`,
     raisable.includes('maxTurns') &&
       `A coder is stopped after ${DEFAULT_MAX_TURNS} turns; give a large task the key "maxTurns" with a value such as "400".`,
     fixed.maxTurns !== undefined &&
       `The user has limited some or all agents to ${fixed.maxTurns} turns, which you cannot raise.`,
-    raisable.length > 0 && 'Leave the limits of other tasks empty, and never exceed one that the goal states.',
+    raisable.length > 0 && 'Otherwise leave the limits empty, and never exceed one that the goal states.',
   ]
     .filter(Boolean)
     .join(' ');

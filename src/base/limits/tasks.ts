@@ -173,6 +173,8 @@ export const MAX_PATTERN_CHARS = 256;
 /** Timeout of one attempt. Longer than any single piece of work, and within the range of timers. */
 export const MAX_TIMEOUT_MS = 7 * 24 * 60 * 60 * 1000;
 export const DEFAULT_TASK_TIMEOUT_MS = 60 * 60 * 1000;
+/** The total time up to which the coder of a task without a `timeout` gets overtime: one night. */
+export const MAX_WORKED_MS = 8 * 60 * 60 * 1000;
 /** The time for one review of a task without a `timeout`. */
 export const DEFAULT_REVIEW_TIMEOUT_MS = 30 * 60 * 1000;
 /** The turn limit of the executor `claude` for a task without its own. A small task that reaches it is probably looping. */

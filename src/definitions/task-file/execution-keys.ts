@@ -8,7 +8,8 @@ export const EXECUTION = {
     type: types.DURATION,
     default: `\`${DEFAULT_TASK_TIMEOUT_MS / 3_600_000}h\``,
     description:
-      'The time limit for the script, or for each call of the agent. It does not cover `setup` and `verify`.',
+      'The time limit for the script, or for each call of the agent. It does not cover `setup` and `verify`. Without the key, a coder that keeps changing its worktree continues for up to 8 hours.',
+    page: 'reference/timeouts.md',
     field: 'timeoutMs',
     flag: ['--task-timeout <time>', 'time limit for the command, or for each call of the agent (default: 1h)'],
     surfaces: ['mcpTask'],

@@ -28,7 +28,7 @@ export const LIMIT_SHAPE = { timeout: answeredLimit, maxTurns: answeredLimit };
 
 interface LimitSources {
   /** The options and files that can set a limit, in order of precedence. */
-  readonly settings: readonly Fields<LimitKey>[];
+  readonly settings: readonly Fields<LimitKey | 'retries'>[];
   /** Every agent that may get a planned task, or one that inherits its settings. */
   readonly agents: readonly AgentDefinition[];
   readonly executor: string;
@@ -39,6 +39,7 @@ export function taskLimits({ agents, executor, settings }: LimitSources): TaskLi
   const turns = [...settings.map(({ maxTurns }) => maxTurns), ...agents.map((one) => clientValue(one, 'maxTurns'))];
   const fixed = present({
     timeout: settings.map(({ timeoutMs }) => timeoutMs).find((value) => value !== undefined),
+    retries: settings.map(({ retries }) => retries).find((value) => value !== undefined),
     maxTurns: turns.find((value) => value !== undefined),
   });
   const keys = LIMIT_KEYS.filter((key) => key === 'timeout' || descriptorOf(executor).limitsTurns);

@@ -151,7 +151,10 @@ async function abandonAfterGrace(stop: AbortSignal, ended: AbortSignal): Promise
 }
 
 function timeoutError(timeoutMs: Millis): SwarmError {
-  return new SwarmError('TIMEOUT', `the task timed out after ${timeoutMs} ms`);
+  return new SwarmError(
+    'TIMEOUT',
+    `the task timed out after ${timeoutMs} ms; for more time, give it a higher \`timeout\``,
+  );
 }
 
 /** Reports the progress and the result of a claimed task. */

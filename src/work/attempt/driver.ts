@@ -26,6 +26,8 @@ interface Agent {
   readonly submitted?: string | undefined;
   /** Why the executor of a worker cannot do a second pass, as a clause. */
   readonly passObstacle?: string | undefined;
+  /** Whether another attempt follows if this one fails. */
+  readonly hasRetryLeft?: boolean | undefined;
   /** Lets the agent work. `message` is feedback on its work so far. */
   run(message: string | undefined): Promise<ExecutionResult>;
 }
@@ -43,7 +45,7 @@ export function driveAttempt(attempt: ActiveAttempt, agent: Agent): Promise<Atte
   return restoreConcerns(attempt, agent)
     .then(() => recoverPass(attempt, passObstacle))
     .then((recovered) => readFacts(recovered, { kind: 'run', last: agent.last }, agent.submitted))
-    .then((facts) => runToEnd({ ...facts, passObstacle }, steps, runRound))
+    .then((facts) => runToEnd({ ...facts, passObstacle, hasRetryLeft: agent.hasRetryLeft }, steps, runRound))
     .finally(() => attempt.capacity.endChecks())
     .finally(() => endSetupDaemons(attempt));
 }

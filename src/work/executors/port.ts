@@ -202,7 +202,7 @@ export interface ExecutionResult {
   readonly next?: 'retry' | 'final' | 'park';
   /** Set when the executor's account is temporarily unusable. The task did not fail, although `outcome` is `failed`. */
   readonly hold?: AccountHold;
-  /** A hard budget has stopped the call. The task did not fail, and continues when the budget allows it. */
+  /** A budget has stopped the call. The task did not fail, and continues when the budget allows it. */
   readonly isSuspended?: true;
   /** The status and summary that the agent reported. Absent if it reported none. */
   readonly result?: AgentResult;

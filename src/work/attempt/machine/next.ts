@@ -181,8 +181,9 @@ function onComments(state: AttemptState, message: string | undefined): Transitio
 
 function onRound(state: AttemptState): Transition {
   const { round } = state;
-  if (failsSecondPass(state, round)) return abandonPass(state, round.cause?.problem ?? round.reason ?? 'no result');
-  return { state, step: { kind: 'recordRound', round } };
+  if (!failsSecondPass(state, round)) return { state, step: { kind: 'recordRound', round } };
+  if (round.outcome === 'timed-out') return abandonPass(state, 'it needed a higher `timeout`');
+  return abandonPass(state, round.cause?.problem ?? round.reason ?? 'no result');
 }
 
 /** Commits the work of a round, or parks the task if its agent has stopped. Partial work then stays uncommitted. */

@@ -51,7 +51,9 @@ export function runPass(state: AttemptState): Transition {
 export function failsSecondPass(state: AttemptState, round: RoundReport): boolean {
   const { code, hold, isInterrupted, isSuspended, outcome } = round;
   const mayContinue = (hold ?? isInterrupted ?? isSuspended) !== undefined || INTERRUPTIONS.includes(code);
-  return isPassDue(state) && (outcome === 'failed' || outcome === 'timed-out') && !mayContinue;
+  // The next attempt continues a pass that has timed out. The last one gives it up, so that the author's work still lands.
+  const hasFailed = outcome === 'failed' || (outcome === 'timed-out' && !state.facts.hasRetryLeft);
+  return isPassDue(state) && hasFailed && !mayContinue;
 }
 
 /** Gives up the second pass for `cause`, and returns to the author's commit. */

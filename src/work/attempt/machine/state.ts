@@ -35,6 +35,8 @@ export interface AttemptFacts {
   readonly branch: string;
   /** Why the agent of this attempt cannot do a second pass, as a clause. Absent if it can. */
   readonly passObstacle?: string | undefined;
+  /** Whether another attempt follows if this one fails. */
+  readonly hasRetryLeft?: boolean | undefined;
   /** Whether the worktree was created for this attempt. Its branch may be older. */
   readonly isNew: boolean;
   /** The tip of the branch, if an earlier attempt may have left a commit that this one can deliver. */

@@ -11,6 +11,7 @@ import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
+import { allowedAttempts } from '#consensus/tasks/task/lease.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
 import { spentBeforeRetry, spentByAgent } from '#consensus/tasks/task/review.ts';
@@ -41,6 +42,7 @@ import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { driveAttempt } from '../driver.ts';
 import { parkIfStopped } from '../endings/stops.ts';
+import { timeoutReason } from '../endings/timeouts.ts';
 import { untrackedFollowUpOf } from '../lease/comments.ts';
 import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } from '../open-attempt.ts';
 import type { AttemptOutcome, FailedAttempt } from '../outcome.ts';
@@ -57,6 +59,7 @@ import { pushUnfinished, UNFINISHED_NOTE } from './handover.ts';
 import { withoutHookFiles } from './hook-files.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
 import { OtherClients } from './other-clients.ts';
+import { withOvertime } from './overtime.ts';
 import { PassCalls, whyNoPass } from './pass-calls.ts';
 import { instanceVariables } from './queue-workspace.ts';
 import { runRole } from './role-attempt.ts';
@@ -343,6 +346,7 @@ class WorkerAttempt {
     if (attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
     return driveAttempt(attempt, {
       passObstacle,
+      hasRetryLeft: this.#record.failures + 1 < allowedAttempts(this.#record, this.#options.machine.settings),
       last: merge?.result ?? last,
       submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,
       run: (message) => {
@@ -356,7 +360,7 @@ class WorkerAttempt {
   #executorFor(pass: PassCalls | undefined): Pick<Executor, 'execute'> {
     const supervised = this.#supervised(pass?.wrap(this.#options.executor) ?? this.#options.executor);
     const executor = this.#attempt === undefined ? supervised : withoutHookFiles(supervised, this.#attempt);
-    return {
+    const placed: Pick<Executor, 'execute'> = {
       execute: async (round) => {
         // An earlier round may have deleted the directory.
         const command = { ...round, cwd: this.#cwd };
@@ -365,6 +369,8 @@ class WorkerAttempt {
         return executor.execute({ ...command, ...present({ environment }) });
       },
     };
+    const [lease, record, worktree] = [this.#lease, this.#record, this.#worktree];
+    return worktree === undefined ? placed : withOvertime(placed, { ...this.#options, lease, record, worktree });
   }
 
   #supervised(inner: Pick<Executor, 'execute' | 'name' | 'streams'>): Pick<Executor, 'execute'> {
@@ -385,12 +391,15 @@ class WorkerAttempt {
         () => transcript?.execute(executor, one) ?? executor.execute(one),
       );
     return {
-      execute: (execution) =>
-        this.#measure(
+      execute: async (execution) => {
+        const end = await this.#measure(
           'work',
           () => this.#lease.denials.execute(execution, record),
           ({ reason: error, usage }) => ({ error, usage }),
-        ),
+        );
+        if (end.outcome !== 'timed-out') return end;
+        return { ...end, reason: timeoutReason(this.#record, execution.timeoutMs, this.#options.machine) };
+      },
     };
   }
 

@@ -42,6 +42,7 @@ async function runInWorktree(setting: Setting, assigned: AssignedTask): Promise<
     record: { isRevising, isUnfinished },
     branch: lease.claim.taskId,
     isNew,
+    hasRetryLeft: assigned.record.failures === 0 && assigned.record.spec.retries !== 0,
     tip,
     earlier: await lease.verdict(),
     isAsSubmitted: isSubmitted && draft === undefined,

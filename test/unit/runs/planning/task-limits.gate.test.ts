@@ -23,7 +23,7 @@ test('the limits of a large task are corrected, shown, and reach the run', async
   const tasks = [LARGE, { id: 'small', prompt: 'Fix it.', timeout: '', maxTurns: null }];
   const answers = [{ tasks: [{ ...LARGE, timeout: 'long' }] }, { tasks, criteria: [{ id: 'c', text: 'It works.' }] }];
   const plan = await draftPlan(bench.request(answers), context);
-  expect(bench.read('prompt-2')).toMatch(/after 1 h, and a reviewer after 30 min.*`timeout` must be/s);
+  expect(bench.read('prompt-2')).toMatch(/may work for 8 h.*`timeout` must be/s);
   expect(planLines(plan, [], {}).join('\n')).toMatch(/^timeout +3h +\(only task all\)\nmaxTurns +400 /m);
 
   const { file: path } = savePlan(plan.text, { path: 'plan.yaml' }, context);
@@ -64,6 +64,13 @@ test.each([
   const earlier = plannedTasks('tasks: [{id: old, prompt: p, timeout: 2h}]');
   const { tasks, warnings } = withAllowedLimits([{ id, timeout }], { earlier, fixed: {} });
   expect([tasks[0]?.timeout, warnings.length]).toEqual([written, warned]);
+});
+
+test.each([
+  { retries: 1, says: 'needs no "timeout"' },
+  { retries: 0, says: 'give it the key "timeout"' },
+])('with $retries retries, the planner is told about a large task: $says', ({ retries, says }) => {
+  expect(limitsText(taskLimits({ agents: [], executor: 'codex', settings: [{ retries }] }))).toContain(says);
 });
 
 test('only the executor `claude` has a default of turns to raise', () => {

@@ -90,7 +90,7 @@ describe('the end of work', () => {
   test('work that takes longer than its task allows is told so, and has failed', async () => {
     expect(await runWork(obedient, ABOUT, { ...FREE, timeoutMs: 1 })).toMatchObject({
       kind: 'failed',
-      reason: 'the task timed out after 1 ms',
+      reason: 'the task timed out after 1 ms; for more time, give it a higher `timeout`',
       next: 'retry',
     });
   });

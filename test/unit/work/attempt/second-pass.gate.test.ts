@@ -97,7 +97,6 @@ test.each<{ why: string; pass: Script }>([
   { why: 'it was blocked: no compiler', pass: (call) => repair(call, 'BLOCKED: no compiler') },
   { why: 'it ran no command', pass: ({ history: _history, ...call }) => repair(call) },
   { why: 'exit code 1', pass: (call) => repair(call) && { outcome: 'failed', reason: 'exit code 1', output: REPORT } },
-  { why: 'too slow', pass: (call) => ({ ...repair(call), outcome: 'timed-out', reason: 'too slow' }) },
 ])("a failed pass leaves the author's commit to a full review: $why", async ({ pass, why }) => {
   const { calls, landed, one, prompts } = await work(new WorktreeSwarm(REVIEWED), pass);
 
@@ -110,6 +109,34 @@ test.each<{ why: string; pass: Script }>([
   expect(landed('a.txt')).toBe('author');
   expect(landed('')).not.toContain('new.txt');
   expect(readFileSync(join(`${one.archived?.location}`, 'superseded.patch'), 'utf8')).toMatch(/\+repaired.*\+new/s);
+});
+
+test.each([
+  { why: 'finishes in the next attempt', timeouts: 2, text: 'repaired', secondPass: { state: 'done' } },
+  {
+    why: 'fails in the last attempt',
+    timeouts: 3,
+    text: 'author',
+    secondPass: { reason: 'it failed: it needed a higher `timeout`' },
+  },
+])('a pass that times out gets overtime for its edits, and $why', async ({ secondPass, text, timeouts }) => {
+  const swarm = new WorktreeSwarm(PLAN);
+  swarm.log.ok({ kind: 'configure', attempts: 2 });
+  // The coordinator would end the pause after a failure.
+  swarm.beforeCommand = ({ kind }) =>
+    kind === 'fail' &&
+    setImmediate(() => {
+      const { notBefore: pausedUntil } = swarm.log.task('one').phase as { notBefore: number };
+      return swarm.execute({ kind: 'retry', taskId: 'one', pausedUntil } as never);
+    });
+  const { calls, landed, one } = await work(swarm, (call, round) => ({
+    ...repair(call),
+    ...(round <= 1 + timeouts && { outcome: 'timed-out' }),
+  }));
+  expect(calls).toEqual(['author', 'pass', 'pass continues pass', 'pass continues pass']);
+  expect(one).toMatchObject({ state: 'completed', attempts: 2, secondPass });
+  expect(findingsOfTask(one).map(({ summary }) => summary)).toContain('Zero is lost');
+  expect(landed('a.txt')).toBe(text);
 });
 
 test('a message that only a failed pass has received goes to a new conversation', async () => {

@@ -46,7 +46,7 @@ test.each([
 
 test.each([
   { why: 'its turns are used up', round: { code: 'MAX_TURNS' }, fails: true },
-  { why: 'its time is up', round: { outcome: 'timed-out' }, fails: true },
+  { why: 'its time is up in the last attempt', round: { outcome: 'timed-out' }, fails: true },
   { why: "the task's budget is used up", round: { code: 'BUDGET' }, fails: false },
   { why: 'a hard budget stops it', round: { isSuspended: true }, fails: false },
   { why: 'an outage outlasts its limit', round: { code: 'OVERLOADED' }, fails: false },
