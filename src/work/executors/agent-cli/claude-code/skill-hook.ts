@@ -3,13 +3,14 @@
  * inline commands past the `PreToolUse` guards. So a hook answers in its place for a skill that is more than text.
  */
 
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import { covers } from '../../permissions/restrictions.ts';
 import { type Settings, strings, table } from '../settings-files.ts';
 import { whyNoHooks } from './settings.ts';
+import { FILL_SCRIPT, type SkillTemplate } from './skill-arguments.ts';
 import { skillNamed } from './skill-files.ts';
 import {
   activeKeys,
@@ -17,6 +18,7 @@ import {
   matchesSkill,
   removesTools,
   type SkillSources,
+  skillDirectory,
   skillText,
   whyUnavailable,
 } from './skills.ts';
@@ -32,13 +34,20 @@ export type SkillLimit = 'text' | 'restricting' | 'unlisted' | 'hookless';
 
 const ANSWERS_FILE = 'skills.json';
 
-/** The hook's Node.js script. Its argument is the file of answers. An empty answer leaves the call to the client. */
-const SCRIPT = `
+/** Maximum length of the hook's answer. The client cuts the middle out of a longer one. */
+const MAX_ANSWER_CHARS = 50_000;
+
+/** What the hook answers: a refusal, or the skill and the refusal for when it is too long. An empty answer leaves the call to the client. */
+type Answer = string | { readonly template: SkillTemplate; readonly tooLong: string };
+
+/** The hook's Node.js script. Its argument is the file of answers. */
+const SCRIPT = `${FILL_SCRIPT}
 const read = (file) => JSON.parse(require("fs").readFileSync(file, "utf8"));
 const { skill, args = "" } = read(0).tool_input;
 const { answers, otherwise } = read(process.argv[1]);
 const answer = new Map(answers).get(skill.trim().replace(/^[/]/, "")) ?? otherwise;
-const permissionDecisionReason = answer.replace(/[$]ARGUMENTS(?![[])/g, () => args) + (args && "\\n\\nARGUMENTS: " + args);
+const text = answer.template ? fill(answer.template, args) : answer;
+const permissionDecisionReason = text.length > ${MAX_ANSWER_CHARS} ? answer.tooLong : text;
 if (answer !== "")
   console.log(JSON.stringify({ hookSpecificOutput: { hookEventName: "PreToolUse", permissionDecision: "deny", permissionDecisionReason } }));
 `;
@@ -111,8 +120,7 @@ export function limitOf(name: string, { agent, environment, layers, skills }: Sk
   return isActive ? 'text' : undefined;
 }
 
-/** What the hook answers for a name; empty to leave the call to the client. */
-function answerFor(name: string, sources: SkillSources): string {
+function answerFor(name: string, sources: SkillSources): Answer {
   const [skill, limit] = [skillNamed(sources.skills, name), limitOf(name, sources)];
   if (skill === undefined || limit === undefined) return '';
   if (limit !== 'text') return 'This skill is not available in this task.';
@@ -124,5 +132,10 @@ function answerFor(name: string, sources: SkillSources): string {
     others.length === 0
       ? ''
       : ' If your files have a skill of this name in a nearer .claude/skills, read that instead.';
-  return `This is not a failure: a task gets this skill as text. Follow it with the tools that you have.${hint}\n${skillText(skill, sources)}`;
+  const preface = `This is not a failure: a task gets this skill as text. Follow it with the tools that you have.${hint}\n`;
+  const file = join(skillDirectory(skill, sources), basename(skill.file));
+  return {
+    template: [{ text: preface }, ...skillText(skill, sources)],
+    tooLong: `This skill is too long to be loaded in a task. If you are allowed to, read all of ${file}, and follow it with your arguments in its placeholders.`,
+  };
 }

@@ -17,6 +17,7 @@ import { table } from '../settings-files.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
 import { type Plugin, pluginStore } from './plugins.ts';
 import type { SettingsLayer } from './settings.ts';
+import { type SkillTemplate, skillTemplate, withoutArguments } from './skill-arguments.ts';
 import { type Skill, SYNCED_SCOPE, skillNamed } from './skill-files.ts';
 
 export interface SkillSources extends ScriptPlace {
@@ -34,6 +35,8 @@ interface Preloaded {
 }
 
 const COMMAND_RULE = 'Its commands that are marked with ! have not run. Run them yourself, if you are allowed to.';
+const FILE_RULE =
+  'Its files that are marked with @ are not attached. Read them with your own tools, if you are allowed to.';
 
 /** Whether the skill includes the output of a command. */
 export function hasCommands({ body }: Skill): boolean {
@@ -64,7 +67,7 @@ function preload(name: string, sources: SkillSources): Preloaded {
   if (!skill || why) return { text: '', notices: [`the skill ${quoted(name)} is not preloaded: ${why}`] };
   const keys = activeKeys(skill).concat(removesTools(skill) ? 'disallowed-tools' : []);
   return {
-    text: `Your agent file preloads the skill ${name}.\n${skillText(skill, sources).replaceAll(/\$ARGUMENTS(?!\[)/g, '')}\n\n---\n\n`,
+    text: `Your agent file preloads the skill ${name}.\n${withoutArguments(skillText(skill, sources))}\n\n---\n\n`,
     notices: keys.length === 0 ? [] : [`the skill ${quoted(name)} is preloaded without its ${keys.join(', ')}`],
   };
 }
@@ -93,10 +96,10 @@ export function matchesSkill(rules: readonly string[], names: readonly string[])
     .some((pattern) => names.some((name) => matchesWildcard(pattern, name)));
 }
 
-/** The instructions of a skill, with the values of its variables. */
-export function skillText(skill: Skill, sources: SkillSources): string {
+/** The instructions of a skill, with the values of its variables and with placeholders for its arguments. */
+export function skillText(skill: Skill, sources: SkillSources): SkillTemplate {
   const { agent, cwd, environment, layers, sessionId } = sources;
-  const directory = inWorktree(dirname(skill.file), sources);
+  const directory = skillDirectory(skill, sources);
   const efforts = [
     environment.CLAUDE_CODE_EFFORT_LEVEL,
     clientValue(agent, 'effort'),
@@ -110,7 +113,15 @@ export function skillText(skill: Skill, sources: SkillSources): string {
     ...(skill.plugin ? pluginVariables(skill.plugin, sources) : []),
   ]);
   const body = skill.body.replaceAll(/\$\{([\w.]+)\}/g, (whole, name: string) => String(values.get(name) ?? whole));
-  return `Base directory for this skill: ${directory}\n${hasCommands(skill) ? `${COMMAND_RULE}\n` : ''}\n${body.trim()}`;
+  const header = [
+    `Base directory for this skill: ${directory}`,
+    ...(hasCommands(skill) ? [COMMAND_RULE] : []),
+    ...(/(?:^|\s)@\S/.test(body) ? [FILE_RULE] : []),
+  ];
+  return [
+    { text: `${header.join('\n')}\n\n` },
+    ...skillTemplate({ frontmatter: skill.frontmatter, text: body.trim() }),
+  ];
 }
 
 /** The directories of a plugin, and its options that are not sensitive. */
@@ -127,10 +138,11 @@ function pluginVariables({ entry, id, root }: Plugin, { environment, layers }: S
 }
 
 /**
- * The task's own copy of a directory of the checkout, which the agent can read without permission; `directory` itself
+ * The task's own copy of the skill's directory, which the agent can read without permission; the directory itself
  * if there is no copy.
  */
-function inWorktree(directory: string, { cwd, directories }: ScriptPlace): string {
+export function skillDirectory({ file }: Skill, { cwd, directories }: ScriptPlace): string {
+  const directory = dirname(file);
   const [own = cwd] = directories;
   const copy = join(cwd, relative(own, directory));
   return isWithin(directories.at(-1) ?? own, directory) && existsSync(copy) ? copy : directory;
