@@ -27,10 +27,7 @@ export function agentHooks(agent: AgentDefinition, place: HookPlace): Readonly<R
     const event = SESSION_EVENTS[written] ?? written;
     const convert = (hook: ClientLaunch): ClientLaunch => {
       if (hook.type !== 'command') return hook;
-      const own =
-        hook.args === undefined
-          ? { ...hook, command: scriptWithCheckoutScripts(hook.command ?? '', place) }
-          : withCheckoutScripts(hook, place);
+      const own = hookWithCheckoutScripts(hook, place);
       return PERMISSION_EVENTS.includes(event) ? withoutApproval(own, place) : own;
     };
     events[event] = [
@@ -39,6 +36,12 @@ export function agentHooks(agent: AgentDefinition, place: HookPlace): Readonly<R
     ];
   }
   return events;
+}
+
+/** Rewrites a hook of the type `command`, so that it runs the scripts in the user's checkout. */
+export function hookWithCheckoutScripts(hook: ClientLaunch, place: ScriptPlace): ClientLaunch {
+  if (hook.args !== undefined) return withCheckoutScripts(hook, place);
+  return { ...hook, command: scriptWithCheckoutScripts(hook.command ?? '', place) };
 }
 
 /**

@@ -17,6 +17,7 @@ import { scriptPlace, withCheckoutScripts } from '../checkout-scripts.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
 import { checkoutOf, directoriesUpTo, merged, realPathOf, type Settings } from '../settings-files.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';
+import { checkoutHooks } from './checkout-hooks.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
 import { guardSettings, requireGuardScripts } from './guard-scripts.ts';
 import { lendLocalMemory } from './local-memory.ts';
@@ -76,7 +77,13 @@ export async function agentKeys({
       ...offered.files,
       ...(hasDefinition && { [DEFINITION_FILE]: JSON.stringify(agents), [FILTER_FILE]: FILTER_SCRIPT }),
     },
-    settings: merged({ ...hooks.settings, ...guardSettings(agent, place), ...settingsOf(agent) }, offered.settings),
+    settings: [
+      hooks.settings,
+      guardSettings(agent, place),
+      checkoutHooks(layers, place),
+      settingsOf(agent),
+      offered.settings,
+    ].reduce(merged),
     notices: [...hooks.notices, ...skills.notices],
     preface: skills.text,
     prepare: () => lendLocalMemory(execution, { name, userDirectory: own }),

@@ -22,7 +22,7 @@ export type ClaudeEvent =
   | { readonly type: 'retrying'; readonly attempt: number; readonly status: number | undefined; readonly error: string }
   /** An ask rule of the user has denied the call `id`. */
   | { readonly type: 'asked'; readonly id: string }
-  /** A `Stop` hook sends the agent back. */
+  /** A `Stop` hook has answered with a text for the agent. */
   | ({ readonly type: 'stop-hook' } & StopFeedback)
   /** A usage limit is exceeded. `resetsAt` is Unix time in ms. */
   | { readonly type: 'limited'; readonly resetsAt: number }
@@ -144,7 +144,7 @@ const user = z
     isSubagent: parent_tool_use_id !== undefined,
     results: message.content.filter(({ type }) => type === 'tool_result'),
     isReminder: message.content.some(({ text }) => text.startsWith(REMINDER)),
-    /** The reasons of `Stop` hooks that block. A hook of the type `prompt` has no other event. */
+    /** The reasons of the `Stop` hooks that the client counts as blocking. */
     stopBlocks: message.content.flatMap(({ text }) => /^Stop hook feedback:\n(.*)/s.exec(text)?.[1] ?? []),
     /** The calls that a hook or a permission rule has denied. `by` says which of the two. */
     refused: tool_result_meta.flatMap(({ id, refused_by: by }) => (by === undefined ? [] : { id, by })),
@@ -203,6 +203,8 @@ const result = z
     prompt_ending: z.object({ kind: textSchema }).optional().catch(undefined),
     /** Why the last request failed, such as `usage_limit_reached`. */
     api_error: maybeText,
+    /** The API's own code for that failure, such as `organization_on_hold`. */
+    api_error_code: maybeText,
     /** HTTP status of the failed request. */
     api_error_status: maybeCount,
     /** Calls that the session was not allowed to make. */
@@ -238,6 +240,7 @@ const result = z
     stopReason: data.stop_reason,
     terminalReason: data.terminal_reason ?? data.prompt_ending?.kind,
     apiError: data.api_error,
+    apiErrorCode: data.api_error_code,
     status: data.api_error_status,
     denied: data.permission_denials.map(({ tool_name, tool_use_id, tool_input }) => ({
       id: tool_use_id,
@@ -403,7 +406,7 @@ export class Transcript {
         return '';
       case 'stop-hook':
         this.stopFeedback.push(event);
-        return `a Stop hook ${event.isBlocking ? 'blocks' : 'adds'}: ${event.text}\n`;
+        return `a Stop hook answers: ${event.text}\n`;
       case 'asked':
         this.asked.add(event.id);
         return '';
@@ -416,6 +419,8 @@ export class Transcript {
         this.#estimate(this.model, { ...NO_TOKENS, outputTokens: event.outputTokens });
         return '';
       case 'result': {
+        // A hook that ends the session overrides the blocks of all hooks.
+        if (event.terminalReason === 'stop_hook_prevented') this.stopFeedback = [];
         const earlier = this.#supersededDenials.filter(({ id }) => !event.denied.some((one) => one.id === id));
         this.end = { ...event, denied: [...earlier, ...event.denied] };
         return '';

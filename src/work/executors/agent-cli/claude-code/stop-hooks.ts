@@ -21,7 +21,7 @@ import { readSettingsLayers } from './settings.ts';
 /** The text with which a `Stop` hook answers the agent's last message. */
 export interface StopFeedback {
   readonly text: string;
-  /** False for `additionalContext`, which sends the agent back but does not forbid it to finish. */
+  /** Whether the client has reported the answer as a block. Otherwise only the hook's output is known. */
   readonly isBlocking: boolean;
 }
 
@@ -35,14 +35,16 @@ const response = z.object({
 const blocking = z.object({ decision: z.literal('block'), reason: text });
 const context = z.object({ hookSpecificOutput: z.object({ additionalContext: text }) });
 
-/** Reads the client's event `hook_response`; undefined unless a `Stop` hook sends the agent back. */
+/**
+ * Reads the client's event `hook_response`; undefined unless a `Stop` hook may want the agent back. The event does not
+ * show whether the client counts the answer.
+ */
 export function readStopFeedback(event: object): StopFeedback | undefined {
   const { data: hook } = response.safeParse(event);
   const output = parseJson(hook?.stdout ?? '');
   const reason = hook?.exit_code === 2 ? hook.stderr : blocking.safeParse(output).data?.reason;
-  if (reason !== undefined) return { text: reason, isBlocking: true };
-  const added = context.safeParse(output).data?.hookSpecificOutput.additionalContext;
-  return added ? { text: added, isBlocking: false } : undefined;
+  const answer = reason ?? (context.safeParse(output).data?.hookSpecificOutput.additionalContext || undefined);
+  return answer === undefined ? undefined : { text: answer, isBlocking: false };
 }
 
 /**
@@ -66,8 +68,9 @@ export async function mayHaveStopHook({
 }
 
 /**
- * Applies the `feedback` that the agent has not answered. After structured output it is returned for a further call.
- * Otherwise the client has overruled a hook that keeps blocking, and the task is parked.
+ * Applies the `feedback` that the agent has not answered. After structured output the client reports no blocks, so it
+ * is returned for a further call, in which the client decides. Otherwise a block means that the client has overruled a
+ * hook that keeps blocking, and the task is parked.
  */
 export function withStopFeedback(
   end: ClientEnd,
@@ -83,6 +86,8 @@ export function withStopFeedback(
   const { result } = endingOf({ ...answer, earlier: messages.before(answer) }, {});
   // An earlier question or block becomes the final result, because asking the agent again would meet the same hook.
   if (result && isStop(result)) return { ...end, structured: { status: result.status, reason: result.summary } };
-  const reason = `a Stop hook does not let the agent finish (${clip(oneLine(block.text), MAX_HOOK_CHARS)}); fix what it reports or change the hook, then retry the task`;
+  // The client puts the hook's command first, which may leave no room for its message.
+  const said = feedback.find((one) => one.text !== '' && block.text.includes(one.text))?.text ?? '';
+  const reason = `a Stop hook does not let the agent finish (${clip(oneLine(said), MAX_HOOK_CHARS)}); fix what it reports or change the hook, then retry the task`;
   return { kind: 'failed', reason, code: 'PERMISSION_DENIED', next: 'park' };
 }

@@ -144,6 +144,15 @@ test('a task is parked if Claude Code overrules a Stop hook of the type prompt',
   expect(await execute()).toMatchObject({ next: 'park', reason: expect.stringContaining('tidy') });
 });
 
+test('a task is completed if a Stop hook that blocks also ends the session', async () => {
+  const lines = [
+    { type: 'user', message: { content: [{ type: 'text', text: 'Stop hook feedback:\nEnough.' }] } },
+    { type: 'result', subtype: 'success', result: 'DONE', terminal_reason: 'stop_hook_prevented' },
+  ];
+  const { execute } = setUpClient(claudeCode, [{ lines }], { RAFT_MANAGER_STEERING: 'off' });
+  expect(await execute()).toMatchObject({ outcome: 'completed' });
+});
+
 test('an earlier question is the final result if Claude Code overrules a Stop hook', async () => {
   const turns = ['QUESTION: Which key?', REMARK].flatMap((text) => [
     { type: 'assistant', message: { content: [{ type: 'text', text }] } },

@@ -169,7 +169,7 @@ test.each([
   { why: 'blocks structured output', output: BLOCKS, status: 'done', is: 'Lint.' },
   { why: 'adds context to structured output', output: ADDS, status: 'done', is: 'Lint.' },
   { why: 'blocks an agent that waits for the user', output: BLOCKS, status: 'blocked', is: undefined },
-  { why: 'is overruled', output: BLOCKS, is: 'park' },
+  { why: 'is not counted by the client', output: BLOCKS, is: undefined },
   { why: 'keeps adding context', output: ADDS, is: undefined },
 ])('the end of a call whose Stop hook $why', ({ is, output, status }) => {
   const feedback = readStopFeedback({ hook_event: 'Stop', stdout: JSON.stringify(output) });
@@ -198,6 +198,13 @@ const NO_BASH = '---\ndisallowed-tools: Bash\n---\n';
 
 test.each([
   { why: 'has a command', b: '!`ls`', answer: /as text/, notice: /only the text.*`b`$/ },
+  { why: 'names a file', b: '!`ls` @a.txt', answer: /Read them with your own tools/, notice: /only the text/ },
+  {
+    why: 'is too long',
+    b: '!`ls` '.padEnd(50_000, 'x'),
+    answer: /too long.*read all of \S+b\.md/,
+    notice: /only the text/,
+  },
   { why: 'removes tools', b: NO_BASH, answer: /not available/, notice: /disallowed-tools.*: `b`$/ },
   { why: 'does both', b: `${NO_BASH}!\`ls\``, answer: /not available/, notice: /disallowed-tools.*: `b`$/ },
   { why: 'is not listed', keys: ONLY_A, answer: /not available/ },
