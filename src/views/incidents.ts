@@ -48,7 +48,7 @@ function incidentText(incident: Incident): string {
     case 'limit':
       return `${incident.account} from ${at} until ${timeOf(incident.until)}`;
     case 'login':
-      return `${incident.account} lost its login at ${at}`;
+      return `${incident.account} was rejected by its service at ${at}`;
     case 'takeover':
       return `${incident.to} replaced ${incident.from} at ${at}`;
   }

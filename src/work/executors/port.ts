@@ -198,6 +198,8 @@ export interface ExecutionResult {
   readonly code?: string;
   /** Set with the code `BROKEN_ANSWER` if the service or the network broke the response off, which is an outage. */
   readonly isInterrupted?: true;
+  /** What the user must do about a failure with the code `API_KEY`, if that is not to log in. */
+  readonly accountRemedy?: string;
   /** What happens to a task that is not completed. Default: another attempt, if any are left. */
   readonly next?: 'retry' | 'final' | 'park';
   /** Set when the executor's account is temporarily unusable. The task did not fail, although `outcome` is `failed`. */

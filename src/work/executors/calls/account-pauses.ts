@@ -56,7 +56,7 @@ export class AccountPauses {
     const isKnown = resetsAt !== undefined && resetsAt > now;
     if (!isKnown) this.#pauses += 1;
     const until = Math.ceil(isKnown ? resetsAt : now + backoffMs);
-    const remedy = pause.code === 'LOGIN' ? this.#login : undefined;
+    const remedy = pause.code === 'LOGIN' ? (result.accountRemedy ?? this.#login) : undefined;
     const steps = remedy === undefined ? '' : `; ${remedy} ${this.#afterLogin}`;
     const problem = clip(oneLine(result.reason ?? ''), MAX_REASON_CHARS - steps.length);
     const hold = { code: pause.code, until, reason: problem + steps };

@@ -78,6 +78,20 @@ const RULES: readonly Rule[] = [
     wording: /model identifier is invalid/i,
     narrows: [FAILED.BAD_REQUEST],
   },
+  // The next four rules have the codes of Anthropic's SDK that come with status 400 and do not depend on the task.
+  { failure: FAILED.OUTDATED_CLIENT, type: /^claude_code_version_too_old$/, narrows: [FAILED.BAD_REQUEST] },
+  {
+    failure: FAILED.ACCOUNT,
+    type: /^(claude_code_key_creator_not_member|cmek_key_(disabled|network_blocked)|organization_(on_hold|type_not_supported|not_enrolled_in_beta)|parent_organization_required|user_profile_(not_found|required))$/,
+    wording: /this organization has been disabled/i,
+    narrows: [FAILED.BAD_REQUEST],
+  },
+  {
+    failure: FAILED.ENCODING,
+    type: /^(request_body_encoding_unsupported|unsupported_charset)$/,
+    narrows: [FAILED.BAD_REQUEST],
+  },
+  { failure: FAILED.MODEL_TIMEOUT, type: /^request_body_timeout$/, narrows: [FAILED.BAD_REQUEST] },
   {
     failure: FAILED.API_KEY,
     status: oneOf(401, 403),

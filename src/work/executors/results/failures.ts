@@ -1,10 +1,24 @@
 import type { ExecutionResult } from '../port.ts';
 
-export type Failure = Required<Pick<ExecutionResult, 'code' | 'next'>> & Pick<ExecutionResult, 'isInterrupted'>;
+export type Failure = Required<Pick<ExecutionResult, 'code' | 'next'>> &
+  Pick<ExecutionResult, 'accountRemedy' | 'isInterrupted'>;
 
 /** Error codes of model attempts, and what happens to the task after each if no pause or remedy helps. */
 export const FAILED = {
   API_KEY: { code: 'API_KEY', next: 'park' },
+  OUTDATED_CLIENT: { code: 'API_KEY', next: 'park', accountRemedy: 'update Claude Code' },
+  /** The service refuses every request of the account, although it knows the key. */
+  ACCOUNT: {
+    code: 'API_KEY',
+    next: 'park',
+    accountRemedy: "ask the account's administrator to fix this, or switch to another account",
+  },
+  /** The service does not support the encoding of the client's requests. */
+  ENCODING: {
+    code: 'API_KEY',
+    next: 'park',
+    accountRemedy: 'update the client, or correct the proxy that changes its requests',
+  },
   BILLING: { code: 'BILLING', next: 'park' },
   BUDGET: { code: 'BUDGET', next: 'park' },
   MAX_TURNS: { code: 'MAX_TURNS', next: 'park' },

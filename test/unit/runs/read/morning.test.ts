@@ -59,7 +59,7 @@ test('status adds the incidents of a repair to those of its run, and JSON has th
   ] as const;
   const repair: RunJson = { ...RUN, id: 'repair', incidents };
   expect(status(repair, NIGHT)).toMatch(
-    /^limits in run release: \S+ from 02:00 until 07:00; codex@gamma lost its login at 06:00$/m,
+    /^limits in run release: \S+ from 02:00 until 07:00; codex@gamma was rejected by its service at 06:00$/m,
   );
   expect(publicRun(NIGHT).incidents).toHaveLength(4);
 });

@@ -111,6 +111,6 @@ const MAX_LOGIN_ERROR_CHARS = 160;
 
 /** `end` with the agent's own ways to log in, if it is a rejected or missing login. */
 export function withLogins(end: ClientEnd, logins: readonly string[]): ClientEnd {
-  if (end.kind !== 'failed' || end.code !== FAILED.API_KEY.code || logins.length === 0) return end;
+  if (end.kind !== 'failed' || end.code !== FAILED.API_KEY.code || end.accountRemedy || logins.length === 0) return end;
   return { ...end, reason: `${shortened(end.reason, MAX_LOGIN_ERROR_CHARS)} (its login: ${logins.join('; or ')})` };
 }

@@ -135,12 +135,12 @@ export class Rejections {
 }
 
 function reportOf(end: ResultEvent, error: string | undefined): FailureReport {
-  const { apiError, errors, isError, status, subtype, terminalReason } = end;
+  const { apiError, apiErrorCode, errors, isError, status, subtype, terminalReason } = end;
   // A failed request has the subtype `success`. With any other, the text of the result is the model's.
   const text = errors.join('; ') || (isError && subtype === 'success' ? end.text : '');
   // The terminal reason `api_error` stands for any failed request, unlike the API's error type of that name.
   const cause = terminalReason === 'api_error' ? undefined : terminalReason;
-  return { status, types: [subtype, apiError, cause, error], text };
+  return { status, types: [subtype, apiError, apiErrorCode, cause, error], text };
 }
 
 /**

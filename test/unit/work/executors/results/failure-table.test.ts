@@ -1,3 +1,6 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { verdictOf } from '#work/executors/agent-cli/outcome.ts';
 import { classify, classifyFinish, type FailureReport } from '#work/executors/results/failure-table.ts';
@@ -88,4 +91,16 @@ test.each([
   const context = { client, transcript: { end: undefined }, stop: undefined, exhausted: undefined, timeoutMs: 1 };
   const verdict = verdictOf({ end: { kind: 'exited', exitCode: 1 }, stderr }, context);
   expect([verdict.code, verdict.next]).toEqual([code, 'retry']);
+});
+
+test("of the SDK's codes for all endpoints with status 400, only a damaged body is the task's", () => {
+  const sdk = join(createRequire(import.meta.url).resolve('@anthropic-ai/sdk'), '../resources');
+  const codesIn = (file: string) =>
+    readFileSync(join(sdk, file), 'utf8').match(/(?<=extends BadRequestError \{\s+readonly errorCode: ')\w+/g) ?? [];
+  const isOfTask = (code: string) => classify({ status: 400, types: [code] })?.code === 'BAD_REQUEST';
+  expect([...codesIn('shared.d.ts'), ...codesIn('beta/beta.d.ts')].filter(isOfTask)).toEqual([
+    'request_body_encoding_invalid',
+  ]);
+  const others = [...codesIn('messages/messages.d.ts'), 'organization_of_a_new_kind'];
+  expect(others.filter(isOfTask)).toEqual(others);
 });
