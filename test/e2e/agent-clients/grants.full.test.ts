@@ -70,53 +70,80 @@ const SIMILAR = [
   make('second'),
 ];
 
+const USER_RULES: Files = {
+  '.claude/settings.json': { permissions: { deny: [`Bash(${make('forbidden')})`] } },
+  '.gemini/policies/mine.toml': {
+    rule: [{ decision: 'deny', priority: 0, toolName: 'run_shell_command', commandPrefix: make('forbidden') }],
+  },
+  '.config/opencode/opencode.json': { permission: { bash: { [make('forbidden')]: 'deny' } } },
+};
+
+/** Lets the model try each of `commands` under `USER_RULES`. Returns the result and the files that were made. */
+async function tryCommands({ client, serve }: Scripted, commands: string[], task: object) {
+  const top = ownFolder();
+  const [home, cwd] = [join(top, 'home'), join(top, 'tree')];
+  mkdirSync(home);
+  execFileSync('git', ['init', '--quiet', cwd]);
+  const variables = await serve(() => {
+    const runs = commands.shift();
+    return runs === undefined ? { says: 'over' } : { runs };
+  }, home);
+  writeFiles(home, USER_RULES);
+  const environment = { PATH: process.env.PATH ?? '', HOME: home };
+  const executor = createClientExecutor(client, { environment: { PATH: process.env.PATH, ...variables } });
+  const result = await executor.execute(executionOf({ prompt: 'prune', cwd, environment, ...task }));
+  expect(commands).toEqual([]);
+  return {
+    ...result,
+    files: readdirSync(cwd)
+      .filter((name) => name !== '.git')
+      .toSorted(),
+  };
+}
+
 describe('a grant allows exactly its command, unless a rule of the user denies it', () => {
-  test.each<Scripted & { readonly settings: Files; readonly made: readonly string[]; readonly inexact: object }>([
+  test.each<Scripted & { readonly made: readonly string[]; readonly inexact: object }>([
     {
       ...CLAUDE,
-      settings: { '.claude/settings.json': { permissions: { deny: [`Bash(${make('forbidden')})`] } } },
       made: ['a (b), [c]+.*', 'first', 'lower', 'plain', 'second', 'upper', 'version'],
       inexact: {},
     },
     {
       ...scripted(GEMINI),
-      settings: {
-        '.gemini/policies/mine.toml': {
-          rule: [{ decision: 'deny', priority: 0, toolName: 'run_shell_command', commandPrefix: make('forbidden') }],
-        },
-      },
       made: ['a (b), [c]+.*', 'plain'],
       inexact: { [COMPOUND]: /compound/, [LINES]: /compound/, [REDIRECTED]: /redirection/ },
     },
     {
       ...scripted(OPENCODE),
-      settings: { '.config/opencode/opencode.json': { permission: { bash: { [make('forbidden')]: 'deny' } } } },
       made: ['plain', 'version'],
       inexact: { [ODD]: /"\*" has a special meaning/, [COMPOUND]: /compound/, [LINES]: /compound/ },
     },
-  ])('$client.title', async ({ client, inexact, made, serve, settings }) => {
-    const top = ownFolder();
-    const [home, cwd] = [join(top, 'home'), join(top, 'tree')];
-    mkdirSync(home);
-    execFileSync('git', ['init', '--quiet', cwd]);
-    const commands = [...GRANTED, ...SIMILAR];
-    const variables = await serve(() => {
-      const runs = commands.shift();
-      return runs === undefined ? { says: 'over' } : { runs };
-    }, home);
-    writeFiles(home, settings);
-    const environment = { PATH: process.env.PATH ?? '', HOME: home };
-    const executor = createClientExecutor(client, { environment: { PATH: process.env.PATH, ...variables } });
-    const task = { prompt: 'prune', cwd, worktree: { verify: undefined }, environment, granted: GRANTED };
-    const { denied, ungrantable = [] } = await executor.execute(executionOf(task));
-
-    expect(readdirSync(cwd).toSorted()).toEqual(['.git', ...made]);
+  ])('$client.title', async ({ inexact, made, ...agent }) => {
+    const task = { worktree: { verify: undefined }, granted: GRANTED };
+    const { denied, files, ungrantable = [] } = await tryCommands(agent, [...GRANTED, ...SIMILAR], task);
+    expect(files).toEqual(made);
     const causes = { ...inexact, [make('forbidden')]: /deny (or ask )?rule/ };
     expect(denied).toEqual([...Object.keys(causes), ...SIMILAR]);
     for (const [command, cause] of Object.entries(causes)) {
       expect(ungrantable.find((one) => one.command === command)?.cause).toMatch(cause);
     }
     expect(ungrantable.map(({ command }) => command)).not.toContain(make('second'));
+  });
+});
+
+describe.each([CLAUDE, scripted(GEMINI), scripted(OPENCODE)])('$client.title', (agent) => {
+  test.each([
+    { why: 'parentheses and a wildcard', verify: make(`'(a or b) c*'`), made: ['(a or b) c*'] },
+    { why: 'a redirection', verify: REDIRECTED, made: ['version'] },
+    {
+      why: 'several commands',
+      verify: `CI=1 ${make('first')} && ${make(`'(a or b) c*'`)}\n${REDIRECTED}`,
+      made: ['(a or b) c*', 'first', 'version'],
+    },
+    { why: 'a part that the user denies', verify: `${make('first')} && ${make('forbidden')}`, made: [] },
+  ])('reads a verify with $why literally', async ({ made, verify }) => {
+    const { files } = await tryCommands(agent, [verify, verify.replace('*', 'other')], { worktree: { verify } });
+    expect(files).toEqual(made);
   });
 });
 

@@ -3,14 +3,20 @@ import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#consensus/tasks/task/denial.ts'
 import { toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Execution, ExecutionResult } from '../port.ts';
 import { covers, deniedRulesOf } from './restrictions.ts';
+import { verifyCommand } from './verify-command.ts';
 
 export type DenialReport = Pick<ExecutionResult, 'denied' | 'ungrantable'>;
 
-type Permitted = Pick<Execution, 'agent' | 'granted'>;
+type Permitted = Pick<Execution, 'agent' | 'granted' | 'worktree'>;
 
 /** The granted commands that apply. A grant never gives a shell to an agent whose file withholds it. */
 export function grantedCommands(execution: Permitted): readonly string[] {
   return hasShell(execution) ? (execution.granted ?? []) : [];
+}
+
+/** The commands that an agent with a shell may run exactly as written: `verify` and the granted ones. */
+export function exactCommands(execution: Permitted): readonly string[] {
+  return hasShell(execution) ? [verifyCommand(execution) ?? [], execution.granted ?? []].flat() : [];
 }
 
 /** Whether the agent file leaves the agent a shell, restricted or not. */

@@ -1,7 +1,7 @@
 import type { ToolRules } from '#definitions/agents/fields.ts';
 import { canonicalCommand, commandsOf, patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Execution } from '../port.ts';
-import { grantedCommands } from './denials.ts';
+import { grantedCommands, hasShell } from './denials.ts';
 import {
   asksBeforeEdits,
   covers,
@@ -12,6 +12,7 @@ import {
   serverOf,
   TEXT_EDIT_TOOLS,
 } from './restrictions.ts';
+import { verifyParts, verifyPatterns } from './verify-command.ts';
 
 /** Tools that clients offer without a permission prompt, with their names in agent files. */
 const OFFERED = {
@@ -33,6 +34,8 @@ export interface Grants {
   readonly commands: 'all' | 'settings' | readonly string[];
   /** Commands that the user has granted in addition. They are literal text, not patterns. */
   readonly exact: readonly string[];
+  /** The literal `verifyParts`, unless the agent has no shell. */
+  readonly verify: readonly string[];
   readonly web: 'allowed' | 'denied' | 'settings';
   /** Tools that `tools` omits, or that are denied. */
   readonly withheld: readonly OfferedTool[];
@@ -49,7 +52,7 @@ export function grantsOf(execution: Pick<Execution, 'agent' | 'granted' | 'workt
   const { agent, worktree } = execution;
   const { allowed } = agent.tools;
   const denied = deniedRulesOf(agent);
-  const verify = worktree?.verify === undefined ? [] : [worktree.verify, `${worktree.verify} *`];
+  const verify = verifyPatterns(execution);
   const granted = allowed === undefined ? defaultGrants(worktree, verify) : listedGrants(allowed, verify);
   const edits = allowed === undefined && asksBeforeEdits(agent) ? 'settings' : granted.edits;
   const isWithheld = (tool: OfferedTool): boolean =>
@@ -59,6 +62,7 @@ export function grantsOf(execution: Pick<Execution, 'agent' | 'granted' | 'workt
     edits: covers(denied, 'Edit', 'Write') || editsOf({ allowed, denied }) === 'none' ? 'denied' : edits,
     commands: covers(denied, 'Bash') ? [] : granted.commands,
     exact: grantedCommands(execution),
+    verify: hasShell(execution) ? verifyParts(execution) : [],
     web: covers(denied, 'WebFetch') ? 'denied' : granted.web,
     withheld: (Object.keys(OFFERED) as OfferedTool[]).filter(isWithheld),
     rules: { allowed, denied: agent.tools.denied },

@@ -42,6 +42,12 @@ export function covers(rules: readonly string[], ...tools: readonly string[]): b
   return rules.some((rule) => rule === '*' || (tools.includes(toolOf(rule)) && patternOf(rule) === undefined));
 }
 
+/**
+ * A placeholder rule that allows nothing useful, but keeps the shell tool, and with it `verify` and the commands that
+ * the user grants.
+ */
+export const SHELL_ONLY = 'Bash(true)';
+
 /** Tools that edit any text file. Allowing one of them grants edits in clients that have a single edit permission. */
 export const TEXT_EDIT_TOOLS: readonly string[] = ['Edit', 'MultiEdit', 'Write'];
 

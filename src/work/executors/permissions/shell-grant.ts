@@ -10,7 +10,7 @@ import type { Permissions } from './tool-access.ts';
 export interface CommandAccess {
   /** Checks the file names in a command such as `mv` in a restricted shell. @throws SwarmError if one is forbidden. */
   checkNewNames(words: readonly string[]): Promise<void>;
-  /** Commands that the user has allowed, exactly as written. */
+  /** The task's `verify` and the commands that the user has allowed, exactly as written. */
   readonly granted: readonly string[];
   /** Receives the commands that are not allowed. */
   readonly denials: Pick<Denials, 'add'>;
@@ -41,7 +41,7 @@ export function shellNote(grant: ShellGrant, sandbox: SandboxPolicy | undefined)
     return grant.denied.length === 0 ? '' : ` Forbidden commands: ${grant.denied.join('; ')}.`;
   }
   return grant.kind === 'listed'
-    ? ` Run one simple command per call, without operators, variables or unquoted wildcards. Allowed commands: ${[...grant.allowed, 'those that the user grants'].join('; ')}.`
+    ? ` Run one simple command per call, without operators, variables or unquoted wildcards. Allowed commands: ${[...grant.allowed, 'those that the user grants, and any verify command of the task, exactly as written'].join('; ')}.`
     : '';
 }
 

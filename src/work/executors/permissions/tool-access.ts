@@ -3,7 +3,8 @@ import type { ToolRules } from '#definitions/agents/fields.ts';
 import { parseRule, type ToolRule } from '#definitions/agents/tool-rule.ts';
 import type { Execution } from '../port.ts';
 import { type Autorun, containsName, foldPath } from './autorun.ts';
-import { asksBeforeEdits, deniedRulesOf } from './restrictions.ts';
+import { asksBeforeEdits, deniedRulesOf, SHELL_ONLY } from './restrictions.ts';
+import { verifyPatterns } from './verify-command.ts';
 
 /** How much of a tool an agent file allows. `some` allows only what matches one of the patterns. */
 export type Grant =
@@ -27,8 +28,8 @@ export function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktre
   const denied = deniedRulesOf(agent);
   if (worktree === undefined) return { allowed, denied };
   const defaults = asksBeforeEdits(agent) ? READ_ONLY : [...READ_ONLY, 'Write', 'Edit'];
-  const { verify } = worktree;
-  const check = verify === undefined ? [] : [`Bash(${verify})`, `Bash(${verify} *)`];
+  const check = verifyPatterns({ worktree }).map((pattern) => `Bash(${pattern})`);
+  if (check.length === 0 && worktree.verify !== undefined) check.push(SHELL_ONLY);
   const hasShell = allowed === undefined || allowed.some((rule) => /^Bash\b/.test(rule));
   return { allowed: [...(allowed ?? defaults), ...(hasShell ? check : [])], denied };
 }

@@ -11,6 +11,7 @@ import {
   covers,
   deniesServer,
   ownModeOf,
+  SHELL_ONLY,
   serverOf,
   serverRules,
 } from '../permissions/restrictions.ts';
@@ -18,12 +19,6 @@ import { requestedSandbox } from './sandbox-trust.ts';
 
 /** The permission modes, from the narrowest to the widest. */
 const MODES = ['plan', 'dontAsk', 'default', 'acceptEdits', 'auto', 'bypassPermissions'] as const;
-
-/**
- * A placeholder rule that allows nothing useful, but keeps the shell tool, and with it `verify` and the commands that
- * the user grants.
- */
-const SHELL_ONLY = 'Bash(true)';
 
 type Workspace = 'shared' | 'worktree';
 

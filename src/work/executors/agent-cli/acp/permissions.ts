@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join } from 'node:path';
 import { isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { matchesWildcard } from '#base/values/wildcard.ts';
-import { Denials, grantedCommands, hasShell } from '../../permissions/denials.ts';
+import { Denials, exactCommands, hasShell } from '../../permissions/denials.ts';
 import {
   authorizeRead,
   authorizeWrite,
@@ -130,7 +130,7 @@ export class RequestPolicy {
     for (const command of wanted.commands) {
       const inner = this.#sandboxShell && commandPassedTo(this.#sandboxShell, command);
       await authorizeCommand(own.kind === 'listed' ? own : onlyGranted, inner ?? command, {
-        granted: grantedCommands(this.#execution),
+        granted: exactCommands(this.#execution),
         denials: this.denials,
         sandbox: isConfined || inner !== undefined ? sandbox : undefined,
         checkNewNames: (words) => checkNewNames(access, words),

@@ -15,7 +15,7 @@ import {
 } from '../client.ts';
 import { promptOf, readerOf } from '../prompt.ts';
 import { agentKeys, rejectedKeys } from './agent-keys.ts';
-import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
+import { claudeAgentError, clientArguments, permissionModeOf, ruleSettings } from './command-line.ts';
 import { claudeCodeAccess } from './confinement.ts';
 import { addDenials, SandboxDenials, STILL_DENIED } from './denials.ts';
 import { CLAUDE_CODE, STRUCTURED_TOOL } from './descriptor.ts';
@@ -23,6 +23,7 @@ import { entriesOf, type ResultEvent, readEvent, Transcript } from './events.ts'
 import { FOREGROUND_RULE, inForeground } from './foreground.ts';
 import { reportActivity, watchHooks } from './hook-activity.ts';
 import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf, Rejections } from './outcome.ts';
+import { merged } from './parent-settings.ts';
 import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './placeholders.ts';
 import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
@@ -59,7 +60,7 @@ export const claudeCode: AgentClient = {
     const { placeholders = [], ...added } = await sessionSettings(
       { environment, execution, processEnv, tempDir },
       mode,
-      keys.settings,
+      merged(keys.settings, ruleSettings({ agent, permissionMode, settings, worktree })),
     );
     const rules = [
       ...(placeholders.length === 0 || execution.consultation ? [] : [PLACEHOLDER_RULE]),

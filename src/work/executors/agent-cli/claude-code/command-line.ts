@@ -1,5 +1,6 @@
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { toolOf } from '#definitions/agents/tool-rule.ts';
+import { hasShell } from '../../permissions/denials.ts';
 import {
   ALL_EDIT_TOOLS,
   allowsServer,
@@ -10,8 +11,10 @@ import {
   serverRules,
   splitDenied,
 } from '../../permissions/restrictions.ts';
+import { verifyCommand } from '../../permissions/verify-command.ts';
 import type { Execution, JsonSchema } from '../../port.ts';
 import type { ClientSession, Environment } from '../client.ts';
+import type { Settings } from './parent-settings.ts';
 import { type ClaudeSettings, isRestrictive } from './settings.ts';
 
 /** Maximum size of an agent's instructions. Linux limits one argument of a process to 128 KiB, including the final NUL. */
@@ -39,8 +42,8 @@ export interface ClaudeCall {
 export function clientArguments(call: ClaudeCall): readonly string[] {
   const { agent, systemPrompt, session, maxTurns, maxCostUsd, permissionMode } = call;
   const { allowed } = agent.tools;
-  const denied = [...splitDenied(agent.tools.denied), ...unlistedServers(call)];
-  const preapproved = preapprovedTools(call);
+  const denied = [...splitDenied(agent.tools.denied), ...unlistedServers(call)].filter(fitsFlag);
+  const preapproved = preapprovedTools(call).filter(fitsFlag);
   const model = call.model ?? agent.model[0];
   return [
     '-p',
@@ -62,29 +65,48 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
   ];
 }
 
+/** Whether the client reads `rule` from a flag as one rule. It splits at a space or comma after any closing parenthesis. */
+function fitsFlag(rule: string): boolean {
+  return !/^[^)]*\)[^ ,]*[ ,]/.test(rule);
+}
+
+type Permitted = Pick<ClaudeCall, 'agent' | 'permissionMode' | 'settings' | 'worktree'>;
+
+/** The settings with the permission rules that `clientArguments` cannot pass. */
+export function ruleSettings(call: Permitted): Settings {
+  const allow = preapprovedTools(call).filter((rule) => !fitsFlag(rule));
+  const deny = splitDenied(call.agent.tools.denied).filter((rule) => !fitsFlag(rule));
+  return allow.length + deny.length === 0 ? {} : { permissions: { allow, deny } };
+}
+
 function sessionArguments({ id, kind, parent }: ClaudeCall['session']): readonly string[] {
   if (parent !== undefined) return [`--resume=${parent}`, '--fork-session', `--session-id=${id}`];
   return [kind === 'new' ? `--session-id=${id}` : `--resume=${id}`];
 }
 
 /**
- * Rules for `--allowedTools`. In a worktree the permission mode allows edits there, and a rule for `Edit` would allow
+ * The allow rules. In a worktree the permission mode allows edits there, and a rule for `Edit` would allow
  * them everywhere. An agent with a shell may also run `verify`, with or without additional arguments.
  */
-function preapprovedTools({ agent, permissionMode, settings, worktree }: ClaudeCall): readonly string[] {
-  const { allowed, denied } = agent.tools;
+function preapprovedTools({ agent, permissionMode, settings, worktree }: Permitted): readonly string[] {
+  const { allowed } = agent.tools;
   // An allow rule outranks the permission mode.
   if (permissionMode === 'plan' || (permissionMode === undefined && isRestrictive(settings))) return [];
   // A skill needs approval only if it has permissions or hooks of its own.
   const rules = [...new Set([...(allowed ?? []), ...serverRules(agent)])].filter((rule) => toolOf(rule) !== 'Skill');
   if (worktree === undefined) return rules;
-  const verify = worktree.verify?.trim() ?? '';
-  const hasShell = allowed === undefined || builtIn(allowed).includes('Bash');
-  const isRule = verify !== '' && !/[\n\r]/.test(verify) && hasShell && !denied.includes('Bash');
-  return [
-    ...rules.filter((rule) => !ALL_EDIT_TOOLS.includes(rule)),
-    ...(isRule ? [`Bash(${verify})`, `Bash(${verify} *)`] : []),
-  ];
+  const verify = hasShell({ agent }) ? verifyCommand({ worktree }) : undefined;
+  return [...rules.filter((rule) => !ALL_EDIT_TOOLS.includes(rule)), ...(verify ? literalRules(verify) : [])];
+}
+
+/**
+ * The rules that allow the literal `command`, with or without further arguments. The client reads `\*` as a character
+ * only in a rule that also has a wildcard. No rule can have a line break.
+ */
+function literalRules(command: string): readonly string[] {
+  if (/[\n\r]/.test(command)) return [];
+  const patterns = [...(command.includes('*') ? [] : [command]), `${command.replaceAll(/[\\*]/g, '\\$&')} *`];
+  return patterns.map((pattern) => `Bash(${pattern.replaceAll(/[\\()]/g, '\\$&')})`);
 }
 
 /**

@@ -13,7 +13,7 @@ import {
 } from '../confinement/access.ts';
 import { filesIn, homeOf, readSettingsFile, table } from '../settings-files.ts';
 import { directoryOf } from './descriptor.ts';
-import { readSettingsLayers } from './settings.ts';
+import { allowsOnlyManagedRules, readSettingsLayers } from './settings.ts';
 
 const LOGIN = '.credentials.json';
 
@@ -41,9 +41,7 @@ export async function claudeCodeAccess({ cwd, session, user }: AccessRequest): P
   const configured = Object.entries(table.parse(env)).map(([name, value]) => [name, String(value)]);
   const settings: Environment = { ...user, ...Object.fromEntries(configured) };
   // With managed rules only, the client would ignore our rules that keep its tools from the copy of the login.
-  const hasManagedRulesOnly = (await readSettingsLayers(cwd, user)).some(
-    ({ content, source }) => source === 'managed' && content.allowManagedPermissionRulesOnly,
-  );
+  const hasManagedRulesOnly = (await readSettingsLayers(cwd, user)).some(allowsOnlyManagedRules);
   const shared = { variable: 'CLAUDE_SECURESTORAGE_CONFIG_DIR', readOnly: ['plugins'] };
   return {
     readable: [

@@ -3,10 +3,10 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { matchesWildcard } from '#base/values/wildcard.ts';
 import { contentText } from '../../history.ts';
 import type { Denials } from '../../permissions/denials.ts';
+import { exactCommands } from '../../permissions/denials.ts';
 import type { Execution } from '../../port.ts';
 import { isSandboxFailure, STRICT_CAUSE } from '../sandbox-failure.ts';
 import type { AssistantEvent, ClaudeEvent, ResultEvent, Transcript } from './events.ts';
-import { exactCommands } from './sandbox.ts';
 
 export const STILL_DENIED =
   'it was granted, but Claude Code still denies it; check your settings for an ask rule or disabled hooks';

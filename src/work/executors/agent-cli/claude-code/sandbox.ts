@@ -4,7 +4,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { toolOf } from '#definitions/agents/tool-rule.ts';
 import { hiddenPaths, type SandboxPolicy } from '../../../sandbox/policy.ts';
 import { temporaryVariables } from '../../../sandbox/variables.ts';
-import { grantedCommands } from '../../permissions/denials.ts';
+import { exactCommands } from '../../permissions/denials.ts';
 import { editsOf } from '../../permissions/restrictions.ts';
 import type { Execution } from '../../port.ts';
 import type { Settings } from '../settings-files.ts';
@@ -76,12 +76,6 @@ export function sandboxOf(
       ...(isWidenedOnMacOs && !own.forbidsTrustService && { enableWeakerNetworkIsolation: true }),
     },
   };
-}
-
-/** The commands that run outside the sandbox exactly as written. */
-export function exactCommands(task: Task): readonly string[] {
-  const verify = task.worktree?.verify?.trim() ?? '';
-  return [...(verify === '' ? [] : [verify]), ...grantedCommands(task)];
 }
 
 /**

@@ -3,7 +3,9 @@
 import { join } from 'node:path';
 import { MAX_SOCKET_DIRECTORY_BYTES, socketRoot } from '#base/shell/files.ts';
 import { removeStalePlaceholders } from '#base/shell/placeholders.ts';
-import { grantedCommands } from '../../permissions/denials.ts';
+import { exactCommands, grantedCommands } from '../../permissions/denials.ts';
+import { simpleCommand } from '../../permissions/shell-grant.ts';
+import { verifyCommand } from '../../permissions/verify-command.ts';
 import type { ClientCall, ClientCommand } from '../client.ts';
 import { loginsDirectory } from '../confinement/access.ts';
 import { merged, realPathOf, type Settings, table } from '../settings-files.ts';
@@ -11,9 +13,9 @@ import { checkoutSettings } from './checkout-settings.ts';
 import { grantHook } from './grant-hook.ts';
 import { withParentSettings } from './parent-settings.ts';
 import { missingPaths, PLACEHOLDERS } from './placeholders.ts';
-import { commandScript, exactCommands, readRules, sandboxOf } from './sandbox.ts';
+import { commandScript, readRules, sandboxOf } from './sandbox.ts';
 import { readSandboxSettings, type SandboxSettings } from './sandbox-settings.ts';
-import { isRestrictive } from './settings.ts';
+import { allowsOnlyManagedRules, isRestrictive, readSettingsLayers } from './settings.ts';
 
 type Call = Pick<ClientCall, 'environment' | 'execution' | 'processEnv' | 'tempDir'>;
 
@@ -51,7 +53,7 @@ async function additionsOf(call: Call, mode: string | undefined): Promise<Additi
   const { cwd, sandbox: policy } = execution;
   // A restrictive permission mode gets no grants, because the hook that applies them would override the mode.
   const isRestricted = isRestrictive({ defaultMode: mode });
-  const commands = isRestricted ? [] : grantedCommands(execution);
+  const commands = isRestricted ? [] : await hookCommands(call);
   if (policy === undefined) return { settings: grantHook({ commands }) };
   const own = await readSandboxSettings(execution, environment);
   const isUnasked = policy.unasked && !isRestricted;
@@ -75,6 +77,17 @@ async function additionsOf(call: Call, mode: string | undefined): Promise<Additi
     placeholders: missingPaths(execution, exactCommands(execution)),
     ...sandboxVariables(call, script),
   };
+}
+
+/**
+ * The commands that the `grantHook` allows. They include a `verify` with shell syntax, which an allow rule may not match,
+ * unless only the administrator may allow commands.
+ */
+async function hookCommands({ environment, execution }: Call): Promise<readonly string[]> {
+  const verify = verifyCommand(execution);
+  if (verify === undefined || simpleCommand(verify) !== undefined) return grantedCommands(execution);
+  const layers = await readSettingsLayers(execution.cwd, environment);
+  return layers.some(allowsOnlyManagedRules) ? grantedCommands(execution) : exactCommands(execution);
 }
 
 /**

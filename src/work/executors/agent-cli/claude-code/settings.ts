@@ -51,6 +51,11 @@ export async function readSettingsLayers(cwd: string, environment: Environment):
   ]);
 }
 
+/** Whether a file of the administrator makes the client ignore all other permission rules. */
+export function allowsOnlyManagedRules({ content, source }: SettingsLayer): boolean {
+  return source === 'managed' && Boolean(content.allowManagedPermissionRulesOnly);
+}
+
 /** Names the variable or file that turns off the hooks of a session; undefined if they run. */
 export function whyNoHooks(environment: Environment, layers: readonly SettingsLayer[]): string | undefined {
   return hooklessMode(environment, layers) ?? layers.find(disablesHooks)?.path;

@@ -1,6 +1,6 @@
 /** Lets a client that has no sandbox run any command in ours. */
 
-import { hasShell } from '../../permissions/denials.ts';
+import { exactCommands, hasShell } from '../../permissions/denials.ts';
 import { grantsOf } from '../../permissions/grants.ts';
 import type { ClientCall, ClientCommand, ShellRules } from '../client.ts';
 
@@ -32,13 +32,13 @@ export async function unaskedShell(
 ): Promise<ShellSetup> {
   if (!runsUnasked(execution)) return ALLOW_LIST;
   if (execution.sandbox?.mode === 'strict') return { ...ALLOW_LIST, isUnasked: true };
-  const { commands, exact } = grantsOf(execution);
+  const { commands } = grantsOf(execution);
   // An agent file that allows all commands and asks for a sandbox wants them confined.
-  const listed = typeof commands === 'string' ? [execution.worktree?.verify ?? []].flat() : commands;
+  const listed = typeof commands === 'string' ? [] : commands;
   const prefixes = listed.filter((one) => one.endsWith(' *')).map((one) => one.slice(0, -' *'.length));
   const script = await confineShell?.({
     ...rules,
-    exact: [...exact, ...listed.filter((one) => !one.endsWith(' *'))],
+    exact: [...exactCommands(execution), ...listed.filter((one) => !one.endsWith(' *'))],
     prefixes: [...prefixes, ...(rules.prefixes ?? [])],
   });
   if (script === undefined) {

@@ -51,14 +51,16 @@ export function geminiPermissions(
   const grants: Grants = {
     ...requested,
     exact,
-    ...(isUnasked && { commands: [], exact: [] }),
-    ...(isPlanning && { edits: 'denied', commands: [] }),
+    ...(isUnasked && { commands: [], exact: [], verify: [] }),
+    ...(isPlanning && { edits: 'denied', commands: [], verify: [] }),
   };
   const denied = denyRules(grants, settings, isUnasked && !isPlanning);
   const allowed = isPlanning ? [] : [...allowRules(grants), ...(isUnasked ? [ANY_COMMAND] : [])];
   // The client rejects a whole file for one invalid rule, so each rule from another source gets a separate file.
   const first = policyFiles('deny', [denied, ...restrictions.map((rule) => [rule])]);
-  const last = policyFiles('allow', [allowed, ...grants.exact.map((command) => [exactRule(command)])]);
+  // These come first, because a matching prefix rule would ask about a redirection.
+  const literal = [...grants.exact.map(exactRule), ...grants.verify.map(verifyRule)];
+  const last = policyFiles('allow', [...literal.map((rule) => [rule]), allowed]);
   const files = { ...first, ...last };
   const pathsOf = (some: typeof files): readonly string[] => Object.keys(some).map((name) => join(directory, name));
   const paths = Object.keys(files).length === 0 ? [] : [...pathsOf(first), ...policyPaths, ...pathsOf(last)];
@@ -84,10 +86,10 @@ function policyFlag(path: string): string {
 }
 
 function denyRules(grants: Grants, settings: GeminiSettings, isUnasked: boolean): readonly PolicyRule[] {
-  const { commands, edits, exact, web, withheld } = grants;
+  const { commands, edits, exact, verify, web, withheld } = grants;
   const tools = [
     ...(edits === 'denied' ? ['write_file', 'replace'] : []),
-    ...(commands.length + exact.length === 0 && !isUnasked ? [SHELL] : []),
+    ...(commands.length + exact.length + verify.length === 0 && !isUnasked ? [SHELL] : []),
     ...(web === 'denied' ? ['web_fetch'] : []),
     ...withheld.flatMap((tool) => TOOLS[tool]),
   ];
@@ -117,6 +119,11 @@ function allowRules({ commands, web }: Grants): readonly PolicyRule[] {
 
 function exactRule(command: string): PolicyRule {
   return { toolName: SHELL, commandRegex: geminiRegexOf(command), decision: 'allow', priority: 0 };
+}
+
+/** The rule for a part of `verify`, which may have any shell syntax. */
+function verifyRule(part: string): PolicyRule {
+  return { ...ANY_COMMAND, commandRegex: geminiRegexOf(part) };
 }
 
 /**

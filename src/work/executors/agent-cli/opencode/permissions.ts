@@ -48,7 +48,9 @@ export async function openCodePermissions(
   const { environment, execution, query } = call;
   const { edits, rules, web, withheld } = grants;
   const exact = grants.exact.filter((command) => whyNotInOpenCode(command) === undefined);
-  const commands = typeof grants.commands === 'string' ? grants.commands : [...grants.commands, ...exact];
+  // A rule has no escapes. `?` matches one character, so it is the narrowest pattern for a literal `*`.
+  const verify = grants.verify.map((part) => part.replaceAll('*', '?'));
+  const commands = typeof grants.commands === 'string' ? grants.commands : [...grants.commands, ...verify, ...exact];
   const isDefault = [commands, edits, web].every((grant) => grant === 'settings');
   const directories = directoriesUpTo(execution.cwd, execution.worktree?.root);
   const inherited = (await Promise.all(directories.map(checkoutRules))).flat();

@@ -1,5 +1,5 @@
 import { packagedName } from '#definitions/agents/places.ts';
-import { Denials, grantedCommands } from '../../permissions/denials.ts';
+import { Denials, exactCommands } from '../../permissions/denials.ts';
 import { checkNewNames, openFileAccess, type SeenFiles } from '../../permissions/file-access.ts';
 import { shellGrant } from '../../permissions/shell-grant.ts';
 import type { Execution, SwarmTools } from '../../port.ts';
@@ -42,7 +42,7 @@ export async function openToolbox(execution: Execution, seen: SeenFiles): Promis
   const shell = bashTool(grant, {
     cwd: workspace.cwd,
     environment,
-    granted: grantedCommands(execution),
+    granted: exactCommands(execution),
     denials,
     sandbox,
     checkNewNames: (words) => checkNewNames(access, words),
