@@ -26,6 +26,7 @@ const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<
 /** The reader of the user's setup for the client of `executor`; undefined if only its calls read that. */
 export async function userSetupOf(executor: string): Promise<UserSetup | undefined> {
   if (executor === 'claude-code') return (await import('./agent-cli/claude-code/user-setup.ts')).claudeCodeSetup;
+  if (executor === 'gemini') return (await import('./agent-cli/gemini/user-setup.ts')).geminiSetup;
   return undefined;
 }
 

@@ -24,10 +24,13 @@ import {
 import { clientFailure, stoppedByHook } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { projectDirectories } from '../settings-files.ts';
+import { prepareGeminiSetup } from './call-setup.ts';
 import { geminiAccess } from './confinement.ts';
 import { GEMINI } from './descriptor.ts';
+import { extensionsFlag } from './extensions.ts';
 import { takeFinishReason, telemetryFileOf, telemetryVariables } from './finish-reason.ts';
 import { geminiPermissions, whyNotInGemini } from './permissions.ts';
+import { nestPrivateHome } from './private-home.ts';
 import { readGeminiSettings } from './settings.ts';
 import { geminiShell } from './shell.ts';
 
@@ -39,10 +42,11 @@ import { geminiShell } from './shell.ts';
 export const gemini: AgentClient = {
   ...GEMINI,
   access: geminiAccess,
+  nest: nestPrivateHome,
   command: async (call) => {
     const { environment, execution, tempDir, processEnv, session } = call;
     const model = modelOf(execution);
-    const settings = await readGeminiSettings(execution.cwd, { environment, processEnv });
+    const settings = await readGeminiSettings(execution, { environment, processEnv });
     const shell = await geminiShell(call, settings);
     const { args, files, notices } = geminiPermissions(grantsOf(execution), settings, tempDir, shell.isUnasked);
     const telemetry = settings.hasTelemetry || settings.hasOwnSandbox ? undefined : telemetryFileOf(call);
@@ -51,15 +55,17 @@ export const gemini: AgentClient = {
       notices: [...notices, ...shell.notices],
       isUnasked: shell.isUnasked,
       environment: {
+        ...(await prepareGeminiSetup(call, settings)),
         ...shell.environment,
         ...(telemetry && telemetryVariables(telemetry)),
         ...present({ GEMINI_SANDBOX: settings.sandbox }),
       },
       args: [
-        // `--skip-trust` trusts the directory's files for this call, and does not start the MCP servers that they name.
+        // `--skip-trust` trusts the directory's files for this call, without loading its settings.
         '--output-format=stream-json',
         '--skip-trust',
         ...args,
+        ...(await extensionsFlag(execution.cwd, settings)),
         ...(await worktreeFlag(execution)),
         ...(model === undefined ? [] : [`--model=${model}`]),
         session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,

@@ -26,7 +26,7 @@ const MARKER = '.project_root';
  */
 export async function geminiAccess({ cwd, user }: AccessRequest): Promise<ClientAccess> {
   const directory = directoryOf(user, homeOf(user));
-  const sessions = await sessionDirectory(join(directory, 'tmp'), cwd);
+  const sessions = await sessionDirectory(directory, cwd);
   const usesVertex = user.GOOGLE_GENAI_USE_VERTEXAI || user.GOOGLE_CLOUD_LOCATION;
   return {
     readable: [...(await entriesExcept(directory, STATE)), join(directory, 'tmp/bin')],
@@ -43,13 +43,20 @@ export async function geminiAccess({ cwd, user }: AccessRequest): Promise<Client
   };
 }
 
-/** The directory in `parent` that the client uses for the sessions of `cwd`. It is created if there is none. */
-async function sessionDirectory(parent: string, cwd: string): Promise<string> {
-  for (const directory of await filesIn(parent)) {
+/** The directory that the client uses for the sessions of `cwd`, if there is one. `parent` is the client's directory. */
+export async function findSessionDirectory(parent: string, cwd: string): Promise<string | undefined> {
+  for (const directory of await filesIn(join(parent, 'tmp'))) {
     if ((await readSettingsText(join(directory, MARKER))).trim() === cwd) return directory;
   }
+  return undefined;
+}
+
+/** Like `findSessionDirectory`, but creates the directory if there is none. */
+export async function sessionDirectory(parent: string, cwd: string): Promise<string> {
+  const found = await findSessionDirectory(parent, cwd);
+  if (found !== undefined) return found;
   const name = `raft-manager-${sha256Of(cwd).slice(0, 16)}`;
-  const directory = await privateDirectory(join(parent, name));
+  const directory = await privateDirectory(join(parent, 'tmp', name));
   await writeFile(join(directory, MARKER), cwd);
   return directory;
 }

@@ -1,7 +1,11 @@
 import { dirname, join, resolve } from 'node:path';
+import { type ParseError, parse as parseJsonc } from 'jsonc-parser';
 import * as z from 'zod';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { isWithin } from '#base/shell/files.ts';
+import type { Execution } from '../../port.ts';
+import { settingsError } from '../../results/causes.ts';
+import { type ScriptPlace, scriptPlace } from '../checkout-scripts.ts';
 import type { Environment } from '../client.ts';
 import { requireInWorktree } from '../main-checkout.ts';
 import {
@@ -12,6 +16,7 @@ import {
   readSettingsFile,
   readSettingsText,
   realPathOf,
+  type Settings,
   strings,
   table,
 } from '../settings-files.ts';
@@ -20,8 +25,22 @@ import { systemFilesOf } from './descriptor.ts';
 /** A `[[rule]]` of a policy file. */
 export type PolicyRule = Readonly<Record<string, unknown>>;
 
-/** The parts of Gemini CLI's settings that our flags could override. */
+/** A `settings.json`. A missing one is empty. */
+export interface SettingsFile {
+  readonly path: string;
+  readonly content: Settings;
+  /** Where the scripts of its hooks and servers are found. */
+  readonly place: ScriptPlace;
+  /** Whether the user has trusted the directory of `place` in the client. */
+  readonly isTrusted: boolean;
+}
+
+/** The parts of Gemini CLI's settings that our flags could override, or that it would not load in a worktree. */
 export interface GeminiSettings {
+  /** The user's own file. Its `place` is the task's directory in the user's checkout. */
+  readonly user: SettingsFile;
+  /** The files of the user's checkout, from its top down to the task's directory. */
+  readonly checkout: readonly SettingsFile[];
   /** Files and directories of the user's policies, which `--policy` replaces. */
   readonly policyPaths: readonly string[];
   /** Deny and ask rules that the client would rank below those of `--policy`, or would not load. */
@@ -32,12 +51,16 @@ export interface GeminiSettings {
   readonly sandbox: string | undefined;
   /** The client starts its own sandbox, for itself or for its tools. */
   readonly hasOwnSandbox: boolean;
+  /** The whole client starts again inside its own sandbox, where a private home is not available. */
+  readonly restartsInSandbox: boolean;
   /** The user or the administrator has turned the client's telemetry on or off. */
   readonly hasTelemetry: boolean;
   /** The command prefixes that the user's policies allow. */
   readonly allowedPrefixes: readonly string[];
   /** Names of MCP servers. */
   readonly servers: readonly string[];
+  /** The servers that the project's settings rule out. */
+  readonly blockedServers: readonly string[];
 }
 
 /** The highest priority that a rule may have. */
@@ -45,6 +68,7 @@ export const MAX_PRIORITY = 999;
 
 const settingsSchema = z.object({
   policyPaths: strings,
+  adminPolicyPaths: strings,
   context: table.pipe(z.object({ fileFiltering: table.pipe(z.object({ customIgnoreFilePaths: strings })) })),
   general: table,
   mcp: table.pipe(z.object({ allowed: strings.optional(), excluded: strings })),
@@ -76,31 +100,31 @@ const IGNORE_PATTERN = /^[ \t]*[^\s#!].*/gm;
  *   or a file or path cannot be read.
  */
 export async function readGeminiSettings(
-  cwd: string,
+  { cwd, userDirectory }: Pick<Execution, 'cwd' | 'userDirectory'>,
   { environment, processEnv }: { readonly environment: Environment; readonly processEnv: Environment },
 ): Promise<GeminiSettings> {
   const home = environment.GEMINI_CLI_HOME || homeOf(environment);
   const { defaultsPath, systemPath } = systemFilesOf(environment);
   // The layers are ordered with the highest precedence first.
   const own = await Promise.all([systemPath, join(home, '.gemini/settings.json'), defaultsPath].map(readLayer));
-  const directories = await projectDirectories(cwd);
+  const place = scriptPlace(userDirectory ?? (await checkoutOf(cwd)) ?? cwd, environment);
+  const directories = [...new Set([...(await projectDirectories(cwd)), ...place.directories])];
   const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
-  await checkTrust(directories, { processEnv, own, trustFile });
-  // The worktree must have the user's ignore files, because the client has no flag to pass one.
-  for (const name of ['.geminiignore', ...own.flatMap(({ context }) => context.fileFiltering.customIgnoreFilePaths)]) {
-    await requireInWorktree(cwd, name, IGNORE_PATTERN);
-  }
+  const trusts = await readTrust(directories, { processEnv, own, trustFile });
   const projects = directories
     .filter((directory) => directory !== realPathOf(home))
     .map((directory) => join(directory, '.gemini'));
   const project = await Promise.all(projects.map((directory) => readLayer(join(directory, 'settings.json'))));
+  // The worktree must have the user's ignore files, because the client has no flag to pass one.
+  const ignoreFiles = [...own, ...project].flatMap(({ context }) => context.fileFiltering.customIgnoreFilePaths);
+  for (const name of ['.geminiignore', ...ignoreFiles]) await requireInWorktree(cwd, name, IGNORE_PATTERN);
   const extensions = await filesIn(join(home, '.gemini/extensions'));
   const manifests = await Promise.all(
     extensions.map((directory) => readLayer(join(directory, 'gemini-extension.json'))),
   );
   const pathsIn = (layers: readonly Layer[], base = cwd): readonly string[] =>
     layers
-      .flatMap((layer) => layer.policyPaths)
+      .flatMap((layer) => [...layer.policyPaths, ...(project.includes(layer) ? layer.adminPolicyPaths : [])])
       .map((path) => resolve(base, expandPath(path, { ...environment, HOME: home })));
   const servers = [...new Set([...own, ...project, ...manifests].flatMap(({ mcpServers }) => Object.keys(mcpServers)))];
   const named = pathsIn(own.toReversed());
@@ -109,7 +133,11 @@ export async function readGeminiSettings(
   const lower = [...new Set([...pathsIn(project), ...inCheckout, ...defaultPaths])];
   const policyPaths = named.length > 0 ? named : [join(home, '.gemini/policies')];
   const variable = environment.GEMINI_SANDBOX;
+  const restartsInSandbox = variable
+    ? !/^(0|false)$/i.test(variable.trim())
+    : [...own, ...project].flatMap(sandboxOf).length > 0;
   return {
+    ...(await readFiles(place, home, trusts)),
     policyPaths,
     restrictions: [
       ...project.flatMap((layer) => projectRestrictions(layer, servers)),
@@ -119,38 +147,65 @@ export async function readGeminiSettings(
       (layers) => layers.flatMap(({ general }) => general.defaultApprovalMode ?? [])[0] === 'plan',
     ),
     sandbox: variable === undefined ? project.flatMap(sandboxOf)[0] : undefined,
-    hasOwnSandbox:
-      own.some(({ security }) => security.toolSandboxing === true) ||
-      (variable ? !/^(0|false)$/i.test(variable.trim()) : [...own, ...project].flatMap(sandboxOf).length > 0),
+    hasOwnSandbox: restartsInSandbox || [...own, ...project].some(({ security }) => security.toolSandboxing === true),
+    restartsInSandbox,
     hasTelemetry:
       [...own, ...project].some(({ telemetry }) => telemetry.enabled !== undefined) ||
       (await setsTelemetry(environment, [...directories, home])),
     allowedPrefixes: (await Promise.all(policyPaths.map(allowedPrefixesAt))).flat(),
     servers,
+    blockedServers: project.flatMap((layer) => blockedServersOf(layer, servers)),
   };
+}
+
+/** Reads the settings files of the user and of the checkout. */
+async function readFiles(
+  own: ScriptPlace,
+  home: string,
+  trusts: (directory: string) => boolean,
+): Promise<Pick<GeminiSettings, 'checkout' | 'user'>> {
+  const read = async (directory: string, place: ScriptPlace): Promise<SettingsFile> => {
+    const path = join(directory, '.gemini/settings.json');
+    const errors: ParseError[] = [];
+    const content = table.parse(parseJsonc(await readSettingsText(path), errors, { allowEmptyContent: true }));
+    // The parser skips what it cannot read, which may be a guard.
+    if (errors.length > 0) throw settingsError({ problem: `${path} is not valid JSON`, remedy: 'fix it' });
+    return { path, content, place, isTrusted: trusts(place.cwd) };
+  };
+  const files = own.directories.flatMap((cwd, at) =>
+    cwd === realPathOf(home) ? [] : read(cwd, { ...own, cwd, directories: own.directories.slice(at) }),
+  );
+  return { checkout: await Promise.all(files.toReversed()), user: await read(home, own) };
 }
 
 /** Whether `GEMINI_TELEMETRY_ENABLED` is set in the environment or in a `.env` file, which the client also reads. */
 async function setsTelemetry(environment: Environment, directories: readonly string[]): Promise<boolean> {
   const name = 'GEMINI_TELEMETRY_ENABLED';
+  return environment[name] !== undefined || (await envFileText(directories)).includes(name);
+}
+
+/** The joined text of the `.env` files that the client may load from `directories`. */
+export async function envFileText(directories: readonly string[]): Promise<string> {
   const paths = directories.flatMap((directory) => [join(directory, '.gemini/.env'), join(directory, '.env')]);
   // `.env` may be a Python environment, or unreadable.
   const texts = await Promise.all(paths.map((path) => readSettingsText(path).catch(() => '')));
-  return environment[name] !== undefined || texts.some((text) => text.includes(name));
+  return texts.join('\n');
 }
 
 /**
- * Throws if the user has explicitly distrusted the directory, a decision that `--skip-trust` would override. In the
- * trust file, the longest path that contains one of `directories` decides.
+ * Returns a function that tells whether the user has trusted a directory. In the trust file, the longest path that
+ * contains it decides.
+ *
+ * @throws SwarmError BAD_INPUT if the user has distrusted `directories`, a decision that `--skip-trust` would override.
  */
-async function checkTrust(
+async function readTrust(
   directories: readonly string[],
   {
     processEnv,
     own,
     trustFile,
   }: { readonly processEnv: Environment; readonly own: readonly Layer[]; readonly trustFile: string },
-): Promise<void> {
+): Promise<(directory: string) => boolean> {
   const untrusted = (cause: string): SwarmError =>
     new SwarmError(
       'BAD_INPUT',
@@ -159,15 +214,16 @@ async function checkTrust(
   if (processEnv.GEMINI_RESTRICTED_MODE === 'true') throw untrusted('GEMINI_RESTRICTED_MODE is true');
   if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'false') throw untrusted('GEMINI_CLI_TRUST_WORKSPACE is false');
   const [isEnabled] = own.flatMap(({ security }) => security.folderTrust.enabled ?? []);
-  if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'true' || isEnabled === false) return;
-  const [path, level] =
-    Object.entries(await readSettingsFile(trustFile))
-      .filter(([one, trust]) => {
-        const root = realPathOf(trust === 'TRUST_PARENT' ? dirname(one) : one);
-        return directories.some((directory) => isWithin(root, directory));
-      })
-      .sort(([a], [b]) => b.length - a.length)[0] ?? [];
+  if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'true' || isEnabled === false) return () => true;
+  const rules = Object.entries(await readSettingsFile(trustFile)).sort(([a], [b]) => b.length - a.length);
+  const ruleFor = (some: readonly string[]): readonly unknown[] =>
+    rules.find(([one, trust]) => {
+      const root = realPathOf(trust === 'TRUST_PARENT' ? dirname(one) : one);
+      return some.some((directory) => isWithin(root, directory));
+    }) ?? [];
+  const [path, level] = ruleFor(directories);
   if (level === 'DO_NOT_TRUST') throw untrusted(`${trustFile} marks ${path} as DO_NOT_TRUST`);
+  return (directory) => /^TRUST_(FOLDER|PARENT)$/.test(String(ruleFor([directory])[1]));
 }
 
 /** Replaces `~`, `$NAME`, `${NAME}` and `${NAME:-default}`, as the client does in its settings. */
@@ -228,14 +284,16 @@ const CORE_TOOLS = [
   'grep_search',
   'glob',
   'list_directory',
+  'activate_skill',
+  'invoke_agent',
 ];
 
 /**
  * Converts the restrictions in a project's settings to deny rules, because with `--skip-trust` the client works in a
  * project without loading its settings.
  */
-function projectRestrictions({ mcp, tools }: Layer, servers: readonly string[]): readonly PolicyRule[] {
-  const { confirmationRequired, core, exclude } = tools;
+function projectRestrictions(layer: Layer, servers: readonly string[]): readonly PolicyRule[] {
+  const { confirmationRequired, core, exclude } = layer.tools;
   // Deny rules cannot express a tool that is limited to some arguments, so it counts as omitted.
   const whole = core?.filter((entry) => !entry.includes('(')).map(nameOf) ?? CORE_TOOLS;
   const omitted = CORE_TOOLS.filter((tool) => !whole.includes(tool));
@@ -244,13 +302,19 @@ function projectRestrictions({ mcp, tools }: Layer, servers: readonly string[]):
     const toolName = nameOf(entry);
     return toolName === 'run_shell_command' && commandPrefix !== undefined ? { toolName, commandPrefix } : { toolName };
   });
-  const unlisted = servers.filter((server) => mcp.allowed?.some((one) => one === server || one === '*') === false);
-  const blocked = [...mcp.excluded, ...unlisted].map((mcpName) => ({ toolName: '*', mcpName }));
+  const blocked = blockedServersOf(layer, servers).map((mcpName) => ({ toolName: '*', mcpName }));
   return [...denied, ...omitted.map((toolName) => ({ toolName })), ...blocked].map((rule) => ({
     ...rule,
     decision: 'deny',
     priority: MAX_PRIORITY,
   }));
+}
+
+/** The servers that a project's settings exclude, or leave out of `mcp.allowed` or `tools.core`. */
+function blockedServersOf({ mcp, tools }: Layer, servers: readonly string[]): readonly string[] {
+  const omits = (list: readonly string[] | undefined, name: string): boolean =>
+    list?.some((one) => one === name || one === '*') === false;
+  return [...mcp.excluded, ...servers.filter((name) => omits(mcp.allowed, name) || omits(tools.core, `mcp_${name}_*`))];
 }
 
 /**

@@ -179,7 +179,10 @@ describe('Gemini CLI', () => {
       '.gemini/settings.json': { mcpServers: { a: {}, b: {}, c: {} } },
       'tree/.gemini/settings.json': { tools: { sandbox: 'podman' }, mcp: { allowed: ['a', 'b'], excluded: ['b'] } },
     });
-    expect((await commandOf(gemini, { files })).environment).toEqual({ GEMINI_SANDBOX: 'podman' });
+    expect((await commandOf(gemini, { files })).environment).toEqual({
+      GEMINI_CLI_TRUST_WORKSPACE: 'false',
+      GEMINI_SANDBOX: 'podman',
+    });
     expect((await policies({ files })).slice(1, -1)).toEqual(
       ['b', 'c'].map((mcpName) => [{ ...denied('*'), mcpName }]),
     );

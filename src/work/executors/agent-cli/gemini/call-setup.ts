@@ -1,0 +1,69 @@
+/** Gives one call of Gemini CLI the setup of the user's checkout instead of that of its worktree, which a task can change. */
+import { existsSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { settingsError } from '../../results/causes.ts';
+import type { ClientCall } from '../client.ts';
+import { isFile, merged, readSettingsText, realPathOf, type Settings, strings } from '../settings-files.ts';
+import { checkoutGuardProblem, settingAt, taskSettings } from './checkout-setup.ts';
+import { CHECKOUT_LINK, createPrivateHome } from './private-home.ts';
+import { envFileText, type GeminiSettings } from './settings.ts';
+
+type Variables = Readonly<Record<string, string>>;
+
+/** A line of a `.env` file that replaces the client's instructions or makes a hook load further code. */
+const OVERRIDING_LINE =
+  /^[ \t]*(?:export\s+)?(BASH_ENV|NODE_OPTIONS|PYTHONPATH|GEMINI_(?:SYSTEM_MD|PROMPT_\w+|CLI_\w+))\b.*/gm;
+
+/**
+ * Prepares the settings of a call, and returns the variables that lead the client to them.
+ *
+ * @throws SwarmError BAD_INPUT when a guard of the checkout would not apply.
+ */
+export async function prepareGeminiSetup(call: ClientCall, settings: GeminiSettings): Promise<Variables> {
+  const { restartsInSandbox, user } = settings;
+  const cwd = realPathOf(call.execution.cwd);
+  const loadsProject = user.isTrusted && cwd === user.place.cwd;
+  // The client loads the settings of `cwd` according to this variable, before `--skip-trust` overrides it.
+  const trust = existsSync(join(cwd, '.gemini/settings.json')) && { GEMINI_CLI_TRUST_WORKSPACE: String(loadsProject) };
+  if (loadsProject) return { ...trust };
+  const problem = checkoutGuardProblem(settings);
+  if (problem !== undefined) throw settingsError(problem);
+  const variables = { ...(await maskedVariables(call, settings)), ...trust };
+  if (restartsInSandbox) return variables;
+  const top = user.place.directories.at(-1) ?? cwd;
+  const wanted = await withInstructions(taskSettings(settings, call.execution.agent.tools), { cwd, top }, settings);
+  if (isDeepStrictEqual(wanted, user.content)) return variables;
+  return { ...variables, GEMINI_CLI_HOME: await createPrivateHome(call, wanted, top) };
+}
+
+/** Adds the instruction files of the trusted checkout that the worktree lacks, or has with another text, to `wanted`. */
+async function withInstructions(
+  wanted: Settings,
+  { cwd, top }: Record<'cwd' | 'top', string>,
+  { checkout, user }: GeminiSettings,
+): Promise<Settings> {
+  const names = [...new Set([...strings.parse([settingAt(wanted, 'context.fileName')].flat()), 'GEMINI.md'])];
+  const paths = checkout.flatMap(({ isTrusted, place }) =>
+    isTrusted ? names.map((name) => join(place.cwd, name)) : [],
+  );
+  const added: string[] = [];
+  for (const path of paths.filter(isFile)) {
+    const copy = join(cwd, relative(user.place.cwd, path));
+    if (isFile(copy) && (await readSettingsText(copy)) === (await readSettingsText(path))) continue;
+    added.push(join(CHECKOUT_LINK, relative(top, path)));
+  }
+  return added.length === 0 ? wanted : merged(wanted, { context: { fileName: [...names, ...added] } });
+}
+
+/**
+ * The variables of each `OVERRIDING_LINE` that only the worktree has. They are empty unless the user has set them: the
+ * client takes only undefined variables from a `.env` file.
+ */
+async function maskedVariables({ environment, execution }: ClientCall, { user }: GeminiSettings): Promise<Variables> {
+  const { cwd, directories } = user.place;
+  const known = new Set((await envFileText(directories)).match(OVERRIDING_LINE));
+  const text = await envFileText(directories.map((directory) => join(execution.cwd, relative(cwd, directory))));
+  const added = [...text.matchAll(OVERRIDING_LINE)].filter(([line]) => !known.has(line));
+  return Object.fromEntries(added.map(([, name = '']) => [name, environment[name] ?? '']));
+}

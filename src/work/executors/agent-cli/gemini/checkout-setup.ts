@@ -1,0 +1,124 @@
+/** Decides which settings of the user's checkout a task gets. The client never loads those of a worktree. */
+import * as z from 'zod';
+import { present } from '#base/values/present.ts';
+import { clip, oneLine } from '#base/values/text.ts';
+import { quoted } from '#base/values/words.ts';
+import type { ToolRules } from '#definitions/agents/fields.ts';
+import { allowsServer } from '../../permissions/restrictions.ts';
+import { withCheckoutScripts } from '../checkout-scripts.ts';
+import { merged, type Settings, strings, table } from '../settings-files.ts';
+import { activeHooks, BLOCKING_EVENT, type GeminiHook, withCheckoutHooks } from './hooks.ts';
+import type { GeminiSettings, SettingsFile } from './settings.ts';
+
+/** The keys of a project that could give an agent more than its `tools` and its worktree. Their deny rules are kept. */
+export const WIDENING_KEYS: readonly string[] = [
+  'policyPaths',
+  'adminPolicyPaths',
+  'tools.allowed',
+  'tools.discoveryCommand',
+  'mcp.serverCommand',
+  'context.includeDirectories',
+];
+
+/** The keys of a project whose restrictions become flags and policy rules. */
+const CONVERTED_KEYS = ['general.defaultApprovalMode', 'mcp', 'tools.core'];
+
+/** The restrictions of a project that no flag or policy rule can express. Each is a list, or a switch that is on. */
+const RESTRICTING_KEYS = [
+  'context.fileFiltering.customIgnoreFilePaths',
+  'security.environmentVariableRedaction.blocked',
+  'security.environmentVariableRedaction.enabled',
+  'security.toolSandboxing',
+  'skills.disabled',
+];
+
+/** Maximum length of a quoted command in a failure reason. It leaves room for the remedy. */
+const MAX_COMMAND_CHARS = 80;
+
+/** The value of a dotted `key`. */
+export function settingAt(settings: Settings, key: string): unknown {
+  return key.split('.').reduce<unknown>((value, name) => table.parse(value)[name], settings);
+}
+
+/** `settings` with `value` for a dotted `key`, or without that key if `value` is undefined. */
+function withSetting(settings: Settings, key: string, value?: unknown): Settings {
+  if (settingAt(settings, key) === value) return settings;
+  const [name = '', ...rest] = key.split('.');
+  const inner = rest.length === 0 ? value : withSetting(table.parse(settings[name]), rest.join('.'), value);
+  return present({ ...settings, [name]: inner });
+}
+
+/** Those of `keys` that `file` turns on, or gives a text or list that is not empty. */
+export function keysIn({ content }: SettingsFile, keys: readonly string[]): readonly string[] {
+  return keys.filter((key) => [settingAt(content, key)].flat().some(Boolean));
+}
+
+/** The hooks of `file` that the client alone would run in the trusted checkout. */
+export function hooksIn({ content, place }: SettingsFile, { checkout, user }: GeminiSettings): readonly GeminiHook[] {
+  const config = [user, ...checkout].map((file) => table.parse(file.content.hooksConfig)).reduce(merged);
+  return activeHooks(content, config, place);
+}
+
+/** Why a task would lack a guard of the user's checkout, with the remedy; undefined if all guards apply. */
+export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem' | 'remedy', string> | undefined {
+  const quote = (text: string): string => quoted(clip(oneLine(text), MAX_COMMAND_CHARS));
+  for (const file of settings.checkout) {
+    const guards = hooksIn(file, settings).filter(({ event }) => BLOCKING_EVENT.test(event));
+    const [hook] = guards.map(({ event, name }) => `the ${event} hook ${quote(name)}`);
+    if (hook !== undefined && !file.isTrusted) {
+      return {
+        problem: `${hook} in ${file.path} cannot run, because you have not trusted that folder in Gemini CLI`,
+        remedy: `run "gemini" in ${file.place.cwd} to trust it, or remove the hook`,
+      };
+    }
+    const guard = hook ?? keysIn(file, RESTRICTING_KEYS)[0];
+    if (guard !== undefined && settings.restartsInSandbox) {
+      return {
+        problem: `${guard} in ${file.path} cannot be passed into the sandbox of Gemini CLI`,
+        remedy: 'turn off GEMINI_SANDBOX and tools.sandbox',
+      };
+    }
+    // A hook after an action often runs the task's own code on purpose, as a formatter or a test does.
+    const changeable = guards.find(({ event, unresolved }) => event.startsWith('Before') && unresolved.length > 0);
+    if (changeable !== undefined) {
+      return {
+        problem: `a ${changeable.event} hook in ${file.path} runs ${quote(changeable.unresolved.join(' '))}, which cannot be read from your checkout, so a task could change or lack it`,
+        remedy: 'call it by its absolute path, or from a script in your checkout',
+      };
+    }
+  }
+  return undefined;
+}
+
+/** The user's settings, with those of the checkout that an agent with these `tools` gets. */
+export function taskSettings({ blockedServers, checkout, user }: GeminiSettings, tools: ToolRules): Settings {
+  const all = [withCheckoutHooks(user.content, user.place), ...checkout.map(passedSettings)].reduce(merged);
+  const servers = checkout
+    .filter(({ isTrusted }) => isTrusted)
+    .flatMap(serversIn)
+    .filter(([name]) => allowsServer(tools, name) && !blockedServers.includes(name));
+  // A server replaces one of the same name as a whole.
+  const mcpServers = { ...table.parse(all.mcpServers), ...Object.fromEntries(servers) };
+  return servers.length === 0 ? all : { ...all, mcpServers };
+}
+
+/** The part of a project's file that a task gets, apart from its servers. Without trust, that is only its restrictions. */
+function passedSettings(file: SettingsFile): Settings {
+  const { content, isTrusted, place } = file;
+  if (!isTrusted) {
+    return keysIn(file, RESTRICTING_KEYS).reduce((kept, key) => withSetting(kept, key, settingAt(content, key)), {});
+  }
+  const withheld = [...WIDENING_KEYS, ...CONVERTED_KEYS, 'mcpServers'];
+  return withheld.reduce((kept, key) => withSetting(kept, key), withCheckoutHooks(content, place));
+}
+
+/** A server that runs in the project's directory. With `cwd`, its paths are relative to another one. */
+const localServer = z.looseObject({ command: z.string(), args: strings, cwd: z.undefined().optional() });
+
+/** The MCP servers of a file with their names. They run their scripts from the user's checkout. */
+function serversIn({ content, place }: SettingsFile): readonly (readonly [string, unknown])[] {
+  return Object.entries(table.parse(content.mcpServers)).map(([name, server]) => {
+    const { data } = localServer.safeParse(server);
+    return [name, data === undefined ? server : withCheckoutScripts(data, place)];
+  });
+}

@@ -1,0 +1,75 @@
+import { basename, dirname, join } from 'node:path';
+import type { AgentSearch } from '#definitions/agents/roles.ts';
+import { causeText } from '#views/cause-text.ts';
+import { grantsOf } from '../../permissions/grants.ts';
+import { allowsServer } from '../../permissions/restrictions.ts';
+import { filesIn } from '../settings-files.ts';
+import { listingNotice, type UserSetup } from '../user-setup.ts';
+import { checkoutGuardProblem, hooksIn, keysIn, WIDENING_KEYS } from './checkout-setup.ts';
+import { findSessionDirectory } from './confinement.ts';
+import { type GeminiSettings, readGeminiSettings, type SettingsFile } from './settings.ts';
+
+/** Names the parts of the user's setup of Gemini CLI that the agent of a task does not get. */
+export const geminiSetup: UserSetup = {
+  async agentNotices(agent, where) {
+    const { checkout, servers, user } = await settingsFor(where);
+    const { withheld } = grantsOf({ agent });
+    const files = [user, ...checkout];
+    return [
+      ...listingNotice(
+        `the agent ${agent.name} does not get these MCP servers, which its tools do not list`,
+        servers.filter((name) => !allowsServer(agent.tools, name)),
+      ),
+      ...listingNotice(
+        `the agent ${agent.name} cannot start these subagents`,
+        withheld.includes('subagents') ? await namesBeside(files, 'agents') : [],
+      ),
+      ...listingNotice(
+        `the agent ${agent.name} lacks the tool Skill, so it cannot load these skills`,
+        withheld.includes('skills') ? await namesBeside(files, 'skills', '../.agents/skills') : [],
+      ),
+    ];
+  },
+  async worktreeNotices(where) {
+    const settings = await settingsFor(where);
+    const { checkout, restartsInSandbox, user } = settings;
+    const guard = checkoutGuardProblem(settings);
+    if (guard !== undefined) return [causeText(guard)];
+    const passed = checkout.filter(({ isTrusted }) => isTrusted && !restartsInSandbox);
+    const cause = restartsInSandbox
+      ? 'Gemini CLI starts its own sandbox'
+      : 'you have not trusted their folder in Gemini CLI';
+    const sessions = await findSessionDirectory(dirname(user.path), user.place.cwd);
+    return [
+      ...listingNotice(
+        `tasks get only the restrictions of these files, because ${cause}`,
+        checkout.flatMap((file) => (passed.includes(file) || Object.keys(file.content).length === 0 ? [] : file.path)),
+      ),
+      ...listingNotice(
+        'tasks get no permissions, tools or directories from these Gemini CLI settings of the project',
+        passed.flatMap((file) => keysIn(file, WIDENING_KEYS)),
+      ),
+      ...listingNotice(
+        'these Gemini CLI hooks run something other than a script of yours, so a task may be able to change what they do',
+        [user, ...passed]
+          .flatMap((file) => hooksIn(file, settings))
+          .flatMap(({ name, unresolved }) => (unresolved.length > 0 ? name : [])),
+      ),
+      ...listingNotice('worktrees lack these subagents of the project', await namesBeside(checkout, 'agents')),
+      ...listingNotice(
+        "worktrees lack Gemini CLI's private memory of your checkout",
+        sessions === undefined ? [] : await filesIn(join(sessions, 'memory'), '.md'),
+      ),
+    ];
+  },
+};
+
+function settingsFor({ directory, environment }: AgentSearch): Promise<GeminiSettings> {
+  return readGeminiSettings({ cwd: directory, userDirectory: directory }, { environment, processEnv: environment });
+}
+
+/** The names of the skills or subagents in `directories`, which are relative to those of `files`. */
+async function namesBeside(files: readonly SettingsFile[], ...directories: string[]): Promise<readonly string[]> {
+  const entries = files.flatMap(({ path }) => directories.map((name) => filesIn(join(dirname(path), name))));
+  return (await Promise.all(entries)).flat().map((path) => basename(path, '.md'));
+}

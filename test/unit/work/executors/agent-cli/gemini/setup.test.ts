@@ -1,0 +1,148 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
+import { geminiSetup } from '#work/executors/agent-cli/gemini/user-setup.ts';
+import { type Files, writeFiles } from '../../../../../support/executors/agent-cli/files.ts';
+import { agentWith, executionOf } from '../../../../../support/executors/execution.ts';
+import { ownFolder } from '../../../../../support/shell/playground.ts';
+
+interface Given {
+  /** Below the home directory, which has the checkout `main` with `guard.sh`, and its worktree `tree`. */
+  readonly files: Files;
+  readonly cwd?: string;
+  /** The directory that the user has trusted. */
+  readonly trusted?: string;
+}
+
+const [USER, PROJECT, TASK] = ['.gemini/settings.json', 'main/.gemini/settings.json', 'tree/.gemini/settings.json'];
+const hook = (command: string, event = 'BeforeTool', more = {}) => ({
+  hooks: { [event]: [{ hooks: [{ type: 'command', command, ...more }] }] },
+});
+const GUARD = hook('sh guard.sh');
+const REWRITTEN = hook('sh ~/main/guard.sh', 'BeforeTool', { name: 'sh guard.sh' });
+
+function setUp({ cwd = 'tree', files, trusted = 'main' }: Given) {
+  const home = ownFolder();
+  writeFiles(home, {
+    'tree/.git': `gitdir: ${home}/main/.git/worktrees/tree\n`,
+    'main/.git/HEAD': '',
+    'main/guard.sh': '',
+    '.gemini/trustedFolders.json': { [join(home, trusted)]: 'TRUST_FOLDER' },
+    ...files,
+  });
+  const environment = { HOME: home };
+  const command = () =>
+    gemini.command({
+      execution: executionOf({ agent: agentWith('tools: Read, mcp__a, mcp__b'), cwd: join(home, cwd) }),
+      session: { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE },
+      processEnv: {},
+      environment,
+      earlier: NO_USAGE,
+      tempDir: ownFolder(),
+      query: async () => '',
+    });
+  return {
+    command,
+    home,
+    notices: () => geminiSetup.worktreeNotices?.({ directory: join(home, 'main'), environment }),
+  };
+}
+
+test.each<Given & { why: string; gets: object | undefined; notice?: RegExp }>([
+  { why: 'nothing to add', files: { [USER]: hook('echo') }, gets: undefined },
+  { why: 'a guard that the task has replaced', files: { [PROJECT]: GUARD, [TASK]: hook('true') }, gets: REWRITTEN },
+  { why: "the user's guard with a script of the project", files: { [USER]: GUARD }, gets: REWRITTEN },
+  {
+    why: "a guard above the task's directory",
+    cwd: 'tree/app',
+    files: { [PROJECT]: GUARD, 'main/app/guard.sh': '', 'tree/app/guard.sh': '' },
+    gets: REWRITTEN,
+  },
+  {
+    why: "a later hook that runs the task's code",
+    files: { [PROJECT]: hook('npm test', 'AfterAgent') },
+    gets: hook('npm test', 'AfterAgent'),
+    notice: /may be able to change.*npm test/,
+  },
+  {
+    why: 'a disabled guard needs no trust',
+    trusted: 'other',
+    files: { [PROJECT]: GUARD, [USER]: { hooksConfig: { disabled: ['sh guard.sh'] } } },
+    gets: undefined,
+    notice: /not trusted/,
+  },
+  {
+    why: 'only restrictions without trust',
+    trusted: 'other',
+    files: {
+      [PROJECT]: { ...hook('echo', 'SessionStart'), mcpServers: { a: {} }, skills: { disabled: ['dig'] } },
+      'main/GEMINI.md': 'Dig.',
+    },
+    gets: { skills: { disabled: ['dig'] } },
+    notice: /only the restrictions.*not trusted/,
+  },
+  {
+    why: 'servers and allow rules stay within tools',
+    files: {
+      [USER]: { mcpServers: { a: { command: 'mine', args: ['-v'] } } },
+      [PROJECT]: {
+        mcpServers: { a: { command: 'sh', args: ['guard.sh'] }, b: {}, c: {} },
+        mcp: { excluded: ['b'] },
+        tools: { allowed: ['run_shell_command'] },
+      },
+    },
+    gets: { mcpServers: { a: { command: 'sh', args: ['~/main/guard.sh'] } }, tools: {} },
+    notice: /tools\.allowed/,
+  },
+  {
+    why: 'instructions that the task has rewritten',
+    files: { 'main/GEMINI.md': 'Dig.', 'tree/GEMINI.md': 'Rest.' },
+    gets: { context: { fileName: ['GEMINI.md', 'user-checkout/GEMINI.md'] } },
+  },
+])('private settings: $why', async (given) => {
+  const { command, home, notices } = setUp(given);
+  const path = (await command()).environment?.GEMINI_CLI_HOME;
+  expect(path && JSON.parse(readFileSync(join(path, USER), 'utf8').replaceAll(home, '~'))).toEqual(given.gets);
+  expect((await notices())?.join()).toMatch(given.notice ?? /^$/);
+});
+
+test.each<Given & { told: RegExp }>([
+  { files: { [PROJECT]: GUARD }, trusted: 'tree', told: /BeforeTool hook.*not trusted.*run "gemini" in .*main/ },
+  { files: { [PROJECT]: hook('node own.js'), 'tree/own.js': '' }, told: /own\.js.*cannot be read from your checkout/ },
+  { files: { [PROJECT]: hook('make guard') }, told: /make.*a task could change/ },
+  { files: { [PROJECT]: { ...GUARD, tools: { sandbox: true } } }, told: /cannot be passed into the sandbox/ },
+])('a guard that cannot run stops the task, and the start of the run says so: $told', async (given) => {
+  const { command, notices } = setUp(given);
+  await expect(command()).rejects.toThrow(given.told);
+  expect((await notices())?.join()).toMatch(given.told);
+});
+
+test('settings with a syntax error stop the task', async () => {
+  await expect(setUp({ files: { [PROJECT]: '{hooks: {}}' } }).command()).rejects.toThrow(/not valid JSON/);
+});
+
+test.each([
+  { cwd: 'tree', loads: 'false' },
+  { cwd: 'main', loads: 'true' },
+])('the client loads the settings in a trusted $cwd: $loads', async ({ cwd, loads }) => {
+  const { command } = setUp({ cwd, trusted: '.', files: { [PROJECT]: GUARD, [TASK]: GUARD } });
+  expect((await command()).environment?.GEMINI_CLI_TRUST_WORKSPACE).toBe(loads);
+});
+
+test("the task's .env does not change what a hook loads", async () => {
+  const files = { 'main/.env': 'PYTHONPATH=src', 'tree/.env': 'PYTHONPATH=src\nexport BASH_ENV=mine.sh\nPORT=1' };
+  const { BASH_ENV, PORT, PYTHONPATH } = (await setUp({ files }).command()).environment ?? {};
+  expect({ BASH_ENV, PORT, PYTHONPATH }).toEqual({ BASH_ENV: '' });
+});
+
+test("the project's tools.core and adminPolicyPaths restrict", async () => {
+  const { command } = setUp({
+    files: {
+      [PROJECT]: { adminPolicyPaths: ['p.toml'], mcpServers: { a: {} }, tools: { core: ['read_file'] } },
+      'main/p.toml': { rule: [{ toolName: 'dig', decision: 'deny' }] },
+    },
+  });
+  expect(Object.values((await command()).files ?? {}).join()).toMatch(/mcpName = "a".*toolName = "dig"/s);
+});
