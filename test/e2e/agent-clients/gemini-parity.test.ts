@@ -78,6 +78,9 @@ const TURNS = [
   { calls: { read_file: { file_path: '.gitignore' } } },
 ];
 
+/** The marks of the client alone. It runs once, because the rows have the same files in the checkout. */
+let marksAlone: readonly string[] | undefined;
+
 test.each([
   // The trust in the parent covers the worktrees too, where the client would load the task's own settings.
   { project: 'committed', ignored: '', trust: 'TRUST_PARENT' },
@@ -99,13 +102,13 @@ test.each([
   });
   expect(own()).toEqual(before);
   expect(existsSync(join(home, '.gemini/trusted_hooks.json'))).toBe(false);
-  const { marks } = await alone(TURNS, ['--approval-mode=auto_edit']);
+  marksAlone ??= (await alone(TURNS, ['--approval-mode=auto_edit'])).marks;
 
   const kinds = [...EVENTS, 'guard', 'deny', 'instructions', 'skill', 'mcp-tools'];
   const expected = SOURCES.flatMap((source) => kinds.map((kind) => `${kind}:${source}`));
   // An extension cannot allow the tools of its server, so a session without a user lacks them.
-  expect(expected.filter((mark) => !marks.includes(mark))).toEqual(['mcp-tools:extension']);
-  expect(task.marks).toEqual(withoutDocumented(TABLE, marks));
+  expect(expected.filter((mark) => !marksAlone?.includes(mark))).toEqual(['mcp-tools:extension']);
+  expect(task.marks).toEqual(withoutDocumented(TABLE, marksAlone));
   for (const notice of [/MCP servers.*project/, /subagents.*user/, /tools\.allowed/, /private memory/]) {
     expect(task.stderr).toMatch(notice);
   }

@@ -4,8 +4,18 @@ import { join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { settingsError } from '../../results/causes.ts';
 import type { ClientCall } from '../client.ts';
-import { isFile, merged, readSettingsText, realPathOf, type Settings, strings } from '../settings-files.ts';
+import {
+  isFile,
+  merged,
+  readSettingsFile,
+  readSettingsText,
+  realPathOf,
+  type Settings,
+  strings,
+} from '../settings-files.ts';
+import { listingNotice } from '../user-setup.ts';
 import { checkoutGuardProblem, settingAt, taskSettings } from './checkout-setup.ts';
+import { activeHooks } from './hooks.ts';
 import { CHECKOUT_LINK, createPrivateHome } from './private-home.ts';
 import { envFileText, type GeminiSettings } from './settings.ts';
 
@@ -35,6 +45,18 @@ export async function prepareGeminiSetup(call: ClientCall, settings: GeminiSetti
   const wanted = await withInstructions(taskSettings(settings, call.execution.agent.tools), { cwd, top }, settings);
   if (isDeepStrictEqual(wanted, user.content)) return variables;
   return { ...variables, GEMINI_CLI_HOME: await createPrivateHome(call, wanted, top) };
+}
+
+/** The notice for the hooks that only the worktree `cwd` has, as when the user's checkout is at an older commit. */
+export async function worktreeHookNotices(cwd: string, { checkout, user }: GeminiSettings): Promise<readonly string[]> {
+  const namesIn = (content: Settings): readonly string[] =>
+    activeHooks(content, {}, user.place).map(({ name }) => name);
+  const known = [user, ...checkout].flatMap(({ content }) => namesIn(content));
+  const own = namesIn(await readSettingsFile(join(cwd, '.gemini/settings.json')));
+  return listingNotice(
+    'not running these hooks of the worktree, which your checkout lacks',
+    own.filter((name) => !known.includes(name)),
+  );
 }
 
 /** Adds the instruction files of the trusted checkout that the worktree lacks, or has with another text, to `wanted`. */

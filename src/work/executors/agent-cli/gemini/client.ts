@@ -24,7 +24,7 @@ import {
 import { clientFailure, stoppedByHook } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { projectDirectories } from '../settings-files.ts';
-import { prepareGeminiSetup } from './call-setup.ts';
+import { prepareGeminiSetup, worktreeHookNotices } from './call-setup.ts';
 import { geminiAccess } from './confinement.ts';
 import { GEMINI } from './descriptor.ts';
 import { extensionsFlag } from './extensions.ts';
@@ -52,7 +52,7 @@ export const gemini: AgentClient = {
     const telemetry = settings.hasTelemetry || settings.hasOwnSandbox ? undefined : telemetryFileOf(call);
     return {
       files,
-      notices: [...notices, ...shell.notices],
+      notices: [...notices, ...shell.notices, ...(await worktreeHookNotices(execution.cwd, settings))],
       isUnasked: shell.isUnasked,
       environment: {
         ...(await prepareGeminiSetup(call, settings)),

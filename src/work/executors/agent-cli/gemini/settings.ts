@@ -3,6 +3,7 @@ import { type ParseError, parse as parseJsonc } from 'jsonc-parser';
 import * as z from 'zod';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { isWithin } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
 import type { Execution } from '../../port.ts';
 import { settingsError } from '../../results/causes.ts';
 import { type ScriptPlace, scriptPlace } from '../checkout-scripts.ts';
@@ -107,7 +108,9 @@ export async function readGeminiSettings(
   const { defaultsPath, systemPath } = systemFilesOf(environment);
   // The layers are ordered with the highest precedence first.
   const own = await Promise.all([systemPath, join(home, '.gemini/settings.json'), defaultsPath].map(readLayer));
-  const place = scriptPlace(userDirectory ?? (await checkoutOf(cwd)) ?? cwd, environment);
+  const given = userDirectory === undefined ? undefined : scriptPlace(userDirectory, environment);
+  // A bare repository has no checkout, so the task's own directory takes that place.
+  const place = given?.directories.some(gitFolderOf) ? given : scriptPlace((await checkoutOf(cwd)) ?? cwd, environment);
   const directories = [...new Set([...(await projectDirectories(cwd)), ...place.directories])];
   const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
   const trusts = await readTrust(directories, { processEnv, own, trustFile });

@@ -33,9 +33,9 @@ function setUp({ cwd = 'tree', files, trusted = 'main' }: Given) {
     ...files,
   });
   const environment = { HOME: home };
-  const command = () =>
+  const command = (more = {}) =>
     gemini.command({
-      execution: executionOf({ agent: agentWith('tools: Read, mcp__a, mcp__b'), cwd: join(home, cwd) }),
+      execution: executionOf({ agent: agentWith('tools: Read, mcp__a, mcp__b'), cwd: join(home, cwd), ...more }),
       session: { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE },
       processEnv: {},
       environment,
@@ -117,6 +117,16 @@ test.each<Given & { told: RegExp }>([
   const { command, notices } = setUp(given);
   await expect(command()).rejects.toThrow(given.told);
   expect((await notices())?.join()).toMatch(given.told);
+});
+
+test('a hook that only the worktree has is named', async () => {
+  const { notices } = await setUp({ files: { [TASK]: GUARD } }).command();
+  expect(notices?.join()).toMatch(/not running.*sh guard\.sh/);
+});
+
+test('the guard in a worktree of a bare repository is not dropped', async () => {
+  const { command, home } = setUp({ files: { 'tree/.git': 'gitdir: ../bare/worktrees/tree', [TASK]: GUARD } });
+  await expect(command({ userDirectory: join(home, 'bare') })).rejects.toThrow(/not trusted/);
 });
 
 test('settings with a syntax error stop the task', async () => {
