@@ -5,10 +5,9 @@ import { isWithin } from '#base/shell/files.ts';
 import { HOOK_GROUPS, type HookGroup } from '#definitions/agents/client-keys.ts';
 import { readSettings } from '../../../sandbox/paths.ts';
 import { type ScriptPlace, scriptsOf } from '../checkout-scripts.ts';
-import { realPathOf, table } from '../settings-files.ts';
+import { merged, realPathOf, type Settings, table } from '../settings-files.ts';
 import { hookWithCheckoutScripts } from './agent-hooks.ts';
 import { rulePath } from './checkout-settings.ts';
-import { merged, type Settings } from './parent-settings.ts';
 import type { SettingsLayer } from './settings.ts';
 
 type HookEvent = 'PreToolUse' | 'Stop';

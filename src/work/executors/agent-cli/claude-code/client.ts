@@ -14,6 +14,7 @@ import {
   type Transcript as Report,
 } from '../client.ts';
 import { promptOf, readerOf } from '../prompt.ts';
+import { merged } from '../settings-files.ts';
 import { agentKeys, rejectedKeys } from './agent-keys.ts';
 import { claudeAgentError, clientArguments, permissionModeOf, ruleSettings } from './command-line.ts';
 import { claudeCodeAccess } from './confinement.ts';
@@ -23,7 +24,6 @@ import { entriesOf, type ResultEvent, readEvent, Transcript } from './events.ts'
 import { FOREGROUND_RULE, inForeground } from './foreground.ts';
 import { reportActivity, watchHooks } from './hook-activity.ts';
 import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf, Rejections } from './outcome.ts';
-import { merged } from './parent-settings.ts';
 import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './placeholders.ts';
 import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
