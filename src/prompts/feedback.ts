@@ -18,7 +18,6 @@ const MAX_CHARS = {
   list: 2_000,
   review: 16 * 1024,
   commitMessage: 500,
-  hook: 10_000,
 } as const;
 
 /** The most conflicts that one message describes. */
@@ -306,7 +305,7 @@ export const NEW_CONVERSATION =
 export function hookRequest(feedback: string): string {
   return [
     'A Stop hook of the user does not let you finish yet. Its feedback states the rest of your task. Do that, then report the result of the whole task again, in your final message: structured output is now unavailable.',
-    asBlock('feedback of the hook', feedback, { maxChars: MAX_CHARS.hook }),
+    asBlock('feedback of the hook', feedback, { maxChars: MAX_CHARS.output }),
   ].join('\n');
 }
 

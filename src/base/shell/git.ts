@@ -122,6 +122,8 @@ export interface GitRun extends GitOptions {
   readonly signal?: AbortSignal | undefined;
   /** Default: ten minutes, in which a slow disk gives a large repository. */
   readonly timeoutMs?: Millis;
+  /** Receives the redacted output of both streams, including that of hooks. */
+  onGitOutput?(text: string): void;
 }
 
 export interface GitAnswer {
@@ -258,6 +260,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
     timeoutMs,
     signal: signal === undefined ? tooMuch.signal : AbortSignal.any([signal, tooMuch.signal]),
     ...(run.input === undefined ? {} : { input: run.input }),
+    onOutput: (text) => run.onGitOutput?.(text),
     onData: (text) => {
       length += text.length;
       if (length > MAX_OUTPUT_BYTES) tooMuch.abort();

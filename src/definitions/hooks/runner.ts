@@ -1,9 +1,11 @@
 import { join } from 'node:path';
+import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { type BashRun, runBash } from '#base/shell/bash.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
 import { OutputTail } from '#base/shell/output.ts';
 import { failureOf } from '#base/shell/program.ts';
+import { OutputEnds, saveOutput } from '#base/state/saved-output.ts';
 import { systemClock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { HookEnvironment } from './environment.ts';
@@ -18,6 +20,8 @@ export interface HookRun extends Pick<BashRun, 'launch'> {
   readonly cwd: string;
   /** The time limit for all scripts together. Default: 30 s. */
   readonly timeoutMs?: Millis;
+  /** How much of the output the caller keeps. Longer output is saved in a file, which the end of `stderr` names. */
+  readonly keptChars?: number;
   readonly signal: AbortSignal;
   onOutput?(text: string): void;
 }
@@ -53,23 +57,25 @@ export async function runHook(run: HookRun): Promise<HookReport> {
 }
 
 async function runScripts(run: HookRun, environment: Readonly<Record<string, string>>): Promise<HookReport> {
-  const { phase, scripts, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
+  const { keptChars = MAX_OUTPUT_CHARS, phase, scripts, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
   const begun = systemClock.now();
   const stdout = new OutputTail();
   const stderr = new OutputTail();
   const scriptHashes: string[] = [];
-  const report = (verdict: Verdict): HookReport => ({
-    phase,
-    ...verdict,
-    scriptHashes,
-    stdout: stdout.text,
-    stderr: stderr.text,
-    durationMs: Math.round(systemClock.now() - begun),
-  });
+  const ends = new OutputEnds();
+  const onOutput = (text: string): void => {
+    ends.add(text);
+    run.onOutput?.(text);
+  };
+  const report = (verdict: Verdict): HookReport => {
+    if (ends.length > keptChars) stderr.add(`\n${saveOutput(ends.text)}\n`);
+    const durationMs = Math.round(systemClock.now() - begun);
+    return { phase, ...verdict, scriptHashes, stdout: stdout.text, stderr: stderr.text, durationMs };
+  };
   for (const script of scripts) {
     scriptHashes.push(sha256Of(script));
     const left = Math.max(1, timeoutMs - (systemClock.now() - begun));
-    const result = await runBash({ ...run, script, environment, timeoutMs: left });
+    const result = await runBash({ ...run, script, environment, onOutput, timeoutMs: left });
     stdout.add(result.stdout);
     stderr.add(result.stderr);
     const failure = failureOf(result.end, timeoutMs);

@@ -1,5 +1,6 @@
 /** Interprets GitHub's check runs, commit statuses and job logs. */
 import { present } from '#base/values/present.ts';
+import { shortenOutput } from '#work/checks/failure-reader.ts';
 import type { Check } from '../forge.ts';
 import type { ContextNode, SuiteNode } from './queries.ts';
 
@@ -87,15 +88,10 @@ function stateOf({ conclusion, status }: Pick<SuiteNode, 'conclusion' | 'status'
   return STATES[(status === 'COMPLETED' && conclusion) || status] ?? 'pending';
 }
 
-const MAX_LOG_CHARS = 12 * 1024;
-
-/** The end of a job's log up to its last error, without timestamps. What follows that is the clean-up of the job. */
-export function logExcerpt(log: string): string {
+/** A job's log up to its last error, shortened and without timestamps. What follows that is the clean-up of the job. */
+export function logExcerpt(log: string): Promise<string> {
   const errorAt = log.lastIndexOf('##[error]');
   const lineEnd = errorAt < 0 ? -1 : log.indexOf('\n', errorAt);
   const end = lineEnd < 0 ? log.length : lineEnd;
-  return log
-    .slice(Math.max(0, end - 4 * MAX_LOG_CHARS), end)
-    .replace(/^\uFEFF?\d{4}-\d\d-\d\dT[\d:.]+Z /gm, '')
-    .slice(-MAX_LOG_CHARS);
+  return shortenOutput(log.slice(0, end).replace(/^\uFEFF?\d{4}-\d\d-\d\dT[\d:.]+Z /gm, ''));
 }

@@ -4,6 +4,7 @@ import { externalError } from '#base/errors/errors.ts';
 import { type GitRun, gitFolderOf, runGit } from '#base/shell/git.ts';
 import { userVariables } from '#base/shell/git-environment.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
+import { OutputEnds, saveOutput } from '#base/state/saved-output.ts';
 import { hasPrePushHook } from '#work/git/git-hooks.ts';
 import { uploadLfsObjects } from '#work/git/lfs.ts';
 import { commitOf, gitAt, headRef, type RunPlace, resultBranch } from '#work/git/place.ts';
@@ -62,6 +63,7 @@ async function runPrePush(
 ): Promise<void> {
   const cwd = place.repository;
   const bare = gitFolderOf(cwd) === undefined ? [`--git-dir=${cwd}`] : [];
+  const ends = new OutputEnds();
   const { exitCode, output, stdout } = await runGit([...bare, 'push', '--dry-run', '--porcelain', ...target], {
     ...run,
     cwd,
@@ -69,11 +71,14 @@ async function runPrePush(
     environment: { ...userVariables(), GIT_LFS_SKIP_PUSH: '1' },
     exitCodes: [1],
     timeoutMs: STEP_TIMEOUT_MS,
+    onGitOutput: (text) => ends.add(text),
   });
   if (exitCode === 0) return;
   // Git reports the status of a ref only after the hook has passed.
   const cause = /^!\t/m.test(stdout)
     ? 'git push was rejected'
     : 'your pre-push hook refused the push (--no-pre-push skips it)';
-  throw externalError('git', [`${cause}:`, ...plainLines(output.trim()).slice(-MAX_HOOK_LINES)].join('\n'));
+  const lines = plainLines(output.trim());
+  const more = lines.length > MAX_HOOK_LINES || ends.length > output.length ? [saveOutput(ends.text)] : [];
+  throw externalError('git', [`${cause}:`, ...lines.slice(-MAX_HOOK_LINES), ...more].join('\n'));
 }

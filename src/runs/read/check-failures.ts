@@ -1,6 +1,7 @@
 /** Chooses the lines that a log shows of the failures of `setup` and `verify`. */
 import { plainLines } from '#base/shell/plain-text.ts';
-import { failingAssertions, failsAlike } from '#work/checks/failure-signature.ts';
+import { failingAssertions } from '#work/checks/failure-excerpts.ts';
+import { failsAlike } from '#work/checks/failure-signature.ts';
 
 const MAX_LINES = 15;
 /** How many shown failures are remembered. Each new failure is compared with them. */

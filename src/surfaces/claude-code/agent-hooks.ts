@@ -49,6 +49,7 @@ export async function runAgentHook(run: AgentRun, input: HookInput, session: Ses
     scripts,
     environment: hookEnvironment(context, inheritedEnvironment(withOwnCommand(session))),
     cwd: input.cwd,
+    keptChars: MAX_OUTPUT_CHARS,
     signal: new AbortController().signal,
   });
   const printed = [report.stdout, report.stderr].map((text) => text.trim()).filter((text) => text !== '');

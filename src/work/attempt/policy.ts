@@ -4,7 +4,7 @@ import type { Millis } from '#base/values/ids.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { UNCHECKED_WORK } from '#prompts/feedback.ts';
-import { failsAlike } from '../checks/failure-signature.ts';
+import { hasFewerFailures } from '../checks/failure-signature.ts';
 import { type CheckFailure, type CompletedAttempt, type FailedAttempt, parked } from './outcome.ts';
 
 /** A verdict that ends the attempt. */
@@ -115,7 +115,7 @@ export function countRevision(
   if (about !== 'base' || rejection === undefined) return fix(MAX_FIXES);
   if (shared === undefined) return { ...before, shared: rejection };
   // An agent that has fixed some of the base's failures may fix the others.
-  const after = failsAlike(rejection, shared) ? undefined : fix(MAX_FIXES - 1);
+  const after = hasFewerFailures(rejection, shared) ? fix(MAX_FIXES - 1) : undefined;
   return after && { ...after, shared: rejection };
 }
 

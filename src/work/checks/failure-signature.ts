@@ -1,127 +1,89 @@
+/** Compares the failures of two runs of a command. */
 import { withoutExitCode } from '#base/errors/reasons.ts';
-import { withoutSequences } from '#base/values/terminal-sequences.ts';
+import { MIB } from '#base/limits/units.ts';
+import type { Failure, FailureSignature } from '#consensus/tasks/queue/merge-policy.ts';
 import { MERGE_DIRECTORY_PATTERN } from '../worktree/checkout/directory-names.ts';
+import { type OutputLine, OutputLineReader } from './failure-lines.ts';
+import { detached } from './test-results/lines.ts';
 
-/** A failed verification. */
-interface Failure {
-  /** Why it failed, for example `"npm test" failed: exit code 1`. */
-  readonly reason: string;
-  /** The end of the command's standard output and standard error. */
-  readonly output: string;
-}
+/** A failed run. Without `whole`, only its `output` is compared. */
+type FailedRun = Pick<Failure, 'output' | 'reason' | 'whole'>;
 
 /**
  * True if `candidate` fails as `base` does, or shows only some of its failures; false if it has a new one. This is a
  * heuristic: it compares the lines that report failures, without what varies between runs. If there are none, it compares
  * the whole output. Takes linear time.
  */
-export function failsAlike(base: Failure, candidate: Failure): boolean {
+export function failsAlike(base: FailedRun, candidate: FailedRun): boolean {
   // Some runners exit with the number of failures.
   if (withoutExitCode(base.reason) !== withoutExitCode(candidate.reason)) return false;
-  const [before, after] = [relevantLines(base.output), relevantLines(candidate.output)];
-  const failures = after.filter(reportsFailure);
-  if (failures.length > 0) return isSubset(failures, before.filter(reportsFailure));
-  if (base.reason !== candidate.reason || before.some(reportsFailure)) return false;
-  return (after.length > 0 || before.length === 0) && isSubset(after, before);
+  const [before, after] = [signatureOf(base), signatureOf(candidate)];
+  if (after.isPartial || after.kind !== before.kind || addedLines(before, after).length > 0) return false;
+  if (after.kind === 'failure') return true;
+  return base.reason === candidate.reason && (after.lines.size > 0 || before.lines.size === 0);
+}
+
+/** The line of a shortened output that counts the failures in the whole one, because the log has no signatures. */
+export function failureCountLine({ kind, lines }: FailureSignature): string {
+  return `[lines with failures: ${kind === 'failure' ? [...lines.values()].reduce((sum, count) => sum + count) : 0}]`;
+}
+
+/** Whether a `later` rejection lacks a failure of an `earlier` one. Both must have only failures of the base. */
+export function hasFewerFailures(later: FailedRun, earlier: FailedRun): boolean {
+  const [after, before] = [later, earlier].map(({ output }) => /^\[lines with failures: (\d+)\]$/m.exec(output)?.[1]);
+  return after === undefined || before === undefined ? !failsAlike(later, earlier) : Number(after) < Number(before);
+}
+
+/** The normalized lines that report a failure of `candidate`, and that `base` lacks. */
+export function newFailures(base: FailedRun, candidate: FailedRun): readonly string[] {
+  const [before, after] = [signatureOf(base), signatureOf(candidate)];
+  return after.kind === 'failure' && !before.isPartial ? addedLines(before, after) : [];
 }
 
 /**
- * Whether `others` has each of `lines`, after normalization. Repetitions count: a second identical error in a file
- * differs from the first only by its line number.
+ * The lines that `after` has more often than `before`. Repetitions count: a second identical error in a file differs from
+ * the first only by its line number.
  */
-function isSubset(lines: readonly string[], others: readonly string[]): boolean {
-  const counts = new Map<string, number>();
-  for (const line of others.map(normalize)) counts.set(line, (counts.get(line) ?? 0) + 1);
-  return lines.map(normalize).every((line) => {
-    const count = counts.get(line) ?? 0;
-    counts.set(line, count - 1);
-    return count > 0;
-  });
+function addedLines(before: FailureSignature, after: FailureSignature): readonly string[] {
+  return [...after.lines].flatMap(([line, count]) => (count > (before.lines.get(line) ?? 0) ? line : []));
 }
 
-/** Bounds the time that the patterns below take for one line. */
-const MAX_LINE_LENGTH = 400;
+function signatureOf({ output, whole }: FailedRun): FailureSignature {
+  if (whole !== undefined) return whole.signature;
+  const builder = new SignatureBuilder();
+  new OutputLineReader((line) => builder.read(line)).end(output);
+  return builder.signature;
+}
+
+/** The total length of the distinct lines in a signature. */
+const MAX_SIGNATURE_CHARS = 2 * MIB;
+
+/** Builds the signature of an output from its lines. */
+export class SignatureBuilder {
+  #kind: FailureSignature['kind'] = 'other';
+  #lines = new Map<string, number>();
+  #chars = 0;
+
+  read({ kind, text }: OutputLine): void {
+    if (kind === 'failure' && this.#kind === 'other') [this.#kind, this.#lines, this.#chars] = [kind, new Map(), 0];
+    if (kind !== this.#kind || this.#chars > MAX_SIGNATURE_CHARS) return;
+    const line = normalize(text.trimStart());
+    const count = this.#lines.get(line) ?? 0;
+    if (count === 0) this.#chars += line.length;
+    this.#lines.set(count === 0 ? detached(line) : line, count + 1);
+  }
+
+  get signature(): FailureSignature {
+    return { kind: this.#kind, lines: this.#lines, isPartial: this.#chars > MAX_SIGNATURE_CHARS };
+  }
+}
 
 /** The path of a checkout of the merge queue. */
 const CHECKOUT = new RegExp(String.raw`(?<![^\s'"(=])[^\s'"(=]*/${MERGE_DIRECTORY_PATTERN}`, 'g');
 
-/** The lines that may say something about a failure. */
-function relevantLines(output: string): readonly string[] {
-  return output
-    .split(/[\r\n]/)
-    .map((line) => withoutSequences(line.slice(0, 4 * MAX_LINE_LENGTH)).trim())
-    .map((line) => line.replace(CHECKOUT, '<checkout>').slice(0, MAX_LINE_LENGTH))
-    .filter((line) => line !== '' && !IRRELEVANT.some((pattern) => pattern.test(line)));
-}
-
-/** Passed, skipped and announced tests, whose names may contain any word. */
-const PASSED: readonly RegExp[] = [
-  /^(?:ok\b|[\u2713\u2714\u221a\u2193\u25b6]|PASS(?:ED)?\b|--- (?:PASS|SKIP)|=== (?:RUN|PAUSE|CONT)|# Subtest:)/,
-  /\.\.\. (?:ok|OK|ignored|skipped)\b|\s(?:PASSED|SKIPPED|XFAIL)\b/,
-  // The directives of TAP, which are case-insensitive.
-  /# (?:todo|skip)\b/i,
-];
-
-const STACK_FRAME = /^at .*(?::\d+|<anonymous>)\)?(?: \{)?$/;
-
-const IRRELEVANT: readonly RegExp[] = [
-  ...PASSED,
-  // Totals and progress.
-  /^(?:#|\u2139) \w+ [\d.]+$|^1\.\.\d+$|^(?:Ran|running|Found) \d+ |^FAILED \(\w+=\d|^[.FEsx]+$/,
-  /^(?:Tests|Test Files|Test Suites):? +\d|^test result: |^\u276f .*\(\d+ tests?\b|Failed (?:Tests|Suites) \d/,
-  /^\W*\d+ (?:\w+ )?(?:passed|passing|failed|failing|errors?|problems?)\b|^error: '\d+ subtests? failed'/,
-  // Stack frames, excerpts of source code, and the commands that npm echoes.
-  STACK_FRAME,
-  /^File ".*", line \d|^>? ?\d+ ?\||^> /,
-];
-
-const FAILURE: readonly RegExp[] = [
-  /^(?:not ok\b|[\u2715\u2716\u2717\u2718\u00d7\u25cf] |\d+\) |E {3}|panic:)/,
-  /\b(?:fail(?:s|ed|ure)?|error|fatal|panicked)\b(?![./-]\w)/i,
-  /\w(?:Error|Exception)(?::| \[|$)/,
-  /\bnot found\b|No such file or directory|Permission denied|Segmentation fault/,
-];
-
-/** What npm, pnpm, yarn and make print after any failure. */
-const WRAPPER = /^npm (?:error|ERR!)|ELIFECYCLE|^error Command failed|^make(?:\[\d+\])?: \*\*\*/;
-
-function reportsFailure(line: string): boolean {
-  return !WRAPPER.test(line) && FAILURE.some((pattern) => pattern.test(line));
-}
-
-/**
- * How many lines around a failure are kept. Some runners print the assertion before the error, and most print the
- * values after it.
- */
-const CONTEXT_LINES = { before: 3, after: 20 } as const;
-
-/**
- * Extracts the lines that report failures, with the assertions and values around them, but without passed tests and
- * stack frames. Returns the whole output if no line reports a failure. Takes linear time.
- */
-export function failingAssertions(output: string): string {
-  const kept: string[] = [];
-  let preceding: string[] = [];
-  let remaining = 0;
-  for (const line of withoutSequences(output).split(/[\r\n]/)) {
-    const text = line.trim().slice(0, MAX_LINE_LENGTH);
-    const matches = (pattern: RegExp): boolean => pattern.test(text);
-    if (text === '' || matches(STACK_FRAME)) continue;
-    // `ok(value)` is an assertion, and `ok: true` a value.
-    if (PASSED.some(matches) && !matches(/^ok\S/)) [preceding, remaining] = [[], 0];
-    else if (!IRRELEVANT.some(matches) && reportsFailure(text)) {
-      kept.push(...preceding, line);
-      [preceding, remaining] = [[], CONTEXT_LINES.after];
-    } else if (remaining > 0) {
-      kept.push(line);
-      remaining -= 1;
-    } else preceding = [...preceding, line].slice(-CONTEXT_LINES.before);
-  }
-  return kept.length === 0 ? output : kept.join('\n');
-}
-
 /** What varies between two runs with the same failure. Other numbers stay: `case 1` and `case 2` are different tests. */
 const VARIABLE: readonly (readonly [RegExp, string])[] = [
+  [CHECKOUT, '<checkout>'],
   // Temporary directories.
   [/(?:\/private)?(?:\/var\/folders\/[^/\s]+\/[^/\s]+\/T|(?:\/var)?\/tmp)\/[^/\s'":)]+/g, '<temporary>'],
   // Timestamps and durations.

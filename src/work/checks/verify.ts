@@ -10,6 +10,9 @@ import { watchReports } from './test-results/reports.ts';
 import { type TestResults, totalOf } from './test-results/results.ts';
 import { type TurnOptions, takeVerifySeat } from './verify-seat.ts';
 
+/** The one line that `runVerify` adds to the output of the command. */
+export const WAITING_LINE = 'waiting for another verify command to finish\n';
+
 /** The result of one run of `verify`. With exit code 0 the kind is `passed` even if no test passed: see `tests`. */
 export interface VerifyResult extends StepResult {
   /** The results of the tests. Absent if the command is not a known test runner. */
@@ -30,12 +33,14 @@ export async function runVerify(
   const release = await timed(timeline, 'seat', () =>
     takeVerifySeat(jobs, {
       ...step,
-      onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
+      onWait: () => step.onOutput?.(WAITING_LINE),
     }),
   );
+  // One pipe keeps the order of lines: cargo names a test program on standard error, and its tests on standard output.
+  const piped = { ...step, command: `exec 2>&1; ${step.command}` };
   try {
     return await timed(timeline, 'verify', () =>
-      step.report === undefined ? runAndReadOutput(worktree, step) : runAndReadReports(worktree, step, step.report),
+      step.report === undefined ? runAndReadOutput(worktree, piped) : runAndReadReports(worktree, piped, step.report),
     );
   } finally {
     await endDaemons(worktree, 'verify').finally(release);
@@ -58,9 +63,7 @@ async function runAndReadOutput(worktree: Worktree, step: Step): Promise<VerifyR
     reader.write(text);
     step.onOutput?.(text);
   };
-  // One pipe keeps the order of lines: cargo names a test program on standard error, and its tests on standard output.
-  const command = `exec 2>&1; ${step.command}`;
-  return withTests(await runStep(worktree, { ...step, command, onOutput }, 'verify'), reader.end());
+  return withTests(await runStep(worktree, { ...step, onOutput }, 'verify'), reader.end());
 }
 
 function withTests(result: StepResult, tests: TestResults | undefined): VerifyResult {

@@ -3,9 +3,10 @@
 import { stepReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
-import { MAX_FEEDBACK_CHARS, outputTail } from '#prompts/blocks.ts';
+import { outputTail } from '#prompts/blocks.ts';
 import { verifyHeading } from '#views/check-output.ts';
-import { runVerify } from '../checks/verify.ts';
+import { FailureReader, type OutputReport } from '../checks/failure-reader.ts';
+import { runVerify, WAITING_LINE } from '../checks/verify.ts';
 import type { TurnOptions } from '../checks/verify-seat.ts';
 import { recordVerifyTime } from '../checks/verify-time.ts';
 import type { Worktree } from '../git/place.ts';
@@ -49,7 +50,11 @@ export async function checkSetup(
 ): Promise<Failure | undefined> {
   const missing = missingDirectory(worktree, { ...options, code: 'SETUP_FAILED', command });
   if (missing !== undefined) return missing;
-  const onOutput = (text: string): void => options.onSetupOutput?.(text);
+  const reader = new FailureReader();
+  const onOutput = (text: string): void => {
+    reader.write(text);
+    options.onSetupOutput?.(text);
+  };
   const onStart = (): void => {
     options.onOutput(`setup: ${firstLine(command)}\n`);
     options.onPhase?.('setup');
@@ -63,7 +68,7 @@ export async function checkSetup(
     options.onOutput(`setup: ${firstLine(command)} (reused)\n`);
     options.onSetupReused?.();
   }
-  return failureOf(result, { code: 'SETUP_FAILED', command });
+  return result.kind === 'passed' ? undefined : failureOf(result, reader.report(), { code: 'SETUP_FAILED', command });
 }
 
 /**
@@ -80,14 +85,22 @@ export async function checkVerify(
   options.onPhase?.('verify');
   const missing = missingDirectory(worktree, { ...options, code: 'VERIFY_FAILED', command });
   if (missing !== undefined) return { kind: 'failed', failure: missing };
+  const reader = new FailureReader();
+  const onOutput = (text: string): void => {
+    if (text !== WAITING_LINE) reader.write(text);
+    options.onOutput(text);
+  };
   const result = await guardSharedState(worktree, 'command', () =>
-    runVerify(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) }),
+    runVerify(worktree, { ...options, command, onOutput, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) }),
   );
   options.signal.throwIfAborted();
-  const failure = failureOf(result, { code: 'VERIFY_FAILED', command });
-  if (failure !== undefined) requireSpace(worktree, failure.output);
   const tests = present({ tests: result.tests });
-  if (failure !== undefined) return { kind: 'failed', failure, ...tests };
+  if (result.kind !== 'passed') {
+    const report = reader.report(result.tests?.names?.failed);
+    requireSpace(worktree, report.output);
+    if (report.footer !== '') options.onOutput(report.footer);
+    return { kind: 'failed', failure: failureOf(result, report, { code: 'VERIFY_FAILED', command }), ...tests };
+  }
   await recordVerifyTime(worktree.place, { directory: options.directory, verify: command }, result.durationMs);
   return { kind: 'passed', durationMs: Math.round(result.durationMs), output: outputTail(result.output), ...tests };
 }
@@ -106,13 +119,9 @@ function missingDirectory(
 }
 
 function failureOf(
-  { kind, output, reason = kind }: StepResult,
+  { kind, reason = kind }: StepResult,
+  { output, whole }: OutputReport,
   { code, command }: Pick<Failure, 'code'> & { readonly command: string },
-): Failure | undefined {
-  if (kind === 'passed') return undefined;
-  return {
-    code,
-    reason: stepReason({ command: firstLine(command), cause: firstLine(reason) }),
-    output: output.slice(-MAX_FEEDBACK_CHARS),
-  };
+): Failure {
+  return { code, reason: stepReason({ command: firstLine(command), cause: firstLine(reason) }), output, whole };
 }

@@ -29,6 +29,7 @@ import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';
 import { lineOf } from './output.ts';
 import type { CheckPhase, MergeWorkspace, QueueReading } from './port.ts';
+import { loggedRejection } from './rejection.ts';
 import { failedBatchText, type SplitNotice } from './split-text.ts';
 
 type Passed = Extract<Build['end'], { readonly kind: 'passed' }>;
@@ -288,7 +289,9 @@ class Driver {
     this.#policy.onMerged(stacked, to);
   }
 
-  async #reject({ index, taskId }: RequestView, rejection: Rejection): Promise<undefined> {
+  async #reject(request: RequestView, failure: Rejection): Promise<undefined> {
+    const { index, taskId, worktree } = request;
+    const rejection = loggedRejection(failure, { base: this.#policy.baseFailureOf(request), remote: worktree.remote });
     const { fence, log } = this.#hold;
     // The task may have been cancelled just now.
     await log.execute({ kind: 'reject-merge', ...fence, taskId, index, rejection }).catch(ifCode('WRONG_STATE'));

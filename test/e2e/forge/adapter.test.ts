@@ -265,9 +265,9 @@ describe('failed jobs', () => {
     expect(await forge.rerun(String(id))).toBe('spent');
   });
 
-  test('have a report with annotations and the end of a coloured log, or whatever is left', async () => {
+  test('have a report with annotations and the failures of a coloured log, or whatever is left', async () => {
     const { forge, head, model } = await open();
-    const log = `${'2026-01-01T00:00:00.0Z noise\n'.repeat(100_000)}\x1b[31mFAIL\x1b[0m\n##[error]exit 1\nclean-up\n`;
+    const log = `not ok 1 - early\n${'2026-01-01T00:00:00.0Z noise\n'.repeat(100_000)}\x1b[31mFAIL\x1b[0m\n##[error]exit 1\nclean-up\n`;
     const annotations = [{ path: 'b.txt', line: 1, message: 'wrong' }];
     model.addRun(head, [
       { name: 'test', state: 'FAILURE', log, annotations },
@@ -278,7 +278,9 @@ describe('failed jobs', () => {
     expect(reports).toEqual([
       { text: 'external says no', locations: [] },
       {
-        text: expect.stringMatching(/^b\.txt:1: wrong\n\n.{8000,13000}FAIL.*\n##\[error\]exit 1$/s),
+        text: expect.stringMatching(
+          /^b\.txt:1: wrong\n\n.{8000,13000}not ok 1 - early.*FAIL\n##\[error\]exit 1\n\n\[more output: \S+\]\n$/s,
+        ),
         locations: [{ path: 'b.txt', line: 1 }],
       },
       { text: '', locations: [] },

@@ -65,7 +65,7 @@ export interface Rejection {
   readonly code: (typeof REJECTION_CODES)[number];
   /** Why the work was rejected, in one line. */
   readonly reason: string;
-  /** The end of the output of the command that failed. */
+  /** The output of the command that failed. A long one is cut, and ends with its failures. */
   readonly output: string;
   /** The head on which the work was tried. */
   readonly head: string;

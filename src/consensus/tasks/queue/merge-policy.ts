@@ -9,7 +9,23 @@ import { checkKey, isPerTask } from './check-key.ts';
 import type { CheckedTask, QueueView, RequestView } from './queue-view.ts';
 
 /** How a candidate failed. */
-export type Failure = Omit<Rejection, 'head' | 'isBaseRed'>;
+export type Failure = Omit<Rejection, 'head' | 'isBaseRed'> & { readonly whole?: WholeOutput };
+
+/** What the process that ran a command knows beyond its shortened output. It never enters the log. */
+export interface WholeOutput {
+  readonly signature: FailureSignature;
+  /** More of the output, as much as a rejection has room for. Absent if nothing was cut. */
+  readonly rest?: string;
+}
+
+/** The lines by which two failures are compared: those that report a failure, or the other lines if none does. */
+export interface FailureSignature {
+  readonly kind: 'failure' | 'other';
+  /** How often each normalized line occurs. */
+  readonly lines: ReadonlyMap<string, number>;
+  /** True if there were too many lines to keep. */
+  readonly isPartial: boolean;
+}
 
 /** Work that is stacked and verified together. Without requests, the base of `task` is verified alone. */
 export interface Batch {
@@ -225,6 +241,12 @@ export class MergePolicy {
   /** Whether the latest run on the base of `batch` has failed, so that another failure confirms it. */
   hasBaseFailed(batch: Batch): boolean {
     return typeof this.#bases.get(groupOf({ ...batch.task, work: batch })) === 'object';
+  }
+
+  /** How the base of `request` has failed; undefined if it has not. */
+  baseFailureOf(request: RequestView): Failure | undefined {
+    const base = this.#bases.get(groupOf(request));
+    return base === 'passed' ? undefined : base?.failure;
   }
 
   /** The base of `batch` was verified alone. */

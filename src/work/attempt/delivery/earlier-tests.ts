@@ -26,7 +26,7 @@ import {
   type ReviewedChange,
   type Trial,
 } from '../../checks/earlier-tests/judge.ts';
-import { failingAssertions } from '../../checks/failure-signature.ts';
+import { failingAssertions } from '../../checks/failure-excerpts.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';

@@ -1,6 +1,7 @@
 import { ifCode, invariant } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { isGitRefusal } from '#base/shell/git-errors.ts';
+import { adoptOutput } from '#base/state/saved-output.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
@@ -13,6 +14,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { type Conflict, conflictText, joinedMessage, setupText } from '#prompts/feedback.ts';
 import { verifyHeading } from '#views/check-output.ts';
+import { FailureReader } from '../../checks/failure-reader.ts';
 import { hidesTestOutput } from '../../checks/weakened/find.ts';
 import { gitIn, isMergedInto } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
@@ -32,6 +34,7 @@ import { ownStart } from '../../worktree/record/task-start.ts';
 import { pushTask } from '../../worktree/result/remote.ts';
 import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/guard.ts';
 import { requireSpace } from '../../worktree/steps/outages.ts';
+import { removeOutputCopies } from '../../worktree/steps/output-copies.ts';
 import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 import { noteStop } from '../endings/stops.ts';
 import { ignoredNote } from '../endings/unmerged-reasons.ts';
@@ -152,6 +155,7 @@ export class WorktreeSteps implements AttemptSteps {
 
   async #commitFiles({ commitMessage, output }: RoundReport): ReturnType<AttemptSteps['commit']> {
     const { confinement, environment, lease, report: onOutput, signal, task, worktree } = this.#attempt;
+    await removeOutputCopies(worktree, this.#attempt.spec.directory);
     let lockFailure: LockFailure | undefined;
     const beforeStaging = async (): Promise<string | undefined> => {
       const step = { confinement, environment, onOutput, signal, timeoutMs: STEP_TIMEOUT_MS };
@@ -173,6 +177,7 @@ export class WorktreeSteps implements AttemptSteps {
       signal,
       beforeStaging,
       onCorrected,
+      createOutputReader: () => new FailureReader(),
     };
     const outcome = await guardCommit(worktree, () => commitTask(worktree, { ...order, confinement, onOutput }));
     if (lockFailure !== undefined) return { lockFailure };
@@ -293,14 +298,15 @@ export class WorktreeSteps implements AttemptSteps {
   async showEarlierVerdict({ verdict }: { readonly verdict: MergeVerdict }) {
     const { host, spec } = this.#attempt;
     if (verdict.kind === 'rejected' && verdict.rejection.isUnchecked) return verdict;
-    const { code, output } = verdict.kind === 'merged' ? { ...verdict, code: undefined } : verdict.rejection;
+    const code = verdict.kind === 'merged' ? undefined : verdict.rejection.code;
+    const output = verdict.kind === 'merged' ? verdict.output : adoptOutput(verdict.rejection.output);
     const hasRun = code === undefined || code === 'VERIFY_FAILED' || code === 'BASE_FAILING';
     // Only the transcript lacks this output: watchers have received it from the merge queue.
     if (hasRun && spec.verify !== undefined) {
       host.transcript?.record({ type: 'check', text: verifyHeading(spec.verify) + output });
     }
     await noteSharedState(this.#attempt);
-    return verdict;
+    return verdict.kind === 'merged' ? verdict : { ...verdict, rejection: { ...verdict.rejection, output } };
   }
 
   archive({ work }: AttemptEffect<'archive'>) {

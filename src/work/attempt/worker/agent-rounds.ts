@@ -13,6 +13,7 @@ import {
 } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
 import { hookRequest, joinedMessage, NEW_CONVERSATION, resultRequest } from '#prompts/feedback.ts';
+import { shortenOutput } from '../../checks/failure-reader.ts';
 import { afterSpending, inNewConversation } from '../../executors/calls/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { FAILED, mayHelp } from '../../executors/results/failures.ts';
@@ -117,7 +118,7 @@ export class AgentRounds {
     const first = await this.#call(message);
     if (first.hookFeedback === undefined) return first;
     this.#execution = { ...this.#execution, isUnstructured: true };
-    const reply = await this.#call(hookRequest(first.hookFeedback));
+    const reply = await this.#call(hookRequest(await shortenOutput(first.hookFeedback)));
     if (reply.outcome !== 'completed') return reply;
     return combined(first, { ...(reply.result === undefined && { doubt: 'continued' }), ...reply });
   }

@@ -40,6 +40,7 @@ import { enterDirectory } from '../../worktree/files/directory.ts';
 import { executorEnvironment } from '../../worktree/isolation/environment.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
+import { withOutputCopies } from '../../worktree/steps/output-copies.ts';
 import { driveAttempt } from '../driver.ts';
 import { parkIfStopped } from '../endings/stops.ts';
 import { timeoutReason } from '../endings/timeouts.ts';
@@ -366,7 +367,10 @@ class WorkerAttempt {
         const command = { ...round, cwd: this.#cwd };
         const environment =
           this.#worktree && (await executorEnvironment(this.#worktree, this.#host.confinement, command));
-        return executor.execute({ ...command, ...present({ environment }) });
+        const [prompt, followUp] = [round.prompt, round.followUp].map(
+          (text) => this.#worktree && text && withOutputCopies(text, command),
+        );
+        return executor.execute({ ...command, ...present({ environment, followUp, prompt }) });
       },
     };
     const [lease, record, worktree] = [this.#lease, this.#record, this.#worktree];

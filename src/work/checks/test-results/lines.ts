@@ -1,14 +1,23 @@
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 
-/** The most characters of a line that are kept. The rest of a longer line is discarded. */
+/** The most characters of a line that are passed on together. */
 const MAX_LINE_CHARS = 4096;
+const MAX_WORD_CHARS = 32;
+
+/** A copy of `text` that can be kept. A substring would keep the whole chunk of output in memory. */
+export function detached(text: string): string {
+  return Buffer.from(text).toString();
+}
 
 /** Splits a stream into lines as a terminal would show them, without colours and trailing space. */
 export class LineSplitter {
   readonly #onLine: (line: string) => void;
+  readonly #longLines: 'cut' | 'wrap';
   #pending = '';
 
-  constructor(onLine: (line: string) => void) {
+  /** `longLines`: whether the rest of a long line is discarded, or becomes further lines. */
+  constructor(onLine: (line: string) => void, longLines: 'cut' | 'wrap' = 'cut') {
+    this.#longLines = longLines;
     this.#onLine = onLine;
   }
 
@@ -27,7 +36,17 @@ export class LineSplitter {
   }
 
   #append(text: string, start: number, end: number): void {
-    this.#pending += text.slice(start, Math.min(end, start + MAX_LINE_CHARS - this.#pending.length));
+    for (let at = start; at < end; ) {
+      const part = text.slice(at, Math.min(end, at + MAX_LINE_CHARS - this.#pending.length));
+      this.#pending += part;
+      at += part.length;
+      if (at === end || this.#longLines === 'cut') return;
+      // The last word moves to the next line, so that a pattern still finds it.
+      const word = /\w*$/.exec(this.#pending.slice(-MAX_WORD_CHARS))?.[0] ?? '';
+      this.#pending = this.#pending.slice(0, MAX_LINE_CHARS - word.length);
+      this.#flush();
+      this.#pending = word;
+    }
   }
 
   #flush(): void {

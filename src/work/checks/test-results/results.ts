@@ -1,6 +1,7 @@
 /** What a run of `verify` says about its tests. */
 
 import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
+import { detached } from './lines.ts';
 
 export type TestStatus = Exclude<keyof TestCounts, 'packages'>;
 
@@ -53,7 +54,7 @@ export class Tally {
 
   add(status: TestStatus, name: string): void {
     this.counts[status] += 1;
-    if (this.tests.length < MAX_NAMES) this.tests.push({ status, name: shortCopy(name) });
+    if (this.tests.length < MAX_NAMES) this.tests.push({ status, name: detached(name.slice(0, MAX_NAME_CHARS)) });
   }
 
   /** Adds the counts and names of `other`, and puts `prefix` before each name. */
@@ -63,11 +64,6 @@ export class Tally {
       this.tests.push({ status, name: prefix + name });
     }
   }
-}
-
-/** A shortened copy of `name`. A substring would keep the whole chunk of output in memory. */
-function shortCopy(name: string): string {
-  return Buffer.from(name.slice(0, MAX_NAME_CHARS)).toString();
 }
 
 /** One invocation of a runner. */

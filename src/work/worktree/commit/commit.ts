@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { hasCode } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { withoutMiddle } from '#base/values/text.ts';
 import { COMMIT_ADVICE } from '#prompts/feedback.ts';
 import { gitWithHooks, hasPreCommitHook } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
@@ -61,6 +60,8 @@ export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
   readonly beforeStaging?: () => Promise<string | undefined>;
   /** Receives lines for the task's output. */
   readonly onOutput?: (text: string) => void;
+  /** Creates what shortens the output of one run of the hooks. Default: only its end is kept. */
+  createOutputReader?(): { write(text: string): void; report(): { readonly output: string } };
 }
 
 /**
@@ -75,11 +76,6 @@ type MessageState = NonNullable<WorktreeRecord['message']>;
 const HOOKS_TIMEOUT_MS = 5 * 60_000;
 const RECENT_SUBJECTS = 5;
 const MAX_RECENT_SUBJECT_CHARS = 100;
-/**
- * The most hook output that a rejection quotes. Together with the request for a new subject, it must fit into the
- * feedback that the agent receives.
- */
-const MAX_HOOK_OUTPUT_CHARS = 2000;
 
 /**
  * Commits the agent's work on the task's branch (see `reconcile`), and concludes a merge. The tip then has the task's final
@@ -278,7 +274,7 @@ function chooseMessage({ earlier, keepsMessage, own, state, task }: MessageSourc
 
 function messageRejection(output: string, message: string): Refusal {
   return {
-    refused: `A git hook rejected the commit message: ${withoutMiddle(output, MAX_HOOK_OUTPUT_CHARS)}`,
+    refused: `A git hook rejected the commit message: ${output}`,
     advice: COMMIT_ADVICE.message(cleanMessage(message)),
   };
 }
@@ -309,10 +305,9 @@ async function commitWithHooks(worktree: Worktree, run: CommitRun): Promise<Hook
 }
 
 /** Runs `git commit` with the user's hooks, and returns their rejection. */
-async function runCommit(
-  worktree: Worktree,
-  { confinement, environment = {}, isAmended, message, settings, signal, timeoutMs = HOOKS_TIMEOUT_MS }: CommitRun,
-): Promise<HookRejection | undefined> {
+async function runCommit(worktree: Worktree, run: CommitRun): Promise<HookRejection | undefined> {
+  const { confinement, environment = {}, isAmended, message, settings, signal, timeoutMs = HOOKS_TIMEOUT_MS } = run;
+  const reader = run.createOutputReader?.();
   // Git writes this file after the pre-commit hook has passed, and before the hooks that read the message.
   const draft = gitFile(worktree, 'COMMIT_EDITMSG');
   await rm(draft, { force: true });
@@ -329,13 +324,16 @@ async function runCommit(
       signal,
       timeoutMs,
       exitCodes: [1],
+      onGitOutput: (text) => reader?.write(text),
     });
     if (exitCode === 0) return undefined;
-    const reason = withHeadline(output.trim()) || 'A git hook rejected the commit without printing a reason.';
+    const printed = reader?.report().output ?? output;
+    const reason = withHeadline(printed.trim()) || 'A git hook rejected the commit without printing a reason.';
     return { output: reason, cause: existsSync(draft) ? 'message' : 'files' };
   } catch (error) {
     if (!hasCode(error, 'TIMEOUT')) throw error;
-    const output = `The repository's git hooks timed out after ${timeoutMs / 1000} s. Output:\n${error.details.output}`;
+    const printed = reader?.report().output ?? error.details.output;
+    const output = `The repository's git hooks timed out after ${timeoutMs / 1000} s. Output:\n${printed}`;
     return { output, cause: 'timeout' };
   }
 }

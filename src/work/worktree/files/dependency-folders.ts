@@ -1,5 +1,8 @@
 /** Recognizes installed packages and caches. They are nobody's work: never committed, archived or recorded file by file. */
 
+/** The directory in which an agent finds output that is too long for its prompt. It is treated as a cache. */
+export const OUTPUT_FOLDER = '.raft-manager-output';
+
 /** The names of installed packages and caches: directories, or links to them, and a few files. */
 const NAMES = [
   'node_modules',
@@ -22,6 +25,7 @@ const NAMES = [
   '.dart_tool',
   '.terraform',
   '.DS_Store',
+  OUTPUT_FOLDER,
 ];
 
 /** Directories below which a `node_modules` is test data. */

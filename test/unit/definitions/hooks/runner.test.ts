@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
@@ -42,9 +42,10 @@ describe('the scripts of one phase', () => {
   });
 
   test('share one output limit', async () => {
-    const { stdout } = await hook(['seq 1 30000', 'seq 1 30000; echo last']);
+    const { stderr, stdout } = await hook(['seq 1 30000', 'seq 1 30000; echo last']);
     expect(stdout.length).toBeLessThanOrEqual(MAX_OUTPUT_CHARS);
     expect(stdout.endsWith('30000\nlast\n')).toBe(true);
+    expect(readFileSync(/\[more output: (.*)\]/.exec(stderr)?.[1] ?? '', 'utf8')).toMatch(/^1\n2\n.*\nlast\n$/s);
   });
 
   test('share one timeout', async () => {

@@ -148,7 +148,7 @@ describe('the hooks of an agent’s definition', () => {
     const play = await withAgent("  pre: 'seq 100000; echo the end'\n");
     const { said } = await play.hook(ofAgent(CALL));
     const { systemMessage } = said as { readonly systemMessage: string };
-    expect(systemMessage).toMatch(/the end"$/);
+    expect(systemMessage).toMatch(/the end\\n\[more output: \S+\.txt\]"$/);
     expect(systemMessage.length).toBeLessThan(3_000);
   });
 

@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { failingAssertions, failsAlike } from '#work/checks/failure-signature.ts';
+import { failingAssertions } from '#work/checks/failure-excerpts.ts';
+import { failsAlike } from '#work/checks/failure-signature.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const failed = (output: string, reason = '"npm test" failed: exit code 1') => ({ reason, output });

@@ -1,0 +1,19 @@
+import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import { listSection } from '../checks/failure-reader.ts';
+import { newFailures } from '../checks/failure-signature.ts';
+
+/**
+ * A rejection as the log takes it, without `whole`. If its output was cut, it names the failures that `base` lacks, which
+ * those of the base could have displaced. With a `remote`, the agent may be on a machine that lacks the saved file, so
+ * more of the output precedes the part that is quoted.
+ */
+export function loggedRejection(
+  failure: Failure & Rejection,
+  { base, remote }: { readonly base: Failure | undefined; readonly remote: string | undefined },
+): Rejection {
+  const { whole, ...rejection } = failure;
+  if (whole?.rest === undefined) return rejection;
+  const output = failure.output + listSection('[not on the base]', base ? newFailures(base, failure) : []);
+  return { ...rejection, output: remote === undefined ? output : `${whole.rest}\n${output}` };
+}
