@@ -298,6 +298,9 @@ export const AFTER_STALL =
 
 export const GRANTED_MEANWHILE = 'The user has meanwhile allowed a command that you were denied. Continue the task.';
 
+export const RESTORED_WORK =
+  'The uncommitted changes in your worktree are from an earlier attempt at this task. That work is unfinished and unchecked. It may lack the last edits, and lacks ignored files, nested repositories, large files and files with secrets. Check what is done, then continue. Your result must describe the whole task.';
+
 export const NEW_CONVERSATION =
   'Your earlier conversation could not be continued. The files may contain part of your work: check what is done, then continue. Avoid reading very large files or outputs. Your result must describe the whole task.';
 

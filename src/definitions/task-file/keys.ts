@@ -91,6 +91,13 @@ export const FILE_ONLY = {
     surfaces: ['api'],
     forms: { api: { kind: 'text' } },
   },
+  pushUnfinished: {
+    type: types.BOOLEAN,
+    default: '`true`',
+    description:
+      "Whether a run with a `remote` pushes its agents' unfinished work, so that another machine can continue it.",
+    page: 'operations/unfinished-work.md',
+  },
   history: {
     type: types.choice(['linear', 'merge']),
     default: '`linear`',

@@ -10,6 +10,7 @@ import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } fr
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { type RunArchives, removeArchives, runsWithArchives, totalArchives } from '#work/worktree/files/archive.ts';
 import { hasLanded, USER_BRANCHES } from '#work/worktree/result/landed.ts';
+import { removeSnapshots } from '#work/worktree/result/snapshot-ref.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { ReadContext } from '../record/context.ts';
 import { settingsOf } from '../record/settings.ts';
@@ -27,6 +28,7 @@ export interface CleanedRuns extends Cleaned {
 /**
  * Removes worktrees and branches with `cleanWorktrees`, but spares the branches of everything that is unfinished
  * according to the project's logs. For a shared run that has landed, it also removes the branches in the remote.
+ * The snapshots of a run go with its branches, here or there.
  * `force` also removes the run's archives. `run` may also be the key of a run, or the start of its id, except with
  * `force`.
  *
@@ -47,12 +49,17 @@ export async function cleanRuns(
   const before = run === undefined ? withBranches : [run];
   const cleaned = await cleanWorktrees(repository, { ...options, ...spared, force, run });
   const targets = [...(options.landed === undefined ? [] : [options.landed]), ...USER_BRANCHES];
-  for (const record of runs.filter(({ id, sharing, state }) => sharing && hasEnded(state) && before.includes(id))) {
+  const cleanRemote = async (record: RunJson): Promise<void> => {
     const [head, remote] = [record.queue?.head, settingsOf(context.project, record).worktrees?.remote];
     const place = { repository, root: '', run: record.id };
-    if (head === undefined || remote === undefined || (await commitOf(place, head)) === undefined) continue;
-    if (await hasLanded(place, head, targets)) await removeRemoteBranches(place, { head, remote });
-  }
+    if (remote === undefined) return;
+    const isLanded = head !== undefined && (await commitOf(place, head)) && (await hasLanded(place, head, targets));
+    if (isLanded) await removeRemoteBranches(place, { head, remote });
+    const keepsBranches = cleaned.keptRuns.some((kept) => kept.run === record.id);
+    if (!keepsBranches || (isLanded && head !== record.base)) await removeSnapshots(place, remote);
+  };
+  const ended = runs.filter(({ id, sharing, state }) => sharing && hasEnded(state) && before.includes(id));
+  for (const record of ended) await cleanRemote(record);
   if (!force || run === undefined) {
     return { ...cleaned, removedArchives: [], keptArchives: await keptArchives(repository, run) };
   }

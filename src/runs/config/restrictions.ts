@@ -114,6 +114,7 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     budgetUsd: exceeds(keys.budgetUsd, project.budgetUsd),
     budgetTokens: exceeds(keys.budgetTokens, project.budgetTokens),
     hardBudget: project.hardBudget === true && keys.hardBudget !== true,
+    pushUnfinished: project.pushUnfinished === false && keys.pushUnfinished === true,
     pr: project.pr === true && keys.pr === false,
   };
   if (keys.followBots?.some((login) => !project.followBots?.includes(login))) {

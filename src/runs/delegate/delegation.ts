@@ -234,12 +234,12 @@ function checkGoalSettled(run: RunJson): void {
 }
 
 function checkWithinProject({ goal, hardBudget, settings, tasks }: PlannedRun, budget: UsageLimits): void {
-  const { besides, defaults, roster, startKeys, worktrees } = settings;
+  const { besides, defaults, pushUnfinished, roster, startKeys, worktrees } = settings;
   const { project = {} } = besides;
   const options = present({ agents: roster.nodes.length, budgetUsd: budget.maxCostMicros ?? undefined, hardBudget });
   // The option takes precedence over both files.
   const pr = worktrees && { pr: worktrees.pullRequest !== undefined };
-  checkRunWithin(project, { ...defaults, ...startKeys, ...options, ...pr });
+  checkRunWithin(project, { ...defaults, ...startKeys, ...options, ...pr, ...present({ pushUnfinished }) });
   checkTasksWithin(project, tasks);
   checkGoalWithin(besides, goal);
 }

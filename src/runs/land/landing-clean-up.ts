@@ -8,6 +8,7 @@ import { taskBranch } from '#work/git/place.ts';
 import { type Cleaned, cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { listArchives } from '#work/worktree/files/archive.ts';
+import { removeSnapshots } from '#work/worktree/result/snapshot-ref.ts';
 import { reportSharedState } from '#work/worktree/shared-state/guard.ts';
 import type { RunStore } from '../read/run-store.ts';
 import { settingsOf } from '../record/settings.ts';
@@ -53,6 +54,8 @@ export async function cleanUpAfter(
   if (remote !== undefined && head !== undefined) {
     lines.push(...(await removeRemoteBranches(worktrees, { head, remote }).then(() => [], cleanUpWarning)));
   }
+  if (remote !== undefined && !isNeeded)
+    lines.push(...(await removeSnapshots(worktrees, remote, resumable).then(() => [], cleanUpWarning)));
   // The log has the archives of other machines. It lacks one whose worker stopped before it could report.
   const logged = tasks.flatMap((task) => (task.archived === undefined ? [] : [{ task: task.id, ...task.archived }]));
   const all = [...logged, ...(await listArchives(repository, run))];

@@ -14,6 +14,7 @@ import { resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
 import { cleanWorktrees, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { adoptResult } from '#work/worktree/result/local-result.ts';
+import { removeSnapshots } from '#work/worktree/result/snapshot-ref.ts';
 import { journalOf } from '../record/follow-journal.ts';
 import { successionIn } from './successor.ts';
 import { cloneOf, runFolderIn } from './successor-clone.ts';
@@ -119,7 +120,10 @@ export class SharedRunCleaner implements InstancePlugin {
     if (!(await runsWithLeftovers(place.repository)).includes(runId)) return true;
     await adoptResult(place, { base, head, remote, signal: this.#stopping.signal });
     const landed = hasLanded(run, machine.runs) ? head : undefined;
-    if (landed !== undefined) await removeRemoteBranches(place, { head, remote });
+    if (landed !== undefined) {
+      await removeRemoteBranches(place, { head, remote });
+      await removeSnapshots(place, remote);
+    }
     const superseded = supersededBranches(tasks.map(toJson));
     const { kept } = await cleanWorktrees(place.repository, { run: runId, superseded, ...present({ landed }) });
     return kept.every(({ usedBy }) => usedBy === null);

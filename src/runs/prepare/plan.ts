@@ -29,7 +29,7 @@ import { checkNamedAgents } from '../submit/named-agents.ts';
 import { checkReviews, checkRoles, noReviewerWarning, testerWarnings } from '../submit/review-preflight.ts';
 import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
 import { setupWarnings } from '../submit/setup-warnings.ts';
-import { memberOptions, memberSwarmFor } from '../submit/sharing.ts';
+import { choosePushUnfinished, memberOptions, memberSwarmFor } from '../submit/sharing.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { planWorktrees, runName, type WorktreeOptions } from '../submit/worktree-plan.ts';
 import { notifyTargetIn, workerOptionsIn } from './file-options.ts';
@@ -133,6 +133,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     defaults: parsed.defaults,
     outageLimitMs,
     ...pickFields(['keepAwake'], parsed),
+    ...present({ pushUnfinished: choosePushUnfinished(parsed, present({ isEmbedded, worktrees })) }),
     startKeys: pickFields(FIXED_KEYS, parsed),
     ...present({ fileSha256: file && parsed.origin.sha256 }),
     ...present({ isEmbedded, merging, planning: planning?.usage, usesMembers, worktrees }),

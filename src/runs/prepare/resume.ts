@@ -278,11 +278,22 @@ async function withEdits(
   for (const warning of lostCheckWarnings(run, read.runGoal)) warn(warning);
   return {
     ...withGoal(run, read.runGoal),
-    settings: { ...settings, ...ofFile, outageLimitMs, merging },
+    settings: { ...settings, ...ofFile, ...pushingAfter(read, settings, warn), outageLimitMs, merging },
     changed,
     tasks,
     ...(read.hardBudget && { hardBudget: true }),
   };
+}
+
+/** The change of `pushUnfinished` after the edits to the task file. A model may have made them, so they cannot turn it on. */
+function pushingAfter(
+  { pushUnfinished }: TaskFile,
+  settings: RunSettings,
+  warn: RunContext['warn'],
+): Pick<RunSettings, 'pushUnfinished'> {
+  if (pushUnfinished && !settings.pushUnfinished && isShared(settings))
+    warn('ignoring `pushUnfinished: true`, because it is off for this run; start a new run');
+  return pushUnfinished === false ? { pushUnfinished } : {};
 }
 
 /** Assigns the tasks of `file` to the worktrees of the run, so that they keep their branches and base commit. */

@@ -92,6 +92,8 @@ const schema = z.object({
   outageLimitMs: z.exactOptional(z.object({ given: z.optional(z.number()), inFile: z.optional(z.number()) })),
   /** Whether the machine is kept from sleeping during the run. Absent unless a file sets it. */
   keepAwake: z.optional(z.boolean()),
+  /** Whether unfinished work is pushed to the remote. Only a shared run that was started after release 0.7.0 has `true`. */
+  pushUnfinished: z.exactOptional(z.boolean()),
   /** What the task file had when the run started, to report edits that do not apply. */
   startKeys: z.exactOptional(startKeys),
   /** The hash of the task file when it was last accepted. Absent in runs of releases before 0.6.0. */

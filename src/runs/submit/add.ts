@@ -171,6 +171,7 @@ function ignoredKeyWarnings(admitted: TaskFile, target: SubmitTarget): readonly 
     ...(runGoal?.specification
       ? ['the tasks will not receive the `specification` of this file; only "run" passes it on']
       : []),
+    ...(admitted.pushUnfinished === undefined ? [] : ['`pushUnfinished` is ignored: only "run" applies it']),
     ...[...START_KEYS, 'notify' as const]
       .filter((key) => admitted[key] && (key !== 'remote' || target.run !== undefined))
       .map((key) => `\`${key}\` is ignored: it applies only when "run" starts a new run`),

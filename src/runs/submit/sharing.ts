@@ -32,6 +32,11 @@ export function isShared({ isEmbedded, worktrees }: Staffing): boolean {
   return worktrees?.remote !== undefined && !isEmbedded;
 }
 
+/** The setting `pushUnfinished` of a new run. Only a shared run has a use for snapshots. */
+export function choosePushUnfinished({ pushUnfinished = true }: TaskFile, settings: Staffing): boolean | undefined {
+  return pushUnfinished && !isShared(settings) ? undefined : pushUnfinished;
+}
+
 /** What decides whether a host on this machine starts workers. */
 interface HostPlace {
   readonly isStandIn: boolean;
@@ -149,6 +154,10 @@ interface Start {
 export async function chooseSharing(client: ClusterClient, start: Start): Promise<Sharing | undefined> {
   const { isMember, settings, swarm, warn } = start;
   if (settings.worktrees === undefined || settings.isEmbedded) return undefined;
+  if (settings.pushUnfinished) {
+    const what = `agents' uncommitted changes are pushed to ${settings.worktrees.remote} every few minutes`;
+    warn(`${what}, except ignored and held-back files; \`pushUnfinished: false\` turns this off`);
+  }
   if (isShared(settings) && (await settledLevel(client)) < UNATTENDED_LEVEL) {
     const cause = `other machines work for a run from log level ${UNATTENDED_LEVEL}; upgrade all members and let their running tasks end`;
     if (isMember) throw new SwarmError('LEVEL_TOO_LOW', cause);

@@ -115,6 +115,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly outageLimit?: number | string;
   /** The git remote through which members on other machines work for the run. Its branches are pushed there. */
   readonly remote?: string;
+  /** Whether a run with a `remote` pushes its agents' unfinished work, so that another machine can continue it. Default: true. */
+  readonly pushUnfinished?: boolean;
   /** Opens a pull request against `into` instead of updating that branch. */
   readonly pr?: boolean;
   /** The service on which `pr` opens its pull request. Default: `gitlab` for a host such as `gitlab.example.com`, otherwise `github`. */

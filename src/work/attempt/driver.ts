@@ -1,8 +1,10 @@
 /** Runs a whole attempt in a worktree: the agent works, and revises its commit until the merge queue has merged it. */
 
+import { joinedMessage } from '#prompts/feedback.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import { watchCheckout } from '../git/changes.ts';
 import { guardSubmodules } from '../worktree/isolation/confinement.ts';
+import { changeRecord } from '../worktree/record/record.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { readFacts } from './delivery/facts.ts';
 import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
@@ -13,6 +15,7 @@ import { recordConcerns } from './endings/worktree-ending.ts';
 import { runToEnd } from './loop.ts';
 import type { ActiveAttempt } from './open-attempt.ts';
 import type { AttemptOutcome } from './outcome.ts';
+import { restoreSnapshot } from './snapshot/restore.ts';
 
 /** How long to wait for files that another instance has reserved. */
 const RESERVED_TIMEOUT_MS = 10 * 60_000;
@@ -33,21 +36,30 @@ interface Agent {
 }
 
 export function driveAttempt(attempt: ActiveAttempt, agent: Agent): Promise<AttemptOutcome> {
+  return restoreSnapshot(attempt)
+    .then((restored) => runRounds(restored.attempt, agent, restored.message))
+    .finally(() => attempt.capacity.endChecks())
+    .finally(() => endSetupDaemons(attempt));
+}
+
+/** Runs the attempt from the present state of its worktree. The first message to the agent begins with `preface`. */
+function runRounds(attempt: ActiveAttempt, agent: Agent, preface: string | undefined): Promise<AttemptOutcome> {
+  const prefaces = [preface];
   const { reverts } = attempt.spec;
   const revert = reverts === undefined ? undefined : new RevertRounds(reverts, attempt);
   const isRequested = async (commit: string) => (await revert?.isUnedited(commit)) === true;
   const steps = new WorktreeSteps({ ...attempt, isRequested }, RESERVED_TIMEOUT_MS);
   const runRound = async (message: string | undefined): Promise<ExecutionResult> => {
     const round = message === undefined && revert !== undefined ? await revert.start() : { message };
-    return 'result' in round ? round.result : runGuarded(attempt, () => agent.run(round.message));
+    if ('result' in round) return round.result;
+    const text = joinedMessage(prefaces.pop(), round.message);
+    return runGuarded(attempt, () => agent.run(text));
   };
   const passObstacle = attempt.host.claimant === undefined ? agent.passObstacle : CLAIMANT_OBSTACLE;
   return restoreConcerns(attempt, agent)
     .then(() => recoverPass(attempt, passObstacle))
     .then((recovered) => readFacts(recovered, { kind: 'run', last: agent.last }, agent.submitted))
-    .then((facts) => runToEnd({ ...facts, passObstacle, hasRetryLeft: agent.hasRetryLeft }, steps, runRound))
-    .finally(() => attempt.capacity.endChecks())
-    .finally(() => endSetupDaemons(attempt));
+    .then((facts) => runToEnd({ ...facts, passObstacle, hasRetryLeft: agent.hasRetryLeft }, steps, runRound));
 }
 
 /**
@@ -60,7 +72,9 @@ async function restoreConcerns(attempt: ActiveAttempt, { last }: Agent): Promise
 
 /** Runs the agent, repairs shared git state afterwards, and adds a note if the user's checkout has changed meanwhile. */
 async function runGuarded(attempt: ActiveAttempt, run: () => Promise<ExecutionResult>): Promise<ExecutionResult> {
-  const { confinement, lease, worktree } = attempt;
+  const { confinement, lease, spec, worktree } = attempt;
+  if (spec.remote !== undefined)
+    await despiteOutages(attempt, () => changeRecord(worktree.record, { agentFence: lease.claim.fence }));
   const readChanges = await watchCheckout(worktree.place.repository);
   const result = await guardSharedState(
     worktree,

@@ -21,13 +21,14 @@ const MAX_REFS = 200;
 /** Git's exit code for an unknown option. */
 const USAGE_ERROR = 129;
 
-/** The commits of the remote's branches that match a full name or a pattern that ends with `*`, by full name. */
+/** The commits of the remote's refs that match a full name or a pattern that ends with `*`, by full name. */
 export async function listRemote(
   place: RunPlace,
   pattern: string,
   options: RemoteOptions,
 ): Promise<ReadonlyMap<string, string>> {
-  const answer = await exchange(place, ['ls-remote', '--heads', '--', options.remote, pattern], options);
+  const scope = pattern.startsWith('refs/heads/') ? '--heads' : '--refs';
+  const answer = await exchange(place, ['ls-remote', scope, '--', options.remote, pattern], options);
   if (answer.exitCode !== 0) throw await failureOf(place, answer, options);
   const refs = new Map<string, string>();
   for (const line of answer.stdout.split('\n')) {

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { makeTemporaryFolder, mkdir, rm } from '#base/shell/files.ts';
-import { type GitAnswer, type GitRun, runGit } from '#base/shell/git.ts';
+import { cp, makeTemporaryFolder, mkdir, rm } from '#base/shell/files.ts';
+import { type GitAnswer, type GitRun, gitFolderOf, runGit } from '#base/shell/git.ts';
 import { type OmittedPaths, omittedPaths } from './omitted-paths.ts';
-import { gitFolder, type RunPlace } from './place.ts';
+import { gitFolder, gitIn, type RunPlace, type Worktree } from './place.ts';
 
 export type Git = (args: readonly string[], run?: Partial<GitRun>) => Promise<GitAnswer>;
 
@@ -57,6 +57,30 @@ export async function withIndexOf<T>(
     await mkdir(cwd);
     await loadIndex(git, { repository }, commit);
     return await use(git, cwd);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** Calls `use` with a git that works in the worktree, on a copy of its index: the agent may be using the real one. */
+export async function withIndexCopy<T>(
+  worktree: Pick<Worktree, 'path' | 'record'>,
+  use: (git: Git) => Promise<T>,
+  signal?: AbortSignal,
+): Promise<T> {
+  const folder = await makeTemporaryFolder();
+  const environment = { GIT_INDEX_FILE: join(folder, 'index') };
+  const git: Git = (args, run) =>
+    gitIn(worktree, args, {
+      ...run,
+      environment,
+      settings: ['core.splitIndex=false', ...(run?.settings ?? [])],
+      signal,
+    });
+  try {
+    // Git needs the time of the index to notice a file that has changed just after it was staged.
+    await cp(join(gitFolderOf(worktree.path) ?? '', 'index'), environment.GIT_INDEX_FILE, { preserveTimestamps: true });
+    return await use(git);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

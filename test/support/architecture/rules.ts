@@ -67,6 +67,7 @@ const INNER_LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['machine'],
     ['loop.ts', 'open-attempt.ts'],
     ['delivery'],
+    ['snapshot'],
     ['driver.ts', 'claim', 'goal'],
     ['worker'],
   ],

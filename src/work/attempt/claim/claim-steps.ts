@@ -20,6 +20,7 @@ import type { AgentStep, AttemptEntry, AttemptState } from '../machine/state.ts'
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { CheckFailure, CompletedAttempt, FailedAttempt } from '../outcome.ts';
 import type { RetryVerdict } from '../policy.ts';
+import { restoreSnapshot } from '../snapshot/restore.ts';
 
 /** What a claimant reports at the end of its work. */
 export type ClaimResult = Pick<AttemptResult, 'exitCode' | 'output' | 'usage'>;
@@ -37,15 +38,16 @@ async function enter(attempt: ActiveAttempt, entry: AttemptEntry): ReturnType<ty
  * be repaired, and what became of earlier work.
  */
 export async function startClaim(
-  attempt: ActiveAttempt,
+  opened: ActiveAttempt,
 ): Promise<(FailedAttempt & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
+  const { attempt, message } = await restoreSnapshot(opened);
   const { state, step } = await enter(await recoverPass(attempt, CLAIMANT_OBSTACLE), { kind: 'open-claim' });
   if (step.kind === 'end') {
     invariant(step.outcome.kind === 'failed', 'a claim is not completed by opening it');
     return step.outcome;
   }
   await save(attempt, state);
-  return { kind: 'ready', ...present({ message: await firstFollowUp(attempt, step.message) }) };
+  return { kind: 'ready', ...present({ message: await firstFollowUp(attempt, joinedMessage(message, step.message)) }) };
 }
 
 async function firstFollowUp(

@@ -56,7 +56,7 @@ export async function logFailedPass(
   const { authorWork, notes, secondPass } = await lease.task();
   invariant(secondPass?.state === 'due' && authorWork !== undefined, 'only a pass that is due fails');
   const [commit, { commentsUpTo, result }] = [secondPass.authorCommit, authorWork];
-  await restore(attempt, commit);
+  await returnToCommit(attempt, commit);
   await sendPassUpdate(attempt, {
     pass: { state: 'not-done', reason: shortened(oneLine(reason).replace(/\.$/, ''), MAX_LINE_CHARS) },
     finished: { commit, output: result.summary, result, commentsUpTo },
@@ -72,8 +72,9 @@ export function asSuspicions(search: PassSearch | undefined): readonly FindingRe
   return (search?.findings ?? []).flatMap((report) => (report.id === undefined ? { ...report, is: 'suspected' } : []));
 }
 
-async function restore(attempt: ActiveAttempt, commit: string): Promise<void> {
-  const patch = await despiteOutages(attempt, () => restoreCommit(attempt.worktree, commit));
+/** Calls `restoreCommit`, and says in a note where the edits are archived. */
+export async function returnToCommit(attempt: ActiveAttempt, commit: string, since?: string): Promise<void> {
+  const patch = await despiteOutages(attempt, () => restoreCommit(attempt.worktree, commit, since));
   if (patch !== undefined)
     await attempt.lease.note(`Edits that commit ${commit.slice(0, 12)} lacks were moved to ${patch}.`);
 }
@@ -105,7 +106,7 @@ async function recoverWork(attempt: ActiveAttempt): Promise<boolean> {
     if (isHere && (await isAncestor(place, commit, `refs/heads/${branch}`))) return true;
   }
   if (latest === undefined || (await commitOf(place, latest)) === undefined) return false;
-  await restore(attempt, latest);
+  await returnToCommit(attempt, latest);
   return true;
 }
 

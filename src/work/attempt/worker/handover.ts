@@ -1,9 +1,11 @@
 /** Prepares the unfinished work of an attempt for a worker that has neither its conversation nor its worktree. */
 
-import { ifCode, messageOf } from '#base/errors/errors.ts';
+import { ifCode, ifSwarmError, messageOf, orElse } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { clip, firstItems } from '#base/values/text.ts';
+import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
@@ -20,16 +22,25 @@ const MAX_LISTED_FINDINGS = 3;
 export const UNFINISHED_NOTE =
   'An attempt ended before this task was finished. The files may contain part of its work: check what is done, then continue.';
 
+/** The run's setting `pushUnfinished`. A run of an earlier release has none: it hands work over, but takes no snapshots. */
+export function pushesUnfinished(run: RunRecord | undefined): boolean | undefined {
+  const settings = run && orElse(() => parseJson(run.plan.settings, `the settings of run ${run.id}`), ifSwarmError);
+  return (settings as { readonly pushUnfinished?: boolean } | null | undefined)?.pushUnfinished;
+}
+
 /**
  * Commits and pushes the work so far, if the run has a remote. Work that cannot be pushed, or has content that must be
  * held back, stays in the worktree, and a note says why. The attempt does not wait out an outage, so that the task can move.
  */
-export async function pushUnfinished(attempt: OpenedAttempt): Promise<void> {
+export async function pushUnfinished(attempt: OpenedAttempt, run: RunRecord | undefined): Promise<void> {
   const { lease, task } = attempt;
   const { remote } = task.worktree;
-  const obstacle = remote === undefined ? undefined : await push(attempt, remote).catch(messageOf);
+  if (remote === undefined) return;
+  const setting = pushesUnfinished(run);
+  const obstacle = setting === false ? '`pushUnfinished` is false' : await push(attempt, remote).catch(messageOf);
   if (obstacle === undefined || lease.signal.aborted) return;
-  const text = `The unfinished work was not pushed, and exists only on ${machineName()}: ${obstacle}`;
+  const work = setting ? 'Unfinished work that the latest snapshot lacks' : 'The unfinished work';
+  const text = `${work} was not pushed, and exists only on ${machineName()}: ${obstacle}`;
   await lease.note(clip(text, MAX_NOTE_CHARS)).catch(ifCode('STALE_FENCE'));
 }
 

@@ -11,6 +11,7 @@ import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
+import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { allowedAttempts } from '#consensus/tasks/task/lease.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
@@ -45,18 +46,25 @@ import { driveAttempt } from '../driver.ts';
 import { parkIfStopped } from '../endings/stops.ts';
 import { timeoutReason } from '../endings/timeouts.ts';
 import { untrackedFollowUpOf } from '../lease/comments.ts';
-import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } from '../open-attempt.ts';
+import {
+  type ActiveAttempt,
+  attemptEnvironment,
+  beginAttempt,
+  type OpenedAttempt,
+  openAttempt,
+} from '../open-attempt.ts';
 import type { AttemptOutcome, FailedAttempt } from '../outcome.ts';
 import type { AttemptHost } from '../port.ts';
 import { ReviewerUnavailable } from '../reviewer/task-reviewer.ts';
 import { showDelay } from '../show-delay.ts';
+import { withSnapshots } from '../snapshot/pusher.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
 import { type CoderHints, coderHints } from './coder-hints.ts';
 import { Effort } from './effort.ts';
 import { foreignModel, whyNoClient, whyUnfitForRun } from './fitness.ts';
-import { pushUnfinished, UNFINISHED_NOTE } from './handover.ts';
+import { pushesUnfinished, pushUnfinished, UNFINISHED_NOTE } from './handover.ts';
 import { withoutHookFiles } from './hook-files.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
 import { OtherClients } from './other-clients.ts';
@@ -145,6 +153,10 @@ class WorkerAttempt {
     );
     await this.#host.transcript?.close('reason' in outcome ? outcome.reason : undefined);
     return this.#mayHandOver ? this.#others.offer(this.#effort.judge(outcome)) : outcome;
+  }
+
+  get #run(): RunRecord | undefined {
+    return this.#options.machine.runs.get(this.#record.runId ?? '');
   }
 
   get #mayHandOver(): boolean {
@@ -252,7 +264,7 @@ class WorkerAttempt {
     if (!isOnHold && machine.takersElsewhere(instanceId, this.#record).length === 0) return;
     const isNoted = this.#record.notes.some(({ text }) => text === UNFINISHED_NOTE);
     if (!isNoted) await this.#lease.note(UNFINISHED_NOTE).catch(ifSwarmError);
-    if (this.#attempt !== undefined) await pushUnfinished(this.#attempt);
+    if (this.#attempt !== undefined) await pushUnfinished(this.#attempt, this.#run);
   }
 
   /**
@@ -339,7 +351,7 @@ class WorkerAttempt {
     const passObstacle = whyNoPass(spec, this.#options);
     const base = this.#options.machine.runs.get(runId)?.plan.base;
     const pass = attempt?.spec.secondPass && new PassCalls(attempt, base ?? attempt.spec.base);
-    const rounds = new AgentRounds(this.#executorFor(pass), this.#execution(hints), {
+    const rounds = new AgentRounds(this.#executorFor(attempt, pass), this.#execution(hints), {
       baseMessages: (upTo) => baseMessagesOf(this.#record, this.#options.machine, upTo),
       lease: this.#lease,
       isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
@@ -358,9 +370,11 @@ class WorkerAttempt {
     });
   }
 
-  #executorFor(pass: PassCalls | undefined): Pick<Executor, 'execute'> {
+  #executorFor(attempt: ActiveAttempt | undefined, pass: PassCalls | undefined): Pick<Executor, 'execute'> {
     const supervised = this.#supervised(pass?.wrap(this.#options.executor) ?? this.#options.executor);
-    const executor = this.#attempt === undefined ? supervised : withoutHookFiles(supervised, this.#attempt);
+    const saved =
+      attempt && pushesUnfinished(this.#run) ? withSnapshots(supervised, attempt, this.#options.clock) : supervised;
+    const executor = this.#attempt === undefined ? saved : withoutHookFiles(saved, this.#attempt);
     const placed: Pick<Executor, 'execute'> = {
       execute: async (round) => {
         // An earlier round may have deleted the directory.

@@ -46,21 +46,16 @@ export interface Screened {
  * @throws SwarmError as `runGit` does.
  */
 export async function screenCommit(worktree: TaskWorktree, options: ScreenOptions): Promise<Screened> {
-  const { approvedCommit, base, commit, maxFileBytes = DEFAULT_MAX_FILE_BYTES, signal, start, taskList } = options;
+  const { approvedCommit, base, commit, signal, start } = options;
   const { place } = worktree;
   const objects = new Objects(place, signal);
   const known = [...new Set([start, base, place.head ?? start])];
   const omitted = await omittedPaths(place.repository);
-  const [secrets, changes, commits] = await Promise.all([
-    readUserSecrets(place.repository, signal),
+  const [inspector, changes, commits] = await Promise.all([
+    openInspector(worktree, objects, { ...options, known }),
     changesToInspect(objects, omitted, options),
     readAllCommits(worktree, [commit, '--not', ...known]),
   ]);
-  const inspector = new Inspector({
-    ...{ known, maxFileBytes, objects, secrets, taskList },
-    isAvailable: ({ id, path }) => existsElsewhere(worktree, path, id),
-    findUnfiltered: (versions) => findUnfiltered(worktree, versions, start),
-  });
   const message = commits.at(-1)?.message ?? '';
   const present = [...(await inspector.files(commit, changes)), ...(await inspector.message(message))];
 
@@ -77,6 +72,21 @@ export async function screenCommit(worktree: TaskWorktree, options: ScreenOption
   const covered = [...(await inspector.files(approved, relevant)), ...(await inspector.message(then?.message ?? ''))];
   const findings = without(present, covered);
   return { ...screened, findings, approved: without(present, findings) };
+}
+
+/** The inspector for a task's content. What the `known` commits contain is not the task's. */
+export async function openInspector(
+  worktree: TaskWorktree,
+  objects: Objects,
+  options: Omit<ScreenOptions, 'commit'> & { readonly known: readonly string[] },
+): Promise<Inspector> {
+  const { known, maxFileBytes = DEFAULT_MAX_FILE_BYTES, signal, start, taskList } = options;
+  return new Inspector({
+    ...{ known, maxFileBytes, objects, taskList },
+    secrets: await readUserSecrets(worktree.place.repository, signal),
+    isAvailable: ({ id, path }) => existsElsewhere(worktree, path, id),
+    findUnfiltered: (versions) => findUnfiltered(worktree, versions, start),
+  });
 }
 
 /**

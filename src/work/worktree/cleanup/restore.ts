@@ -14,11 +14,15 @@ import { changeRecord } from '../record/record.ts';
 
 /**
  * Makes the finished `commit` the tip of the task's branch, with exactly its files. Ignored files stay. Returns the path of
- * the archived patch with all other changes; undefined if there were none.
+ * the archived patch with the changes after `since`; undefined if there were none.
  */
-export async function restoreCommit(worktree: TaskWorktree, commit: string): Promise<string | undefined> {
+export async function restoreCommit(
+  worktree: TaskWorktree,
+  commit: string,
+  since = commit,
+): Promise<string | undefined> {
   await grantWorktreeAccess(worktree);
-  const patch = await saveEditsSince(worktree, commit, () => supersededPatchPath(worktree.record));
+  const patch = await saveEditsSince(worktree, since, () => supersededPatchPath(worktree.record));
   await archiveOverwritten(worktree, [commit]);
   for (const path of await newFiles(worktree, undefined)) await rm(join(worktree.path, path), { force: true });
   // The agent may have switched to a branch of the user, which must not be reset.

@@ -141,9 +141,23 @@ export class HookWatch {
    */
   async end(): Promise<readonly string[]> {
     if (this.#signs.length === 0) return [];
+    const known = await readHookFiles(this.#worktree);
+    const added = (await markWriters(this.#worktree, await this.#findWriters(known))).filter(
+      (path) => !known.has(path),
+    );
+    exclude(this.#worktree, added);
+    return added;
+  }
+
+  /** The files that hooks have written so far. Records nothing. */
+  async listHookFiles(): Promise<readonly string[]> {
+    return this.#signs.length === 0 ? [] : (await this.#findWriters(await readHookFiles(this.#worktree))).hook;
+  }
+
+  /** Sorts the files that may be a hook's by their writer. `known` are on record as a hook's. */
+  async #findWriters(known: ReadonlySet<string>): Promise<Record<'agent' | 'hook', readonly string[]>> {
     this.onProgress();
     await this.#listing;
-    const known = await readHookFiles(this.#worktree);
     const edited = new Set(this.#edited.flatMap(namesOf));
     const inputs = this.#inputs.join('\n');
     const agent: string[] = [];
@@ -157,9 +171,7 @@ export class HookWatch {
         (hasWord(inputs, name) ? agent : hook).push(path);
       await pauses.take();
     }
-    const added = (await markWriters(this.#worktree, { agent, hook })).filter((path) => !known.has(path));
-    exclude(this.#worktree, added);
-    return added;
+    return { agent, hook };
   }
 
   #isOutsideCommands(at: number | undefined): boolean {

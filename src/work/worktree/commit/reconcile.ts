@@ -69,7 +69,7 @@ export async function reconcile(
   worktree: TaskWorktree,
   options: ReconcileOptions,
 ): Promise<Refusal | string | undefined> {
-  if (['rebase-merge', 'rebase-apply'].some((name) => existsSync(gitFile(worktree, name)))) {
+  if (isRebasing(worktree)) {
     return 'A rebase is in progress. Finish it with "git rebase --continue", or abort it with "git rebase --abort".';
   }
   // The agent has exited, and may have been killed during a commit.
@@ -95,6 +95,21 @@ export async function reconcile(
     if (!isGitRefusal(error)) throw error;
     return `Your changes cannot be put on top of the task's start.\n${asData(error.message)}`;
   }
+}
+
+function isRebasing(worktree: TaskWorktree): boolean {
+  return ['rebase-merge', 'rebase-apply'].some((name) => existsSync(gitFile(worktree, name)));
+}
+
+/** Whether the files differ from the task's start only by the task's work, even without `reconcile`. Changes nothing. */
+export async function hasOnlyOwnWork(worktree: TaskWorktree, head: string): Promise<boolean> {
+  const [reflog, merging] = [await readReflog(worktree), await mergeHeads(worktree)];
+  const incoming = (await readConflicts(worktree))?.incoming;
+  if (isRebasing(worktree) || merging.some((id) => id !== incoming)) return false;
+  if (await isOnCourse(worktree, reflog)) return true;
+  const checkpoint = reflog.checkpoint ?? head;
+  const { isSound, visited } = await readLineage(worktree, { checkpoint, head, incoming, merging, reflog });
+  return isSound && visited.length === 0;
 }
 
 /** True if the task's branch is checked out, and the agent has at most added commits to it. */

@@ -19,6 +19,8 @@ interface Sorted {
   readonly listed: readonly Listed[];
   /** Untracked files that belong in the commit. */
   readonly own: readonly Named[];
+  /** New files in the index that belong in the commit. */
+  readonly staged: readonly Named[];
   /** Files in the index that do not belong in the commit. */
   readonly stray: readonly Named[];
   readonly placeholders: readonly string[];
@@ -63,6 +65,12 @@ export async function newFiles(worktree: Folder, signal: AbortSignal | undefined
   return own.map(({ path }) => path).filter((path) => !path.endsWith('/'));
 }
 
+/** Like `newFiles`, and with the files that the agent has staged or committed since the tree `start`. */
+export async function filesAddedByAgent(worktree: Folder, start: string, signal?: AbortSignal): Promise<string[]> {
+  const { own, staged } = await sortFiles(worktree, { start, signal });
+  return [...own, ...staged].map(({ path }) => path).filter((path) => !path.endsWith('/'));
+}
+
 async function sortFiles(
   worktree: Folder,
   { signal, start }: { readonly start: string; readonly signal: AbortSignal | undefined },
@@ -92,6 +100,7 @@ async function sortFiles(
     listed,
     marked,
     own: untracked.filter(({ path }) => writers.get(path) === 'agent'),
+    staged: added.filter(({ path }) => writers.get(path) === 'agent'),
     stray: added.filter(({ path }) => writers.get(path) !== 'agent'),
     placeholders: [...writers].filter(([, writer]) => writer === 'sandbox').map(([path]) => path),
   };

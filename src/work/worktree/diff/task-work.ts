@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { cp, makeTemporaryFolder, rm, syncFolder, withFile } from '#base/shell/files.ts';
+import { syncFolder, withFile } from '#base/shell/files.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
 import type { Millis } from '#base/values/ids.ts';
@@ -17,6 +17,7 @@ import {
   resultTip,
   type Worktree,
 } from '../../git/place.ts';
+import { type Git, withIndexCopy } from '../../git/temporary-index.ts';
 import { readCurrentRecord } from '../checkout/moved.ts';
 import { newFiles } from '../commit/stage.ts';
 import { readRecord, recordFolder } from '../record/record.ts';
@@ -177,28 +178,20 @@ async function diffOf(
   return { base, text: stdout };
 }
 
-/**
- * The difference between `base` and the files of a worktree, including new files. Those are added to a copy of the
- * index, because the agent may be using the real one.
- */
+/** The difference between `base` and the files of a worktree, including new files. */
 async function patchIn(
   worktree: Pick<Worktree, 'path' | 'record'>,
   base: string,
   { args, signal }: DiffOptions,
 ): Promise<Patch> {
-  const folder = await makeTemporaryFolder();
-  try {
-    const index = join(folder, 'index');
-    await cp(join(gitFolderOf(worktree.path) ?? '', 'index'), index);
-    const run = { environment: { GIT_INDEX_FILE: index }, settings: SETTINGS, signal };
-    const empty = (await gitIn(worktree, ['hash-object', '-w', '--stdin'], { input: '', signal })).stdout.trim();
+  const diff = async (git: Git): Promise<string> => {
+    const empty = (await git(['hash-object', '-w', '--stdin'], { input: '' })).stdout.trim();
     const input = (await newFiles(worktree, signal)).map((path) => `100644 ${empty}\t${path}\0`).join('');
-    await gitIn(worktree, ['update-index', '-z', '--index-info'], { ...run, input });
+    await git(['update-index', '-z', '--index-info'], { input });
     // Looking for changes inside a submodule would run the filters that an agent has configured there.
-    return { base, text: (await gitIn(worktree, [...args, '--ignore-submodules=dirty', base], run)).stdout };
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+    return (await git([...args, '--ignore-submodules=dirty', base], { settings: SETTINGS })).stdout;
+  };
+  return { base, text: await withIndexCopy(worktree, diff, signal) };
 }
 
 /** The lines of a file in a commit. Undefined if this machine does not have the commit, or the commit does not have the file. */

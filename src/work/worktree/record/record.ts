@@ -62,6 +62,8 @@ const recordSchema = z.object({
    * agent's next result.
    */
   isRevising: z.boolean().optional(),
+  /** The fence under which an agent last worked here, if the task has a remote. See `restoreSnapshot`. */
+  agentFence: z.number().optional(),
   /** The concerns that the agent has reported in all rounds, because it need not repeat them. */
   concerns: z.array(z.string()).readonly().optional(),
   /** The subjects of each warning about held-back content. See `holdBack`. */

@@ -64,11 +64,15 @@ export async function fetchRun(
   }
 }
 
+/** The commit of a task's branch in the remote when this clone last fetched or pushed it; undefined if there was none. */
+export function pushedCommit({ branch, place }: TaskWorktree, remote: string): Promise<string | undefined> {
+  return commitOf(place, `refs/remotes/${remote}/${branch}`);
+}
+
 /** Fast-forwards a task's worktree to the last commit that another machine has pushed, unless work here would be lost. */
 export async function catchUp(worktree: TaskWorktree, remote: string, { signal }: AbortOptions = {}): Promise<void> {
   const { branch, place } = worktree;
-  const copy = `refs/remotes/${remote}/${branch}`;
-  const pushed = await commitOf(place, copy, { signal });
+  const pushed = await pushedCommit(worktree, remote);
   if (pushed === undefined || (await isMergedInto(place, pushed, `refs/heads/${branch}`))) return;
   // Exit code 1 or 128: there are other commits or changes here, with which the work continues.
   const run = { signal, exitCodes: [1, 128] };
@@ -90,6 +94,8 @@ export async function pushTask(
   { commit, signal }: AbortOptions & { readonly commit: string },
 ): Promise<void> {
   await pushRefs(place, [{ ref: `refs/heads/${branch}`, to: commit }], { remote, signal });
+  // Git does not update the remote-tracking branch in a clone of a single branch.
+  await updateRefs(place, [{ ref: `refs/remotes/${remote}/${branch}`, to: commit }], { signal });
 }
 
 /** Moves `result` in the remote. False if another machine has merged meanwhile: then it must be fetched and merged again. */

@@ -36,6 +36,7 @@ test.each([
   ['setupInputs', '[a, b]', '[a]'],
   ['setupInputs', 'false', '[a]'],
   ['pr', 'true', 'false'],
+  ['pushUnfinished', 'false', 'true'],
   ...['agents', 'budgetUsd', 'budgetTokens', 'timeout', 'maxTurns', 'maxFileSize'].map((key) => [key, '1', '2']),
 ])('a model can tighten `%s` to %s, but not loosen it to %s', (key, tight, loose) => {
   expect(() => check(`${key}: ${tight}`, `${key}: ${loose}`)).toThrow(`overrides \`${key}\``);

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
@@ -59,6 +60,10 @@ interface Plan {
   readonly isShared?: true;
   /** The tasks belong to the run `r1`, which the caller starts with the key `r1`. */
   readonly hasOwnRun?: true;
+  /** The setting of the run `r1`. */
+  readonly pushUnfinished?: boolean | undefined;
+  /** The clock of the attempts. */
+  readonly clock?: Clock;
 }
 
 /** Workers with scripted agents that share a log, in a real repository. */
@@ -68,12 +73,14 @@ export class WorktreeSwarm {
   /** What each agent was told, by task. */
   readonly told = new Map<string, (string | undefined)[]>();
   readonly #workers = new Map<string, Worker>();
+  readonly #factories = new Map<string, () => Worker>();
   readonly #spec: Readonly<Record<string, unknown>>;
   readonly #verifyJobs: number | undefined;
   /** Of the workers. */
   readonly environment: Record<string, string>;
   readonly #runKey: string | undefined;
   readonly #prefix: string;
+  readonly #clock: Clock | undefined;
   readonly #agentKeys: string;
   /** The Raft term that the workers see. */
   term = 1;
@@ -98,9 +105,12 @@ export class WorktreeSwarm {
     goal,
     isShared,
     hasOwnRun,
+    pushUnfinished,
+    clock,
     ...steps
   }: Plan = {}) {
     this.#verifyJobs = verifyJobs;
+    this.#clock = clock;
     this.#runKey = (goal ?? hasOwnRun) && 'r1';
     this.#prefix = goal || isShared || hasOwnRun ? 'r1/' : '';
     const hooks = preHook === undefined ? '' : `hooks:\n  pre: ${JSON.stringify(preHook)}\n`;
@@ -113,12 +123,14 @@ export class WorktreeSwarm {
     this.log.at = Date.now();
     this.log.ok({ kind: 'raise-level', level });
     const sharing = isShared && { host: 'alpha', helpers: 'all' };
-    const plan = { settings: '{}', sharesBudget: true, ...present({ goal, sharing }) };
+    const plan = { settings: JSON.stringify({ pushUnfinished }), sharesBudget: true, ...present({ goal, sharing }) };
     if (goal || isShared) this.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', taken: [], plan });
     this.#spec = { run: 'r1', base, ...remote, ...steps };
     for (let agent = 1; agent <= agents; agent++) {
       const top = machines === 'one' || agent === 1 ? this.repository.top : this.#clone(agent);
-      this.#workers.set(`agent-${agent}`, this.#employ(`agent-${agent}`, top, executors[agent - 1], streams));
+      const create = () => this.#employ(`agent-${agent}`, top, executors[agent - 1], streams);
+      this.#factories.set(`agent-${agent}`, create);
+      this.#workers.set(`agent-${agent}`, create());
     }
   }
 
@@ -151,6 +163,14 @@ export class WorktreeSwarm {
   async stop(agent: string): Promise<void> {
     await this.#workers.get(agent)?.leave();
     this.#workers.delete(agent);
+  }
+
+  /** Starts a stopped agent again, in the same clone. */
+  async restart(agent: string): Promise<void> {
+    const worker = this.#factories.get(agent)?.();
+    if (worker === undefined) throw new Error(`there is no ${agent}`);
+    this.#workers.set(agent, worker);
+    await worker.join();
   }
 
   /** Resolves when no task can change without a person. */
@@ -215,7 +235,7 @@ export class WorktreeSwarm {
     };
     return new Worker({
       ...options,
-      runAttempt: createAttemptRunner(options),
+      runAttempt: createAttemptRunner({ ...options, clock: this.#clock }),
       createKeeper: (worker) => new QueueKeeper({ ...options, ...mergeSettingsOf(options), ...worker }),
     });
   }

@@ -49,7 +49,10 @@ async function play(turns: readonly Turn[]) {
         await expect.poll(() => Date.now() - listedAt, { interval: 10 }).toBeGreaterThan(30);
       },
     });
-    named.push(...(await watch.end()));
+    const soFar = await watch.listHookFiles();
+    const added = await watch.end();
+    expect(soFar).toEqual(expect.arrayContaining([...added]));
+    named.push(...added);
   }
   const commit = await committed(worktree);
   const files = repository.git('diff', '--name-only', 'main', commit).split('\n');
