@@ -78,3 +78,11 @@ test('a key that is refused puts the account on hold, and says what to do', asyn
     hold: { code: 'LOGIN', reason: expect.stringContaining('ANTHROPIC_API_KEY') },
   });
 });
+
+test('a * in verify is no wildcard', async () => {
+  const calls = ["touch 'a*'", 'touch ab'].map((command) => use('Bash', { command }));
+  const garden = await openGarden([wants(...calls), says('done')]);
+  const { denied } = await garden.work({ agent: agentWith(), worktree: { verify: "touch 'a*'" } });
+  expect(denied).toEqual(['touch ab']);
+  expect(readFileSync(join(garden.folder, 'a*'), 'utf8')).toBe('');
+});
