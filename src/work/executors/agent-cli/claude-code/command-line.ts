@@ -14,7 +14,7 @@ import {
 import { verifyCommand } from '../../permissions/verify-command.ts';
 import type { Execution, JsonSchema } from '../../port.ts';
 import type { ClientSession, Environment } from '../client.ts';
-import type { Settings } from './parent-settings.ts';
+import type { Settings } from '../settings-files.ts';
 import { type ClaudeSettings, isRestrictive } from './settings.ts';
 
 /** Maximum size of an agent's instructions. Linux limits one argument of a process to 128 KiB, including the final NUL. */
