@@ -11,6 +11,7 @@ import { clientHooks, clientValue, declaredServers } from '#definitions/agents/c
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { unknownEntries } from '#definitions/agents/key-fates.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
+import { hasShell } from '../../permissions/denials.ts';
 import { deniesServer } from '../../permissions/restrictions.ts';
 import { settingsError } from '../../results/causes.ts';
 import { scriptPlace, withCheckoutScripts } from '../checkout-scripts.ts';
@@ -68,6 +69,8 @@ export async function agentKeys({
   const [skills, offered] = [preloadSkills(names, sources), skillHook(sources, tempDir)];
   const effort = clientValue(agent, 'effort');
   const hooks = hookSettings(agent, layers, environment);
+  // A planner only reads, and must run no hook of a repository that the user has merely cloned.
+  const onlyReads = execution.consultation !== undefined && !hasShell(execution);
   return {
     args: [
       ...(hasDefinition ? [`--agents=${join(tempDir, DEFINITION_FILE)}`, `--agent=${name}`] : []),
@@ -80,7 +83,7 @@ export async function agentKeys({
     settings: [
       hooks.settings,
       guardSettings(agent, place),
-      checkoutHooks(layers, place),
+      onlyReads ? {} : checkoutHooks(layers, place),
       settingsOf(agent),
       offered.settings,
     ].reduce(merged),

@@ -193,6 +193,20 @@ test.each([
   );
 });
 
+test.each([
+  { who: 'a coder gets', keys: 'tools: Read', events: ['Stop'] },
+  { who: 'a tester gets', keys: 'tools: Bash', consultation: {}, events: ['Stop'] },
+  { who: 'a planner does not get', keys: 'tools: Read', consultation: {}, events: [] },
+])('$who a hook that only the checkout has', async ({ consultation, events, keys }) => {
+  const hooks = { Stop: [{ hooks: [{ type: 'command', command: 'true' }] }] };
+  const call = callWith({ '.claude/settings.json': { hooks } }, keys);
+  const [userDirectory, cwd] = [call.execution.cwd, join(ownFolder(), 'tree')];
+  const commit = 'git -c user.name=t -c user.email=t@example.com commit -qm a --allow-empty';
+  execSync(`git init -q && ${commit} && git worktree add -q '${cwd}'`, { cwd: userDirectory });
+  const { settings } = await agentKeys({ ...call, execution: { ...call.execution, consultation, cwd, userDirectory } });
+  expect(Object.keys(settings.hooks ?? {})).toEqual(events);
+});
+
 const ONLY_A = 'tools: Skill(a), Skill(built-in)';
 const NO_BASH = '---\ndisallowed-tools: Bash\n---\n';
 
