@@ -1,7 +1,15 @@
 /** Groups and sums model usage. */
 import { dayOf } from '#base/time/local-time.ts';
 import type { Spending } from '#consensus/tasks/run/spending.ts';
-import { addUsage, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import {
+  addUsage,
+  isNothing,
+  NO_USAGE,
+  tokensOf,
+  type Usage,
+  usdOf,
+  withUnpriced,
+} from '#consensus/tasks/task/usage.ts';
 
 /** The usage of one swarm. */
 export interface SwarmCosts {
@@ -41,7 +49,7 @@ export function costRows(costs: readonly SwarmCosts[], by: Grouping): readonly C
   const byDay = (a: CostRow, b: CostRow): number => ((a.name ?? '') < (b.name ?? '') ? -1 : 1);
   const byCost = (a: CostRow, b: CostRow): number =>
     b.usage.costMicros - a.usage.costMicros || tokensOf(b.usage) - tokensOf(a.usage);
-  return [...rows.values()].sort(by === 'day' ? byDay : byCost);
+  return [...rows.values()].filter(({ usage }) => !isNothing(usage)).sort(by === 'day' ? byDay : byCost);
 }
 
 /** Keeps the attempts that ended in the last `days` calendar days, including today, in the local time zone. */

@@ -4,7 +4,7 @@ import {
   costText,
   isNothing,
   NO_USAGE,
-  tokensOf,
+  tokenCountText,
   type Usage,
   withUnpriced,
 } from '#consensus/tasks/task/usage.ts';
@@ -53,5 +53,5 @@ export function wholeCostText(cost: WholeCost): string | undefined {
 
 /** Dollars, or tokens if no price is known. */
 function amountText(usage: Usage): string {
-  return usage.costMicros === 0 ? `${tokensOf(usage)} tokens` : costText(usage);
+  return usage.costMicros === 0 ? `${tokenCountText(usage)} tokens` : costText(usage);
 }

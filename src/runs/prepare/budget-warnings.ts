@@ -83,13 +83,7 @@ export async function previewBudget(run: PlannedRun, limits: UsageLimits): Promi
 }
 
 function hardBudgetWarnings(name: string, maxCostUsd: number | null): readonly string[] {
-  const { lacksPrices, reports } = descriptorOf(name);
-  if (reports === 'tokens') {
-    return [
-      `executor "${name}" reports its tokens only at the end of a call, so each agent can exceed the hard budget by a whole call; \`maxTurns\` and \`timeout\` limit a call`,
-    ];
-  }
-  if (!lacksPrices || maxCostUsd === null) return [];
+  if (!descriptorOf(name).lacksPrices || maxCostUsd === null) return [];
   return [
     `executor "${name}" reports no cost for models whose price it does not know; limit those with --budget-tokens`,
   ];

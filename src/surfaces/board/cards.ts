@@ -4,14 +4,14 @@ import { MERGE } from '#consensus/tasks/machine/glob.ts';
 import { choicesOf, type Choice as Decided, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { markReverted, type RevertedTask } from '#consensus/tasks/task/reverts.ts';
 import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { tokensOf, type Usage, usdOf, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { isCostPartial, tokensOf, type Usage, usdOf } from '#consensus/tasks/task/usage.ts';
 import { withVersion } from '#consensus/tasks/task/version.ts';
 import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
 import type { Notice, ReservationJson } from '#swarm/port.ts';
 import { isMerging } from '#views/queue-text.ts';
 import { activityText } from './activity.ts';
 import { outputLines } from './output.ts';
-import type { Card, Choice, Column } from './wire.ts';
+import type { Card, Choice, Column, Cost } from './wire.ts';
 
 /** The kind of work that a board shows. In a `run` every task must complete, so a failed task needs review. */
 type SwarmKind = 'run' | 'service';
@@ -122,13 +122,14 @@ function isEditing({ phase, role }: CachedTask): boolean {
 }
 
 /** The cost fields of a card. `costUsd` is null if no cost is known. */
-export function costOf(usage: Usage | null): Pick<Card, 'costUsd' | 'costIsPartial' | 'tokens'> {
+export function costOf(usage: Usage | null): Cost {
   if (usage === null) return { costUsd: null, costIsPartial: false, tokens: 0 };
-  const { costMicros, unpricedTokens = 0 } = withUnpriced(usage);
+  const { costMicros } = usage;
   return {
     costUsd: costMicros === 0 ? null : usdOf(costMicros),
-    costIsPartial: unpricedTokens > 0,
+    costIsPartial: isCostPartial(usage),
     tokens: tokensOf(usage),
+    ...(usage.partialCalls !== undefined && { tokensArePartial: true }),
   };
 }
 

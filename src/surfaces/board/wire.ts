@@ -96,8 +96,10 @@ export interface Card {
   readonly attemptEndedAt?: number;
   /** The cost in US dollars; null if there was no usage or the price is unknown. */
   readonly costUsd: number | null;
-  /** True if `costUsd` is a lower bound because the price of some models is unknown. */
+  /** True if `costUsd` is a lower bound because a price or the usage of a call is unknown. */
   readonly costIsPartial: boolean;
+  /** Set if `tokens` is a lower bound because the usage of a call is unknown. */
+  readonly tokensArePartial?: true;
   readonly tokens: number;
   readonly branch: string | null;
   /** The actions that are currently available to the user. */
@@ -110,7 +112,7 @@ export interface Card {
 
 export type RunAction = 'resume' | 'cancel' | 'land' | 'follow' | 'stop';
 
-type Cost = Pick<Card, 'costIsPartial' | 'costUsd' | 'tokens'>;
+export type Cost = Pick<Card, 'costIsPartial' | 'costUsd' | 'tokens' | 'tokensArePartial'>;
 
 /** An entry of the list of runs. The cost of the default run is only in `Foot`. */
 export interface RunEntry extends Cost {

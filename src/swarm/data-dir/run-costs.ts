@@ -54,6 +54,7 @@ export const storedUsage = z.object({
   cacheReadTokens: z.number(),
   cacheWriteTokens: z.number(),
   costMicros: z.number(),
+  partialCalls: z.exactOptional(z.number()),
   unpricedTokens: z.exactOptional(z.number()),
   model: z.exactOptional(z.string()),
 });

@@ -1,7 +1,7 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { AttemptJson, TaskJson } from '#consensus/tasks/task/task.ts';
-import { usdOf } from '#consensus/tasks/task/usage.ts';
+import { furthest, NO_USAGE, usdOf } from '#consensus/tasks/task/usage.ts';
 import { QUEUE_LISTS } from '#views/queue-text.ts';
 import type { Overview } from '../port.ts';
 
@@ -76,7 +76,9 @@ export class SwarmMetrics {
   #commitTime: Histogram | undefined;
   #node: Readonly<Record<'commitIndex' | 'free' | 'log' | 'reserve' | 'snapshot' | 'write', Gauge>> | undefined;
 
-  /** `now`: wall clock in ms. Attempts that ended before it do not count, as a node that starts hears of them again. */
+  /** `now`: wall clock in ms. Attempts that ended before it do not count, as a node that starts hears of them again. */ /** The highest totals so far. A corrected estimate must not lower a counter, which would look like a reset. */
+  #highestUsage = NO_USAGE;
+
   constructor(version: string, now: number) {
     this.#since = now;
     this.#gauge('build_info', 'Constant 1, labelled with the version', ['version']).set({ version }, 1);
@@ -130,7 +132,16 @@ export class SwarmMetrics {
     return this.#registry.metrics();
   }
 
-  #setOverview({ budget, counts, instances, paused, queues = [], usage }: NonNullable<SwarmView['overview']>): void {
+  #setOverview({
+    budget,
+    counts,
+    instances,
+    paused,
+    queues = [],
+    usage: total,
+  }: NonNullable<SwarmView['overview']>): void {
+    const usage = furthest(this.#highestUsage, total);
+    this.#highestUsage = usage;
     for (const [state, count] of Object.entries(counts)) this.#tasks.set({ state }, count);
     for (const { busy, id } of instances) this.#busy.set({ agent: this.#nameOf(id) }, busy);
     for (const status of QUEUE_LISTS) this.#queued.set({ status }, queues.flatMap((queue) => queue[status]).length);

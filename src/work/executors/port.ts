@@ -173,6 +173,8 @@ export interface Execution extends TaskFacts {
   onActivity?(activity: Activity): void;
   /** Called before the executor begins a conversation instead of continuing a saved one. An error ends the call. */
   onNewConversation?(): void;
+  /** Receives the usage of this call so far, so that it counts even if no result is ever reported. */
+  onUsage?(usage: Usage): Promise<void>;
   /** Receives what the agent waits for from now on, if the executor can tell. */
   onWait?(wait: Wait): void;
 }

@@ -9,7 +9,7 @@ export type Turn =
   | { readonly says: string }
   /** Thinks for 5,000 tokens, and reaches the output limit after this text. */
   | { readonly cutOff: string }
-  /** Calls the first of these tools that the client offers. */
+  /** Calls the first of these tools that the client offers. One in a namespace is `NAMESPACE/NAME`. */
   | { readonly calls: Readonly<Record<string, object>> }
   | { readonly status: number; readonly error: object };
 
@@ -92,7 +92,8 @@ function answer(
     return void response.end(JSON.stringify({ error: turn.error }));
   }
   const tools = toolsIn(body);
-  const [call] = 'calls' in turn ? Object.entries(turn.calls).filter(([name]) => tools.includes(name)) : [];
+  const [call] =
+    'calls' in turn ? Object.entries(turn.calls).filter(([name]) => tools.includes(name.replace(/\/.*/, ''))) : [];
   const text = 'says' in turn ? turn.says : `none of the tools is offered, only ${tools.join(', ')}`;
   if (format === 'messages')
     return void sendAnswer(response, JSON.parse(body), call ? wants(use(...call)) : says(text));
@@ -151,10 +152,11 @@ function geminiEvents(text: string, call: Call): readonly object[] {
 }
 
 function responseEvents(text: string, call: Call): readonly object[] {
+  const [name, namespace] = call?.[0].split('/').reverse() ?? [];
   const item =
     call === undefined
       ? { type: 'message', id: 'm', role: 'assistant', content: [{ type: 'output_text', text, annotations: [] }] }
-      : { type: 'function_call', id: 'f', call_id: 'c', name: call[0], arguments: JSON.stringify(call[1]) };
+      : { type: 'function_call', id: 'f', call_id: 'c', name, namespace, arguments: JSON.stringify(call[1]) };
   const usage = { input_tokens: 100, output_tokens: 10, total_tokens: 110 };
   return [
     { type: 'response.created', response: { id: 'r' } },

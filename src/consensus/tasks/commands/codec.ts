@@ -137,7 +137,7 @@ const usage = record<Usage>(
     cacheWriteTokens: natural,
     costMicros: natural,
   },
-  { unpricedTokens: positive, model: text },
+  { unpricedTokens: positive, model: text, partialCalls: positive },
 );
 const diffstat = record<Diffstat>({ files: natural, insertions: natural, deletions: natural });
 const archived = record<ArchivedFiles>({ location: text, files: natural, bytes: natural, paths: texts });
@@ -211,7 +211,6 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     { ...fenced, turn: positive, usage },
     { state: binary, blob: record<BlobName>({ sha256: text, bytes: positive }) },
   ],
-  'record-time': [{ ...fenced, workedMs: natural, usage }],
   progress: [{ ...fenced, text }, { source: oneOf('check', 'failure', 'pre') }],
   complete: [
     { ...fenced, ...attempt },
@@ -230,6 +229,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   revise: [{ task: taskSpec }, { hostFence }],
   prioritize: [{ taskId: text, priority: oneOf(...PRIORITIES) }],
   comment: [{ taskId: text, by: text, text }, { interrupt: isTrue }],
+  'report-usage': [{ ...fenced, usage }, { workedMs: natural }],
   'record-delivery': [{ ...fenced, commentsUpTo: natural }],
   approve: [{ taskId: text, by: text }, { version: positive }],
   grant: [{ taskId: text, by: text, commands: texts, scope: oneOf(...GRANT_SCOPES) }, { version: positive }],

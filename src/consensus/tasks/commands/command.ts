@@ -169,8 +169,8 @@ export interface ReservationFence {
 export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandFields<Id>, ReviewCommandFields<Id> {
   /** Begins or ends the second pass of a task. */
   readonly 'record-pass': PassUpdate<Id>;
-  /** Reports the end of a long call. `workedMs` is the total of the task, and `usage` that of the attempt. Repeatable. */
-  readonly 'record-time': TaskFence<Id> & { readonly workedMs: number; readonly usage: Usage };
+  /** Reports the total usage of an attempt between two turns, and after a long call the total time of its task. Repeatable. */
+  readonly 'report-usage': TaskFence<Id> & { readonly usage: Usage; readonly workedMs?: number };
   /** All tasks or none. Repeating a `key` returns the tasks of its first submission, whatever the command contains. */
   readonly submit: HostFence & { readonly key: string; readonly tasks: readonly TaskSpec<Id>[] };
   /** Proposed by the coordinator. Assignments that are no longer possible are skipped. */

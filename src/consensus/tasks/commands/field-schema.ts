@@ -25,6 +25,7 @@ export const usageSchema = z.strictObject({
   cacheReadTokens: amount,
   cacheWriteTokens: amount,
   costMicros: amount,
+  partialCalls: amount.positive().exactOptional(),
   unpricedTokens: amount.positive().exactOptional(),
   model: key.exactOptional(),
 });

@@ -42,6 +42,9 @@ export const OUTPUT_SOURCE_LEVEL = 8;
 /** The level from which `progress` may have the source `pre`. */
 export const HOOK_OUTPUT_LEVEL = 11;
 
+/** First level with `report-usage`, and at which usage may have `partialCalls`. */
+export const PARTIAL_USAGE_LEVEL = 11;
+
 /** First level at which a task may have a `source`. */
 const SOURCE_LEVEL = 5;
 
@@ -139,7 +142,8 @@ export function asksForSecondPass(command: TaskCommand): boolean {
 }
 
 function usesLevel11Fields(command: TaskCommand): boolean {
-  if (command.kind === 'record-pass' || command.kind === 'record-time' || asksForSecondPass(command)) return true;
+  if (command.kind === 'record-pass' || asksForSecondPass(command)) return true;
+  if (command.kind === 'report-usage' || ('usage' in command && command.usage?.partialCalls !== undefined)) return true;
   if (command.kind === 'progress') return command.source === 'pre';
   if ('result' in command && 'findings' in (command.result ?? {})) return true;
   const { comments = [], coverage, findings, scope } = (command.kind === 'record-review' && command.review) || {};
@@ -375,9 +379,10 @@ function hasModel(usage: Usage | undefined): boolean {
 
 /** The usage as all members at `level` understand it. */
 export function usageAt(level: number, usage: Usage): Usage {
-  if (level >= MODEL_LEVEL) return usage;
-  const { model: _model, unpricedTokens: _unpriced, ...known } = usage;
-  return known;
+  if (level >= PARTIAL_USAGE_LEVEL) return usage;
+  const { partialCalls: _partial, ...withModel } = usage;
+  const { model: _model, unpricedTokens: _unpriced, ...counts } = withModel;
+  return level >= MODEL_LEVEL ? withModel : counts;
 }
 
 /** True for fields that releases before usage tracking do not know; they ignore the whole command. */

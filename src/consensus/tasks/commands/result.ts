@@ -8,7 +8,6 @@ import type { QueueResultValues, RequestId } from './queue-command.ts';
 
 /** The answers to successful commands. */
 export interface ResultValues<Id extends TaskId = TaskId> extends QueueResultValues, ReviewResultValues {
-  readonly 'record-time': { readonly taskId: Id; readonly fence: number };
   readonly 'record-pass': { readonly taskId: Id; readonly fence: number };
   readonly submit: { readonly taskIds: readonly Id[]; readonly repeated: boolean };
   readonly assign: {
@@ -41,6 +40,7 @@ export interface ResultValues<Id extends TaskId = TaskId> extends QueueResultVal
   readonly prioritize: { readonly taskId: Id };
   /** `delivery` is absent below level 6. */
   readonly comment: { readonly taskId: Id; readonly delivery?: MessageDelivery };
+  readonly 'report-usage': TaskFence<Id>;
   readonly 'record-delivery': TaskFence<Id>;
   readonly approve: { readonly taskId: Id };
   /** The tasks that were resumed. */

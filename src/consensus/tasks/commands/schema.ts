@@ -217,7 +217,6 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     state: turnState.exactOptional(),
     blob: blob.exactOptional(),
   }),
-  z.strictObject({ kind: z.literal('record-time'), ...fenced, workedMs: z.int().nonnegative(), usage: usageSchema }),
   z.strictObject({
     kind: z.literal('progress'),
     ...fenced,
@@ -269,6 +268,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     text: z.string().min(1).max(MAX_NOTE_CHARS),
     interrupt: z.literal(true).exactOptional(),
   }),
+  z.strictObject({ kind: z.literal('report-usage'), ...fenced, usage: usageSchema, workedMs: count.exactOptional() }),
   z.strictObject({ kind: z.literal('record-delivery'), ...fenced, commentsUpTo: count }),
   z.strictObject({ kind: z.literal('approve'), taskId, version, by: line.min(1) }),
   z.strictObject({

@@ -5,15 +5,16 @@ import { hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import type { TaskRecord } from '../task/task.ts';
 import {
-  addUsage,
   exhaustion,
-  furthest,
   hardBudgetError,
   isBound,
   NO_USAGE,
   type Usage,
   type UsageLimits,
+  type UsageUpdate,
+  updatedSum,
   usageSince,
+  usageUpdate,
 } from '../task/usage.ts';
 import { accept, type Change, putRun, refuse, unknownRun } from './change.ts';
 import { endHolds } from './holds.ts';
@@ -129,26 +130,24 @@ export function countUsage(
   { fence, usage }: { readonly fence: number; readonly usage: Usage },
 ): TaskRecord {
   const known = record.progress?.fence === fence ? record.progress : undefined;
-  const before = known?.usage ?? NO_USAGE;
-  const after = furthest(before, usage);
-  const counted = addToTotals(change, record, usageSince(before, after));
-  return { ...counted, progress: { fence, turn: known?.turn ?? 0, usage: after } };
+  const update = usageUpdate(known?.usage ?? NO_USAGE, usage);
+  return { ...updateTotals(change, record, update), progress: { fence, turn: known?.turn ?? 0, usage: update.after } };
 }
 
-/** Adds usage to the swarm, to the task's run and to the record, which the caller stores. */
-export function addToTotals(change: Change, record: TaskRecord, added: Usage): TaskRecord {
+/** Updates the usage of the swarm, of the task's run and of the record, which the caller stores. */
+export function updateTotals(change: Change, record: TaskRecord, update: UsageUpdate): TaskRecord {
   const { state } = change;
   const { runId } = record;
   const run = runId === undefined ? undefined : state.runs.get(runId);
   const budgets = budgetsAffectedBy(state, run);
-  state.usage = addUsage(state.usage ?? NO_USAGE, added);
+  state.usage = updatedSum(state.usage, update);
   if (run !== undefined) {
-    state.allRunUsage = addUsage(state.allRunUsage ?? NO_USAGE, added);
-    if (run.plan.sharesBudget !== true) state.runUsage = addUsage(state.runUsage ?? NO_USAGE, added);
-    putRun(change, { ...run, usage: addUsage(run.usage, added) });
+    state.allRunUsage = updatedSum(state.allRunUsage, update);
+    if (run.plan.sharesBudget !== true) state.runUsage = updatedSum(state.runUsage, update);
+    putRun(change, { ...run, usage: updatedSum(run.usage, update) });
   }
   emitBudgetEvents(change, budgets);
-  return { ...record, usage: addUsage(record.usage ?? NO_USAGE, added) };
+  return { ...record, usage: updatedSum(record.usage, update) };
 }
 
 /** Whether each budget is used up, by run id; undefined is the swarm. */

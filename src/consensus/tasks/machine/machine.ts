@@ -35,7 +35,7 @@ import type { RunRecord } from '../run/run-record.ts';
 import { takeRun } from '../run/succession.ts';
 import { grant } from '../task/grant.ts';
 import { expire, renew } from '../task/lease.ts';
-import { note, prioritize, progress, recordTime, release, retry, saveTurn, start } from '../task/lifecycle.ts';
+import { note, prioritize, progress, release, reportUsage, retry, saveTurn, start } from '../task/lifecycle.ts';
 import { comment, recordDelivery } from '../task/messages.ts';
 import { recordReview, startReview } from '../task/review.ts';
 import { recordPass } from '../task/second-pass.ts';
@@ -459,9 +459,9 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'report-phase': reportPhase,
   'report-capacity': reportCapacity,
   'record-pass': recordPass,
-  'record-time': recordTime,
   'start-review': startReview,
   'record-review': recordReview,
+  'report-usage': reportUsage,
   'record-delivery': recordDelivery,
   enqueue,
   withdraw,

@@ -44,5 +44,5 @@ function restOf(total: Usage, known: readonly Spending[]): Usage | undefined {
     known.reduce((sum, { usage }) => addUsage(sum, usage), NO_USAGE),
     total,
   );
-  return isNothing(rest) ? undefined : rest;
+  return isNothing(rest) && rest.partialCalls === undefined ? undefined : rest;
 }

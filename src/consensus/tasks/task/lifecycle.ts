@@ -353,12 +353,14 @@ export function saveTurn(change: Change, command: CommandOf<'save-turn'>): TaskR
   return accept({ taskId, fence, state: 'parked' });
 }
 
-/** Stores how long the task's coder has worked, and counts the usage of its attempt. */
-export function recordTime(change: Change, command: CommandOf<'record-time'>): TaskResult<'record-time'> {
+/** Counts the usage of an attempt, and stores how long the task's coder has worked. */
+export function reportUsage(change: Change, command: CommandOf<'report-usage'>): TaskResult<'report-usage'> {
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
-  const counted = isNothing(command.usage) ? held.record : countUsage(change, held.record, command);
-  putTask(change, { ...counted, workedMs: Math.max(command.workedMs, counted.workedMs ?? 0) });
+  const { usage, workedMs } = command;
+  const isTimeOnly = isNothing(usage) && workedMs !== undefined;
+  const counted = isTimeOnly ? held.record : countUsage(change, held.record, command);
+  putTask(change, { ...counted, ...((workedMs ?? 0) > (counted.workedMs ?? 0) && present({ workedMs })) });
   return accept(fenceOf(command));
 }
 

@@ -8,14 +8,14 @@ import type { RequestedWork } from '../commands/queue-command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { withResultFindings, withReviewFindings } from '../findings/log.ts';
 import { accept, type Change, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
-import { addToTotals, countUsage } from '../machine/controls.ts';
+import { countUsage, updateTotals } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
 import type { Review } from './evidence.ts';
 import { renewed } from './lease.ts';
 import type { SecondPass } from './second-pass-record.ts';
 import { type TaskRecord, withoutPendingReview, withoutSecondPass } from './task.ts';
-import { addUsage, furthest, NO_USAGE, type Usage, usageSince } from './usage.ts';
+import { NO_USAGE, type Usage, updatedSum, usageSince, usageUpdate } from './usage.ts';
 import type { WorktreeSpec } from './worktree.ts';
 
 /** First level at which a revert that git has made alone needs no review. */
@@ -44,7 +44,7 @@ export function startReview(change: Change, command: CommandOf<'start-review'>):
 export function recordReview(change: Change, command: CommandOf<'record-review'>): TaskResult<'record-review'> {
   const held = findReviewed(change.state, command);
   if (!held.ok) return held;
-  const { call, review, usage = NO_USAGE } = command;
+  const { call, review, usage } = command;
   const { pendingReview, reviewSpending: spending, reviews = [], stage } = held.record;
   // A verdict ends the phase, so this command is a repeated one, or it has no `start-review`.
   if (stage !== 'review' || pendingReview === undefined) {
@@ -52,11 +52,10 @@ export function recordReview(change: Change, command: CommandOf<'record-review'>
     return refuse('WRONG_STATE', `no review of ${command.taskId} has started`);
   }
   const known = spending?.call === call ? spending.ofCall : NO_USAGE;
-  const ofCall = furthest(known, usage);
-  const added = usageSince(known, ofCall);
+  const update = usageUpdate(known, usage ?? known);
   const record: TaskRecord = {
-    ...(command.usage === undefined ? held.record : addToTotals(change, held.record, added)),
-    reviewSpending: { ...spending, total: addUsage(spending?.total ?? NO_USAGE, added), call, ofCall },
+    ...(usage === undefined ? held.record : updateTotals(change, held.record, update)),
+    reviewSpending: { ...spending, total: updatedSum(spending?.total, update), call, ofCall: update.after },
     phase: renewed(held.record.phase, change.index),
   };
   if (review === undefined) putTask(change, record);

@@ -17,7 +17,7 @@ import {
   type TaskRecord,
   workPhaseOf,
 } from './task.ts';
-import { type Usage, usdOf } from './usage.ts';
+import { isNothing, type Usage, usdOf } from './usage.ts';
 
 /**
  * The record as flat JSON for scripts. During a lease `agent`, `fence` and the start time are those of the current
@@ -93,7 +93,7 @@ function historyOf(record: TaskRecord): readonly AttemptJson[] {
   const history = ended.map((one): AttemptJson => {
     const { agent, code = null, endedAt, fence, machine, outcome, startedAt = null } = one;
     const usage = ('usage' in one ? one.usage : undefined) ?? usageUnder(fence);
-    return { fence, agent, ...present({ machine }), outcome, startedAt, endedAt, code, usage };
+    return { fence, agent, ...present({ machine }), outcome, startedAt, endedAt, code, usage: usageJson(usage) };
   });
   if (lease === undefined) return history;
   const current: AttemptJson = {
@@ -104,7 +104,7 @@ function historyOf(record: TaskRecord): readonly AttemptJson[] {
     startedAt: phase.state === 'running' ? phase.startedAt : null,
     endedAt: null,
     code: null,
-    usage: usageUnder(lease.fence),
+    usage: usageJson(usageUnder(lease.fence)),
   };
   return [...history, current];
 }
@@ -139,7 +139,13 @@ function evidenceOf(record: TaskRecord, last: Attempt | undefined): Evidence | u
 }
 
 function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson, 'reviewUsage' | 'usage' | 'turn'> {
-  return { usage: usage ?? null, ...present({ reviewUsage: reviewSpending?.total }), turn: progress?.turn ?? null };
+  const turn = progress?.turn === 0 && usageJson(usage) === null ? null : (progress?.turn ?? null);
+  return { usage: usageJson(usage), ...present({ reviewUsage: reviewSpending?.total }), turn };
+}
+
+/** The usage of a task or an attempt; null if its clients have reported nothing. */
+function usageJson(usage: Usage | null | undefined): Usage | null {
+  return usage == null || (usage.partialCalls !== undefined && usage.turns === 0 && isNothing(usage)) ? null : usage;
 }
 
 /** The flat record with its complete work, which may be long. */

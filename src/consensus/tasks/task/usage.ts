@@ -1,6 +1,6 @@
 import { clip } from '#base/values/text.ts';
 
-/** What a model has used. Integers; within one attempt they only increase. */
+/** What a model has used. Integers; within one attempt they only increase, unless a final figure corrects an estimate. */
 export interface Usage {
   /** Completed exchanges with the model. */
   readonly turns: number;
@@ -15,6 +15,11 @@ export interface Usage {
   readonly unpricedTokens?: number;
   /** The model that has used all of it. Absent: unknown, or several. Since level 5. */
   readonly model?: string;
+  /**
+   * The number of calls whose client has not reported all that they used, such as running and interrupted ones. The
+   * other counts are then lower bounds. Absent: none. Since level 11.
+   */
+  readonly partialCalls?: number;
 }
 
 /** Limits of usage. Absent, null or 0: no limit. */
@@ -84,6 +89,29 @@ export function furthest(one: Usage, other: Usage): Usage {
   return combined(one, other, Math.max);
 }
 
+/** Marks the usage of one call as a lower bound. */
+export function partialUsage(usage: Usage): Usage {
+  return { ...usage, partialCalls: 1 };
+}
+
+/** A running total before and after a report. */
+export type UsageUpdate = Readonly<Record<'before' | 'after', Usage>>;
+
+/**
+ * The effect of a report on a running total. A total with partial calls has estimates, so any report that is not older
+ * replaces it. Other totals only increase.
+ */
+export function usageUpdate(before: Usage, reported: Usage): UsageUpdate {
+  const isCorrection = before.partialCalls !== undefined && reported.turns >= before.turns;
+  return { before, after: furthest(isCorrection ? NO_USAGE : before, reported) };
+}
+
+/** A sum after one of its parts has changed. */
+export function updatedSum(sum: Usage | undefined, { after, before }: UsageUpdate): Usage {
+  const raised = addUsage(sum ?? NO_USAGE, usageSince(before, after));
+  return combined(raised, usageSince(after, before), (a, b) => Math.max(0, a - b));
+}
+
 /** Which limit is reached; undefined while something is left. */
 export function exhaustion(usage: Usage, { maxTokens, maxCostMicros }: UsageLimits): string | undefined {
   if (isBound(maxTokens) && tokensOf(usage) >= maxTokens) {
@@ -128,14 +156,26 @@ export function withUnpriced(usage: Usage): Usage {
 
 /** `$1.50`, `at least $1.50` or `cost unknown`. An agent that reports nothing, as with `exec:`, is not free. */
 export function costText(usage: Usage): string {
-  const { costMicros, unpricedTokens = 0 } = withUnpriced(usage);
+  const { costMicros } = usage;
   if (costMicros === 0) return 'cost unknown';
-  return unpricedTokens === 0 ? usdText(costMicros) : `at least ${usdText(costMicros)}`;
+  return isCostPartial(usage) ? `at least ${usdText(costMicros)}` : usdText(costMicros);
+}
+
+/** Whether the cost is a lower bound, because a price or the usage of a call is unknown. */
+export function isCostPartial(usage: Usage): boolean {
+  const { partialCalls = 0, unpricedTokens = 0 } = withUnpriced(usage);
+  return partialCalls + unpricedTokens > 0;
+}
+
+/** `1200` or `at least 1200`. */
+export function tokenCountText(usage: Usage): string {
+  return `${usage.partialCalls === undefined ? '' : 'at least '}${tokensOf(usage)}`;
 }
 
 /** Always creates the fields in the same order, because that order affects hashes. */
 function combined(one: Usage, other: Usage, how: (a: number, b: number) => number): Usage {
   const unpricedTokens = how(one.unpricedTokens ?? 0, other.unpricedTokens ?? 0);
+  const partialCalls = how(one.partialCalls ?? 0, other.partialCalls ?? 0);
   const model = commonModel(one, other);
   return {
     turns: how(one.turns, other.turns),
@@ -146,6 +186,7 @@ function combined(one: Usage, other: Usage, how: (a: number, b: number) => numbe
     costMicros: how(one.costMicros, other.costMicros),
     ...(unpricedTokens === 0 ? {} : { unpricedTokens }),
     ...(model === undefined ? {} : { model }),
+    ...(partialCalls === 0 ? {} : { partialCalls }),
   };
 }
 

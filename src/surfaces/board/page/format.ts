@@ -3,7 +3,7 @@
 import { isOutageReason, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import { durationText } from '#base/values/duration.ts';
 import { counted, listText } from '#base/values/text.ts';
-import type { Card, Foot, MergeQueue } from '../wire.ts';
+import type { Card, Cost, Foot, MergeQueue } from '../wire.ts';
 
 /** Formats a duration, rounded down to whole seconds with a minimum of one. */
 export function duration(ms: number): string {
@@ -74,9 +74,9 @@ export function amount(count: number): string {
   return `${value < 9.95 ? value.toFixed(1) : Math.round(value)}${unit}`;
 }
 
-/** `$0.42`, or `≥ $0.42` if the price of some models is unknown. Empty if there was no usage. */
-export function cost({ costIsPartial, costUsd, tokens }: Pick<Card, 'costIsPartial' | 'costUsd' | 'tokens'>): string {
-  if (costUsd === null) return tokens === 0 ? '' : `${amount(tokens)} tokens`;
+/** `$0.42`, or `≥ $0.42` for a lower bound. Empty if there was no usage. */
+export function cost({ costIsPartial, costUsd, tokens, tokensArePartial }: Cost): string {
+  if (costUsd === null) return tokens === 0 ? '' : `${tokensArePartial ? '≥ ' : ''}${amount(tokens)} tokens`;
   const isSmall = costUsd > 0 && costUsd < 0.01;
   const text = dollars(isSmall ? 0.01 : costUsd);
   if (costIsPartial) return `≥ ${text}`;

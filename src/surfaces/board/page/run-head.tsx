@@ -229,7 +229,7 @@ function Spending({ budget }: { budget: Budget }): JSX.Element {
       )}
       {(tokens > 0 || maxTokens !== null) && (
         <Figure name="Tokens">
-          <b>{amount(tokens)}</b>
+          <b>{budget.tokensArePartial ? `≥ ${amount(tokens)}` : amount(tokens)}</b>
           {maxTokens !== null && ` of ${amount(maxTokens)}`}
           {maxTokens !== null && meter(tokens, maxTokens)}
         </Figure>

@@ -62,8 +62,7 @@ async function showCosts(options: CostOptions): Promise<void> {
   printResult(options, { total: priced(usage), wholeCost, ...json }, () => {
     const total = `total: ${usageWords(wholeCost.total.usage)}`;
     const planned = isNothing(planning) ? [] : [`planning: ${usageWords(planning)}`];
-    if (costs.every(({ spending }) => spending.length === 0))
-      return planned.length === 0 ? ['no model usage recorded'] : [...planned, total];
+    if (isNothing(usage)) return planned.length === 0 ? ['no model usage recorded'] : [...planned, total];
     const tables = [...rows].flatMap(([one, list]) => [...tableOf(one, list, by === one), '']);
     return [...tables, ...(planned.length === 0 ? [] : [`tasks: ${usageWords(usage)}`]), ...planned, total];
   });

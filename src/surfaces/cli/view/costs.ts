@@ -1,5 +1,5 @@
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { costText, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
+import { costText, tokenCountText, type Usage } from '#consensus/tasks/task/usage.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import type { CostRow, Grouping } from '#views/cost-rows.ts';
 import { wholeCostText } from '#views/whole-cost.ts';
@@ -23,7 +23,7 @@ export function costColumns(by: Grouping): readonly Column<CostRow>[] {
     { title: by.toUpperCase(), value: ({ name }) => name ?? unknown, least: 12 },
     ...(by === 'task' ? [{ title: 'RUN', value: ({ runId, swarm }: CostRow) => runId ?? swarm ?? '', least: 8 }] : []),
     { title: 'COST', value: ({ usage }) => costCell(usage), align: 'right' },
-    { title: 'TOKENS', value: ({ usage }) => String(tokensOf(usage)), align: 'right' },
+    { title: 'TOKENS', value: ({ usage }) => tokenCountText(usage), align: 'right' },
     { title: 'TURNS', value: ({ usage }) => String(usage.turns), align: 'right' },
   ];
 }

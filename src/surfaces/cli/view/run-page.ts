@@ -282,7 +282,7 @@ function costSection({ swarm, tasks }: RunPage): Markup {
   const tableOf = (title: string, rows: readonly CostRow[]): Markup => {
     const lines = rows.map(
       ({ name, usage }) =>
-        html`<tr><td>${name ?? 'unknown'}</td><td class="number">${costText(usage)}</td><td class="number">${numbers.format(tokensOf(usage))}</td></tr>`,
+        html`<tr><td>${name ?? 'unknown'}</td><td class="number">${costText(usage)}</td><td class="number">${usage.partialCalls === undefined ? '' : 'at least '}${numbers.format(tokensOf(usage))}</td></tr>`,
     );
     return html`<table><thead><tr><th>${title}</th><th class="number">Cost</th><th class="number">Tokens</th></tr></thead><tbody>${lines}</tbody></table>`;
   };

@@ -5,7 +5,15 @@ import type { EtcdHealth } from '#consensus/etcd/port.ts';
 import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { costText, isNothing, microsOf, tokensOf, type Usage, usdText } from '#consensus/tasks/task/usage.ts';
+import {
+  costText,
+  isNothing,
+  microsOf,
+  tokenCountText,
+  tokensOf,
+  type Usage,
+  usdText,
+} from '#consensus/tasks/task/usage.ts';
 import type { BlackboardJson } from '#siblings/crdt-synchronizer/operation.ts';
 import { holdLines } from '#swarm/client/account-holds.ts';
 import type { ClusterStatus, NodeJson } from '#swarm/client/status.ts';
@@ -268,7 +276,7 @@ export function stateWords(
 /** Formats usage: `3 turns, 12034 tokens, $0.1200`. An unknown cost is reported as such. */
 export function usageWords(usage: Usage): string {
   const turns = usage.turns === 1 ? '1 turn' : `${usage.turns} turns`;
-  return isNothing(usage) ? 'not reported' : `${turns}, ${tokensOf(usage)} tokens, ${costText(usage)}`;
+  return isNothing(usage) ? 'not reported' : `${turns}, ${tokenCountText(usage)} tokens, ${costText(usage)}`;
 }
 
 /** Formats the task counts with their total: `3 tasks: 2 completed, 1 ready`. */

@@ -44,7 +44,7 @@ export interface ReviewCall extends Omit<ReviewSubject, 'id'>, Pick<ReviewBrief,
   readonly spent: Usage;
   /** Why the answer of the previous call was rejected. */
   readonly error: string | undefined;
-  /** Receives the total usage of this call after each turn. */
+  /** Receives the total usage of this call so far. */
   onUsage(usage: Usage): Promise<void>;
 }
 
@@ -111,6 +111,7 @@ async function executionOf(
     budget: { ...budgetOf(task), spent },
     spentBeforeRetry: usageSince(spent, task.usage ?? spent),
     swarmBudget,
+    onUsage,
     checkpoint: { load: async () => undefined, save: ({ usage }) => onUsage(usage) },
     ...(history && { history: transcriptOnly(history) }),
     // The timeout of a command says nothing about how long a model needs.

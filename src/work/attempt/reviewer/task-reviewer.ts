@@ -7,6 +7,7 @@ import { retry, tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
+import { usageAt } from '#consensus/tasks/commands/level.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
 import { lacksPass } from '#consensus/tasks/task/review.ts';
 import { markedSummary } from '#consensus/tasks/task/review-coverage.ts';
@@ -179,13 +180,15 @@ export class TaskReviewer implements Reviewer {
     const by = { agent: agent.definition.name, executor: agent.executor.name };
     report(reviewHeading(commit, by));
     const subject = withScope({ ...request, agent });
-    const call = { ...request, ...subject, level, onUsage: (total: Usage) => this.#saveUsage(id, total) };
+    const onUsage = (total: Usage) => this.#saveUsage(id, usageAt(level, total));
+    const call = { ...request, ...subject, level, onUsage };
     const answer = await measure(
       'review',
       () => callReviewer({ ...this.#options, fence: claim.fence }, call),
       ({ reason: error, usage: used }) => ({ error, usage: used }),
     );
-    const { coverage, usage } = answer;
+    const { coverage } = answer;
+    const usage = answer.usage && usageAt(level, answer.usage);
     const verdict = verdictOf(answer, call);
     if ('error' in verdict) {
       if (usage !== undefined) await this.#record({ call: id, usage });

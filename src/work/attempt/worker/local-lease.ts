@@ -1,14 +1,16 @@
 /** The lease of a worker, which reads the state machine of its own node. The worker renews it. */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
 import type { FullId } from '#base/values/ids.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import { PARTIAL_USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { grantsFor } from '#consensus/tasks/task/grant.ts';
 import type { TaskDetail, TaskRecord } from '#consensus/tasks/task/task.ts';
 import { toDetail } from '#consensus/tasks/task/task-json.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { SwarmTools } from '../../executors/port.ts';
 import { MergeLock } from '../../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../../merge-queue/port.ts';
@@ -30,8 +32,8 @@ export interface AssignedTask {
   readonly queues: Pick<LocalQueues, 'logOf'>;
 }
 
-/** The timeout for one try to record a delivery. It is short, because a stopping instance waits for it. */
-const DELIVERY_TIMEOUT_MS = 2_000;
+/** The timeout for one try to record a delivery or usage. It is short, because a stopping instance waits for it. */
+const RECORD_TIMEOUT_MS = 2_000;
 
 export class LocalLease implements TaskLease {
   readonly claim: TaskFence<FullId>;
@@ -103,6 +105,14 @@ export class LocalLease implements TaskLease {
     await this.#options.session.execute({ kind: 'note', ...this.claim, text, ...marks });
   }
 
+  /** Logs the total usage of the attempt. A report that is lost is included in the next one. */
+  async reportUsage(usage: Usage): Promise<void> {
+    const { machine, session } = this.#options;
+    if (machine.level < PARTIAL_USAGE_LEVEL) return;
+    const command = { kind: 'report-usage', ...this.claim, usage } as const;
+    await session.execute(command, { timeoutMs: RECORD_TIMEOUT_MS }).catch(ifSwarmError);
+  }
+
   flushProgress(): Promise<void> {
     return this.#feed.sendPending();
   }
@@ -121,7 +131,7 @@ export class LocalLease implements TaskLease {
   async #recordDelivery(commentsUpTo: number): Promise<void> {
     const { clock, onTrouble, session } = this.#options;
     const command = { kind: 'record-delivery', ...this.claim, commentsUpTo } as const;
-    const send = () => session.execute(command, { timeoutMs: DELIVERY_TIMEOUT_MS });
+    const send = () => session.execute(command, { timeoutMs: RECORD_TIMEOUT_MS });
     await tolerate(() => retry(send, { signal: this.signal, clock }), onTrouble);
   }
 }

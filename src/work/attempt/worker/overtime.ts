@@ -47,7 +47,7 @@ export function withOvertime(executor: Pick<Executor, 'execute'>, options: Overt
     workedMs += durationMs;
     if (durationMs < MIN_LOGGED_MS) return;
     const usage = usageSince(spentByAgent(record), spent);
-    const command = { kind: 'record-time', ...lease.claim, usage, workedMs } as const;
+    const command = { kind: 'report-usage', ...lease.claim, usage, workedMs } as const;
     await retry(() => session.execute(command), { clock, signal: lease.signal });
   }
 

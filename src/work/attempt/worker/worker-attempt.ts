@@ -6,6 +6,7 @@ import { timelineIn } from '#base/state/timeline.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { HookRecord } from '#consensus/tasks/commands/command.ts';
+import { usageAt } from '#consensus/tasks/commands/level.ts';
 import { baseMessagesOf, planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
@@ -384,7 +385,8 @@ class WorkerAttempt {
         const [prompt, followUp] = [round.prompt, round.followUp].map(
           (text) => this.#worktree && text && withOutputCopies(text, command),
         );
-        return executor.execute({ ...command, ...present({ environment, followUp, prompt }) });
+        const result = await executor.execute({ ...command, ...present({ environment, followUp, prompt }) });
+        return result.usage ? { ...result, usage: usageAt(this.#options.machine.level, result.usage) } : result;
       },
     };
     const [lease, record, worktree] = [this.#lease, this.#record, this.#worktree];
@@ -461,6 +463,7 @@ class WorkerAttempt {
       timeoutMs: spec.timeoutMs ?? DEFAULT_TASK_TIMEOUT_MS,
       signal: lease.signal,
       onOutput: (text) => lease.showProgress(text),
+      onUsage: (usage) => lease.reportUsage(usage),
     };
   }
 

@@ -169,6 +169,8 @@ export interface Transcript {
   readonly turns: number;
   /** Usage of this process. Undefined when the client does not report it. */
   readonly usage: Usage | undefined;
+  /** Whether `usage` lacks some requests even if the client has reported its result. */
+  readonly isUsagePartial?: boolean;
   /** The model that the client reports. */
   readonly model?: string | undefined;
   /** Whether a command, tool or subagent may be running, so that silence is no stall. */
@@ -191,8 +193,10 @@ export interface Transcript {
   readonly isSessionLost?: boolean;
   /** Reads a line of standard output. */
   parseLine(line: string): ParsedLine;
+  /** Updates `usage` from the client's files. Called while it runs, and once more before `settle`. */
+  readUsage?(): Promise<void>;
   /**
-   * Corrects `end` with what the client's output lacks. Called once after the client has ended; `exitCode` is undefined
+   * Corrects `end` and `usage` with what the client's output lacks. Called once after the client has ended; `exitCode` is undefined
    * if it was killed.
    */
   settle?(exitCode: number | undefined): Promise<void>;

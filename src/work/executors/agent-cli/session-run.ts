@@ -1,14 +1,25 @@
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
-import { messageOf } from '#base/errors/errors.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
+import { afterAwake } from '#base/shell/awake-timer.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { writeFile } from '#base/shell/files.ts';
 import { OutputTail } from '#base/shell/output.ts';
 import { endMarked } from '#base/shell/processes.ts';
 import { type ProgramResult, runProgram } from '#base/shell/program.ts';
+import { sleep } from '#base/time/abortable-wait.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '#consensus/tasks/task/usage.ts';
+import {
+  addUsage,
+  exhaustion,
+  isNothing,
+  NO_USAGE,
+  partialUsage,
+  type Usage,
+  usedBy,
+} from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { denialNotice, unclosedStop } from '#definitions/agents/final-message.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
@@ -60,6 +71,9 @@ const CLIENT_GRACE_MS = 5_000;
 /** How long an interrupted client may take to end its turn, and so to save its session, before it gets SIGTERM. */
 const INTERRUPT_MS = 1_000;
 
+/** How often the usage of a running client is read, and reported if it has changed. */
+const USAGE_INTERVAL_MS = 1_000;
+
 const SILENT_HINT =
   'its input is now closed, so messages reach the agent after its turn; if a wrapper reads the input to its end, set RAFT_MANAGER_STEERING=off';
 
@@ -81,6 +95,7 @@ export class SessionRun {
   readonly #saver: TurnSaver;
   #stopReason: StopReason | undefined;
   #lastActivity: Activity | undefined;
+  #reportedUsage: Usage | undefined;
   #linger: NodeJS.Timeout | undefined;
   #silence: NodeJS.Timeout | undefined;
 
@@ -98,41 +113,23 @@ export class SessionRun {
   }
 
   async run(): Promise<SessionEnd> {
-    const { call, client, command, program, timeoutMs } = this.#options;
-    const { cwd, signal } = call.execution;
-    const { args, environment: extraEnv, files = {}, input, notices = [] } = command;
+    const { call, command } = this.#options;
+    const { files = {}, notices = [] } = command;
     for (const notice of notices) this.#notify(notice);
     for (const [name, text] of Object.entries(files)) {
       await writeFile(join(call.tempDir, name), text, { mode: 0o600 });
     }
     const mark = markOf(call);
-    const { dialogue, openInput } = this.#transcript;
-    const stop = AbortSignal.any([signal, this.#stop.signal]);
     // An earlier attempt may have been killed together with the process that watched it.
     await endMarked(mark, CLIENT_GRACE_MS);
-    const ran = await runProgram({
-      program,
-      args,
-      cwd,
-      timeoutMs,
-      graceMs: CLIENT_GRACE_MS,
-      ...(input === undefined ? {} : { input }),
-      environment: { ...call.environment, ...extraEnv, ...mark },
-      signal: dialogue === undefined ? stop : afterInterrupting(dialogue, stop),
-      onStdout: (text) => this.#onStdout(text),
-      // Any output of an `exec:` program is progress. For other clients, standard error is only searched for retries.
-      ...(isPlainProgram(client.name)
-        ? { onOutput: () => this.#onActivity({ type: 'progress' }) }
-        : { onStderr: (text) => this.#onActivity(retryIn(text, client.retryNoticeIn)) }),
-      ...(openInput && { onInput: (stdin) => this.#keepOpen(openInput, stdin) }),
-      ...(dialogue && { onInput: (stdin) => dialogue.start(stdin, (parsed) => this.#onDialogue(parsed)) }),
-    });
-    // A client may exit by itself when it is interrupted.
-    const run: ProgramResult = dialogue && stop.aborted ? { ...ran, end: { kind: 'cancelled' } } : ran;
+    const exit = new AbortController();
+    const running = this.#runClient().finally(() => exit.abort());
+    const [run] = await Promise.all([running, this.#watchUsage(exit.signal)]);
     clearTimeout(this.#linger);
     clearTimeout(this.#silence);
-    openInput?.close();
+    this.#transcript.openInput?.close();
     this.#onLine(this.#lines.rest());
+    await this.#transcript.readUsage?.();
     await this.#transcript.settle?.(run.end.kind === 'exited' ? run.end.exitCode : undefined);
     clearTimeout(this.#linger);
     const ending = this.#endingOf(run);
@@ -146,7 +143,53 @@ export class SessionRun {
     await this.#prepareRetry();
     this.#record((await this.#transcript.readOmitted?.()) ?? []);
     await this.#saver.settled();
+    await this.#reportUsage();
     return this.#endOf(run, ending);
+  }
+
+  async #runClient(): Promise<ProgramResult> {
+    const { call, client, command, program, timeoutMs } = this.#options;
+    const { dialogue, openInput } = this.#transcript;
+    const stop = AbortSignal.any([call.execution.signal, this.#stop.signal]);
+    // A dialogue is interrupted at its timeout too, because its agent reports tokens only when the turn ends.
+    const cancelTimeout = dialogue && afterAwake(timeoutMs, () => this.#stop.abort('timed-out'));
+    const ran = await runProgram({
+      program,
+      args: command.args,
+      cwd: call.execution.cwd,
+      timeoutMs: dialogue === undefined ? timeoutMs : timeoutMs + INTERRUPT_MS,
+      graceMs: CLIENT_GRACE_MS,
+      ...present({ input: command.input }),
+      environment: { ...call.environment, ...command.environment, ...markOf(call) },
+      signal: dialogue === undefined ? stop : afterInterrupting(dialogue, stop),
+      onStdout: (text) => this.#onStdout(text),
+      // Any output of an `exec:` program is progress. For other clients, standard error is only searched for retries.
+      ...(isPlainProgram(client.name)
+        ? { onOutput: () => this.#onActivity({ type: 'progress' }) }
+        : { onStderr: (text) => this.#onActivity(retryIn(text, client.retryNoticeIn)) }),
+      ...(openInput && { onInput: (stdin) => this.#keepOpen(openInput, stdin) }),
+      ...(dialogue && { onInput: (stdin) => dialogue.start(stdin, (parsed) => this.#onDialogue(parsed)) }),
+    }).finally(cancelTimeout);
+    if (dialogue === undefined || !stop.aborted) return ran;
+    // A client may exit by itself when it is interrupted.
+    return { ...ran, end: { kind: stop.reason === 'timed-out' ? 'timed-out' : 'cancelled' } };
+  }
+
+  /** Reports the usage until the client exits. A turn with a subagent or a slow command can take as long as a call. */
+  async #watchUsage(exit: AbortSignal): Promise<void> {
+    for (await sleep(USAGE_INTERVAL_MS, exit); !exit.aborted; await sleep(USAGE_INTERVAL_MS, exit)) {
+      await this.#transcript.readUsage?.();
+      this.#enforceLimits();
+      // A report can exhaust a hard budget, which must not cut off a final answer.
+      if (!this.#isFinishing() || this.#transcript.isBusy) await this.#reportUsage();
+    }
+  }
+
+  async #reportUsage(): Promise<void> {
+    const usage = this.#usage ?? partialUsage(NO_USAGE);
+    if (isDeepStrictEqual(usage, this.#reportedUsage)) return;
+    this.#reportedUsage = usage;
+    await this.#options.call.execution.onUsage?.(usage).catch(ifSwarmError);
   }
 
   #keepOpen(input: OpenInput, stdin: Writable): void {
@@ -190,14 +233,19 @@ export class SessionRun {
     if (notice !== undefined) this.#notify(notice);
     this.#onActivity(activityOf(parsed, this.#transcript));
     if (this.#transcript.wait !== undefined) this.#options.call.execution.onWait?.(this.#transcript.wait);
-    const hasResult = this.#transcript.end !== undefined || this.#transcript.isEnding === true;
     this.#report(text);
     this.#record(entries);
     for (const entry of entries) this.#messages.add(entry);
     if (isTurn) this.#saveTurn();
     if (isFatal) this.#abort('fatal');
-    if (!hasResult && this.#exhaustion() !== undefined) this.#abort('budget');
-    if (!hasResult && this.#isOutOfTurns()) this.#abort('turns');
+    this.#enforceLimits();
+  }
+
+  /** Stops a client that has reached its budget or its turn limit, unless it is finishing. */
+  #enforceLimits(): void {
+    if (this.#isFinishing()) return;
+    if (this.#exhaustion() !== undefined) this.#abort('budget');
+    if (this.#isOutOfTurns()) this.#abort('turns');
   }
 
   #onActivity(activity: Activity | undefined): void {
@@ -248,10 +296,17 @@ export class SessionRun {
     };
   }
 
-  /** Usage, attributed to the model that the client reports, otherwise to the requested one. */
+  /**
+   * The usage of this process, attributed to the model that the client reports, otherwise to the requested one. Without
+   * a result it is partial, because a request may be under way.
+   */
   get #usage(): Usage | undefined {
-    const { model, usage } = this.#transcript;
-    return usage && usedBy(model || modelOf(this.#options.call.execution), usage);
+    const { end, isUsagePartial, model, usage } = this.#transcript;
+    const used = usage && usedBy(model || modelOf(this.#options.call.execution), usage);
+    if (used === undefined) return undefined;
+    // A failed request, which costs nothing, can count as the first turn.
+    const isUnreported = used.turns > 1 && isNothing(used);
+    return end === undefined || isUsagePartial || isUnreported ? partialUsage(used) : used;
   }
 
   /** Describes the budget limit that is reached; undefined when there is none. */
@@ -269,6 +324,10 @@ export class SessionRun {
     );
   }
 
+  #isFinishing(): boolean {
+    return this.#transcript.end !== undefined || this.#transcript.isEnding === true;
+  }
+
   #isOutOfTurns(): boolean {
     const { maxTurns } = this.#options.call.execution;
     return maxTurns !== undefined && this.#transcript.turns > maxTurns;
@@ -277,7 +336,7 @@ export class SessionRun {
   #saveTurn(): void {
     const { call, scope } = this.#options;
     const { sessionId, turns } = this.#transcript;
-    const usage = this.#usage ?? NO_USAGE;
+    const usage = this.#usage ?? partialUsage(NO_USAGE);
     if (sessionId === undefined) return;
     const state = encodeSession(sessionId, call.session.spent, scope, call.session.inherited);
     this.#saver.offer({ turn: call.session.turns + turns, usage, state });

@@ -2,7 +2,7 @@ import { RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { DEFAULT_MAX_TURNS } from '#base/limits/tasks.ts';
 import { afterAwake } from '#base/shell/awake-timer.ts';
 import { OutputTail } from '#base/shell/output.ts';
-import { isBound } from '#consensus/tasks/task/usage.ts';
+import { isBound, partialUsage } from '#consensus/tasks/task/usage.ts';
 import { AccountPauses } from '../calls/account-pauses.ts';
 import { hasPrice, modelOf } from '../calls/anthropic-models.ts';
 import type { DenialReport, Denials } from '../permissions/denials.ts';
@@ -98,7 +98,7 @@ class Attempt {
       return { ...this.#resultOf(end), usage: loop.usage };
     } catch (error) {
       if (!this.#signal.aborted) throw error;
-      return { ...this.#aborted(), usage: loop.usage };
+      return { ...this.#aborted(), usage: partialUsage(loop.usage) };
     } finally {
       if (loop.usage.turns > 0) this.#execution.history?.keep(encodeConversation(loop.conversation));
     }

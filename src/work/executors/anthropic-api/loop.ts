@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/messages';
 import { nextRetry, RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { durationText } from '#base/values/duration.ts';
-import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
+import { addUsage, exhaustion, NO_USAGE, partialUsage, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import { tooLongText } from '#prompts/feedback.ts';
 import { addTurn } from '../calls/anthropic-models.ts';
 import type { SeenFiles } from '../permissions/file-access.ts';
@@ -159,8 +159,8 @@ export class AgentLoop {
     for (let [failures, interruptions, elapsedMs] = [0, 0, 0]; ; ) {
       this.#conversation = this.#steering.addTo(this.#conversation);
       const response = await this.#request();
-      signal.throwIfAborted();
       this.#recordUsage(response);
+      signal.throwIfAborted();
       if (response.kind === 'received') return response;
       const { failure, isTransient, requestedMs, stage } = response;
       if (failure.code === 'BAD_REQUEST' && hasThinking(this.#conversation)) {
@@ -264,7 +264,7 @@ export class AgentLoop {
     signal.throwIfAborted();
     await execution.checkpoint.save({
       turn: this.#conversation.turns,
-      usage: this.#usage,
+      usage: partialUsage(this.#usage),
       state: encodeConversation(this.#conversation),
     });
     // A final answer stands, even if its own cost has exhausted a hard budget.

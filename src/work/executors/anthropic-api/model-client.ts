@@ -59,9 +59,8 @@ export class ModelClient {
   }
 
   /**
-   * Sends a request and reads its streamed response. Aborting `signal` cancels the request immediately.
-   *
-   * @throws the abort reason.
+   * Sends a request and reads its streamed response. Aborting `signal` cancels the request immediately, which then
+   * fails like a silent one, with the usage that it has reported.
    */
   async send(
     request: ModelRequest,
@@ -94,8 +93,8 @@ export class ModelClient {
       this.#wasRejected = false;
       return { kind: 'received', message, usage: turnUsageOf(message) };
     } catch (error) {
-      signal.throwIfAborted();
-      const failure = idle.signal.aborted ? idleTimeoutFailure(idleTimeoutMs) : failureOf(error, stage);
+      const failure =
+        idle.signal.aborted || signal.aborted ? idleTimeoutFailure(idleTimeoutMs) : failureOf(error, stage);
       const usage = partial && turnUsageOf(partial);
       return { kind: 'failed', failure, usage, stage, ...this.#retryAdvice(error, failure) };
     } finally {

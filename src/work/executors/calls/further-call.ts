@@ -3,12 +3,13 @@ import { present } from '#base/values/present.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from '../port.ts';
 
-/** The execution for a further call. Its budget and checkpoint include `before`, the usage of the earlier calls. */
+/** The execution for a further call. Its budget and its reports include `before`, the usage of the earlier calls. */
 export function afterSpending(execution: Execution, before: Usage = NO_USAGE): Execution {
   const { budget, checkpoint } = execution;
   return {
     ...execution,
     budget: { ...budget, spent: addUsage(budget.spent, before) },
+    onUsage: async (usage) => execution.onUsage?.(addUsage(usage, before)),
     checkpoint: {
       load: async () => {
         const saved = await checkpoint.load();

@@ -9,7 +9,7 @@ test.each([
   { executor: 'exec:agent', limit: { maxTokens: 5 }, warns: /token budget.*`timeout`/ },
   { executor: 'exec:agent', limit: {}, warns: undefined },
   { executor: 'gemini', limit: { maxTokens: 5 }, warns: undefined },
-  { executor: 'gemini', limit: { maxTokens: 5, hard: true }, warns: /by a whole call/ },
+  { executor: 'gemini', limit: { maxTokens: 5, hard: true }, warns: undefined },
   { executor: 'opencode', limit: { maxCostUsd: 5, hard: true }, warns: /price it does not know/ },
   { executor: 'claude-code', limit: { maxCostUsd: 5 }, warns: undefined },
   { executor: 'command', limit: { maxCostUsd: 5 }, warns: undefined },

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { addUsage, NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { addUsage, NO_USAGE, partialUsage, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
 
 const count = z.int().nonnegative().catch(0);
 
@@ -36,7 +36,9 @@ export function usageOf({ costMicros, tokens, turns }: Reported, earlier: Usage)
       .some((before) => one.inputTokens < before.inputTokens || one.outputTokens < before.outputTokens),
   );
   const sum = (hasFallen ? tokens : tokens.slice(-1)).map(separated).reduce(addUsage, NO_USAGE);
-  return withUnpriced({ ...sum, turns, costMicros: own });
+  const usage = withUnpriced({ ...sum, turns, costMicros: own });
+  // Some agents report only the tokens of their last prompt or request, which nothing in the answer shows.
+  return own === 0 && turns > 1 ? partialUsage(usage) : usage;
 }
 
 /** Counts each token once. Only the total shows whether the input includes the cache, and the output the thoughts. */

@@ -29,6 +29,7 @@ import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 import { isSteeringOn, Steering, withSteering } from './steering.ts';
 import { mayHaveStopHook, withStopFeedback } from './stop-hooks.ts';
+import { readStoredTotals } from './usage.ts';
 
 /**
  * The variables that turn off the client's memory and git instructions, because a reviewer, planner or tester keeps no
@@ -88,7 +89,8 @@ export const claudeCode: AgentClient = {
         ...keys.args,
         ...(execution.consultation ? [] : ['--include-hook-events']),
         ...foreground.args,
-        ...(hardCostMicros === undefined ? [] : ['--include-partial-messages']),
+        // Only the parts of a response have its output tokens.
+        '--include-partial-messages',
         ...added.args,
       ],
       environment: { ...added.environment, ...foreground.environment, ...(execution.consultation && WITHOUT_ADVICE) },
@@ -131,7 +133,7 @@ class ClaudeReport implements Report {
     this.openInput = inbox !== undefined && isSteeringOn(call.processEnv) ? new Steering(inbox) : undefined;
     this.denials = new Denials(call.execution, STILL_DENIED);
     this.#sandboxDenials = new SandboxDenials(this.denials, call.execution, args);
-    this.#transcript = new Transcript(call.earlier.costMicros);
+    this.#transcript = new Transcript(call.earlier);
   }
 
   get end(): ClientEnd | undefined {
@@ -146,14 +148,16 @@ class ClaudeReport implements Report {
     return this.#transcript.turns;
   }
 
-  /**
-   * The usage of this process. Under a hard budget the cost is estimated until the end, because the client reports it
-   * only with its result, too late for a budget that several agents share.
-   */
   get usage(): Transcript['usage'] {
-    const { end, estimatedMicros, usage } = this.#transcript;
-    if (end !== undefined || this.#call.execution.hardCostMicros === undefined) return usage;
-    return { ...usage, costMicros: Math.max(usage.costMicros, estimatedMicros) };
+    return this.#transcript.usage;
+  }
+
+  get isUsagePartial(): boolean {
+    return this.#transcript.meter.isEstimate;
+  }
+
+  get isEnding(): boolean {
+    return this.#transcript.isEnding || this.#transcript.isResponding;
   }
 
   get model(): string | undefined {
@@ -192,6 +196,11 @@ class ClaudeReport implements Report {
     const isTurn = (hasToolResult || isSteered) && this.turns > 0;
     const isProgress = ['assistant', 'echo', 'streaming', 'tool-result'].includes(event.type);
     return { text, isTurn, isProgress, entries, isFatal: this.#rejections.failure !== undefined };
+  }
+
+  async settle(): Promise<void> {
+    const totals = this.#transcript.end === undefined && (await readStoredTotals(this.#call));
+    if (totals) this.#transcript.meter.correct(totals);
   }
 
   #onResult(result: ResultEvent): void {

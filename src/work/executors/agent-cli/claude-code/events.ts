@@ -1,18 +1,25 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { addUsage, furthest, microsOf, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
-import { costOf, type TurnUsage } from '../../calls/anthropic-models.ts';
+import { addUsage, furthest, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import { reportText } from '../../results/agent-result.ts';
 import { callLine } from '../../results/call-line.ts';
 import { STRUCTURED_TOOL } from './descriptor.ts';
 import { readStopFeedback, type StopFeedback } from './stop-hooks.ts';
+import {
+  ClaudeMeter,
+  type ClaudeRequest,
+  modelUsageSchema,
+  requestTokensSchema,
+  sessionUsage,
+  usdSchema,
+} from './usage.ts';
 
 /** The events of the client's stream that this executor uses. */
 export type ClaudeEvent =
   | { readonly type: 'started'; readonly model: string }
-  /** A part of a response. Only the last part has the response's `outputTokens`. */
-  | { readonly type: 'streaming'; readonly outputTokens: number }
+  /** A part of a response. Only the first part has `request`, and only the last has `outputTokens`. */
+  | { readonly type: 'streaming'; readonly request?: ClaudeRequest | undefined; readonly outputTokens: number }
   | AssistantEvent
   | ToolResultEvent
   /**
@@ -30,41 +37,14 @@ export type ClaudeEvent =
   | { readonly type: 'echo'; readonly uuid: string }
   | ResultEvent;
 
-/** Usage of one request to the model. */
-export type TokenCount = Omit<Usage, 'turns' | 'costMicros' | 'unpricedTokens'>;
-
 /** Starts the message with which the client asks, once, for structured output after an answer in prose. */
 const REMINDER = '[structured-output-enforce]';
-
-const NO_TOKENS: TokenCount = { inputTokens: 0, outputTokens: 0, cacheReadTokens: 0, cacheWriteTokens: 0 };
 
 // Releases of the client extend the stream. Missing and unexpected values are treated as absent.
 const textSchema = z.string().catch('');
 const maybeText = z.string().optional().catch(undefined);
 const count = z.number().int().nonnegative().catch(0);
 const maybeCount = z.number().int().nonnegative().optional().catch(undefined);
-
-const tokensSchema = z
-  .object({
-    input_tokens: count,
-    output_tokens: count,
-    cache_read_input_tokens: count,
-    cache_creation_input_tokens: count,
-  })
-  .transform(
-    (usage): TokenCount => ({
-      inputTokens: usage.input_tokens,
-      outputTokens: usage.output_tokens,
-      cacheReadTokens: usage.cache_read_input_tokens,
-      cacheWriteTokens: usage.cache_creation_input_tokens,
-    }),
-  )
-  .catch(NO_TOKENS);
-
-const hourCacheWrites = z
-  .object({ cache_creation: z.object({ ephemeral_1h_input_tokens: count }) })
-  .transform((usage) => usage.cache_creation.ephemeral_1h_input_tokens)
-  .catch(0);
 
 const block = z.object({
   type: textSchema,
@@ -85,7 +65,18 @@ const system = z.object({
 });
 
 /** A streamed part of a response of the session's own model. The client sends these with `--include-partial-messages`. */
-const responsePart = z.object({ event: z.object({ usage: tokensSchema }), parent_tool_use_id: z.null().optional() });
+const responsePart = z
+  .object({
+    event: z.object({
+      message: z.object({ id: textSchema, model: maybeText, usage: requestTokensSchema }).optional(),
+      usage: requestTokensSchema,
+    }),
+    parent_tool_use_id: z.null().optional(),
+  })
+  .transform(({ event: { message, usage } }) => ({
+    request: message && { messageId: message.id, model: message.model, tokens: message.usage },
+    outputTokens: usage.outputTokens,
+  }));
 
 /** The state of a plan's limits. `resetsAt` is in seconds. */
 const limits = z.object({ rate_limit_info: z.object({ status: textSchema, resetsAt: z.number().positive() }) });
@@ -97,7 +88,7 @@ const assistant = z
       id: textSchema,
       model: maybeText,
       content: z.array(block).catch([]),
-      usage: z.unknown().optional(),
+      usage: requestTokensSchema,
       stop_reason: maybeText,
     }),
     parent_tool_use_id: maybeText,
@@ -115,8 +106,7 @@ const assistant = z
     isSubagent: parent_tool_use_id !== undefined,
     texts: message.content.filter(({ type }) => type === 'text').map(({ text }) => text),
     calls: message.content.filter(({ type }) => type === 'tool_use'),
-    tokens: tokensSchema.parse(message.usage),
-    hourCacheWriteTokens: hourCacheWrites.parse(message.usage),
+    tokens: message.usage,
     stopReason: message.stop_reason,
     error,
   }));
@@ -138,11 +128,15 @@ const user = z
     parent_tool_use_id: maybeText,
     /** `refused_by` is `hook` or `rule` if a user-defined hook or rule denied the call. */
     tool_result_meta: z.array(z.object({ id: textSchema, refused_by: maybeText })).catch([]),
+    uuid: textSchema,
+    tool_use_result: z.object({ resolvedModel: z.string(), usage: requestTokensSchema }).optional().catch(undefined),
   })
-  .transform(({ message, parent_tool_use_id, tool_result_meta }) => ({
+  .transform(({ message, parent_tool_use_id, tool_result_meta, tool_use_result: agent, uuid }) => ({
     type: 'tool-result' as const,
     isSubagent: parent_tool_use_id !== undefined,
     results: message.content.filter(({ type }) => type === 'tool_result'),
+    /** The last request of the subagent that has ended. It has no event of its own. */
+    request: agent && { messageId: uuid, model: agent.resolvedModel, tokens: agent.usage },
     isReminder: message.content.some(({ text }) => text.startsWith(REMINDER)),
     /** The reasons of the `Stop` hooks that the client counts as blocking. */
     stopBlocks: message.content.flatMap(({ text }) => /^Stop hook feedback:\n(.*)/s.exec(text)?.[1] ?? []),
@@ -156,32 +150,6 @@ const echo = z
 
 type ToolResultEvent = Readonly<z.output<typeof user>>;
 
-const amount = z.number().nonnegative().catch(0);
-
-/** Usage of the models without a list price. The client estimates their cost by the price of another model. */
-const unpriced = z
-  .record(
-    z.string(),
-    z.object({
-      costBasis: textSchema,
-      costUSD: amount,
-      inputTokens: count,
-      outputTokens: count,
-      cacheReadInputTokens: count,
-      cacheCreationInputTokens: count,
-    }),
-  )
-  .catch({})
-  .transform((models) => {
-    let [costUsd, tokens] = [0, 0];
-    for (const { costBasis, costUSD, ...counts } of Object.values(models)) {
-      if (costBasis !== 'unknown') continue;
-      costUsd += costUSD;
-      for (const each of Object.values(counts)) tokens += each;
-    }
-    return { costUsd, tokens };
-  });
-
 /** The client's result of the session. */
 const result = z
   .object({
@@ -193,9 +161,9 @@ const result = z
     structured_output: z.unknown().optional(),
     errors: z.array(textSchema).catch([]),
     num_turns: count,
-    total_cost_usd: amount,
-    modelUsage: unpriced,
-    usage: tokensSchema,
+    total_cost_usd: usdSchema,
+    modelUsage: modelUsageSchema,
+    usage: requestTokensSchema,
     stop_reason: maybeText,
     /** `completed`, `aborted_tools`, `aborted_streaming`, … */
     terminal_reason: maybeText,
@@ -234,8 +202,7 @@ const result = z
     structured: data.structured_output ?? undefined,
     // The client counts a turn after the structured output, but makes no request.
     turns: data.structured_output == null ? data.num_turns : Math.max(0, data.num_turns - 1),
-    costUsd: Math.max(0, data.total_cost_usd - data.modelUsage.costUsd),
-    unpricedTokens: data.modelUsage.tokens,
+    totals: sessionUsage(data.total_cost_usd, data.modelUsage),
     tokens: data.usage,
     stopReason: data.stop_reason,
     terminalReason: data.terminal_reason ?? data.prompt_ending?.kind,
@@ -268,7 +235,7 @@ export function readEvent(line: string): ClaudeEvent | undefined {
     case 'result':
       return result.safeParse(value).data;
     case 'stream_event':
-      return { type: 'streaming', outputTokens: responsePart.safeParse(value).data?.event.usage.outputTokens ?? 0 };
+      return { type: 'streaming', outputTokens: 0, ...responsePart.safeParse(value).data };
     case 'rate_limit_event':
       return readLimits(value);
     default:
@@ -312,22 +279,16 @@ function progressOf(call: AssistantEvent['calls'][number]): string {
   return (call.name === STRUCTURED_TOOL && reportText(call.input)) || callLine(call);
 }
 
-/** Maximum number of requests whose usage may still be updated: messages in several parts, and those of parallel subagents. */
-const MAX_OPEN_REQUESTS = 64;
-
 /** Collects the events of one process of the client in bounded memory. */
 export class Transcript {
-  /** Cost of the session's earlier processes, which the client includes in its total. */
-  readonly #earlierCostMicros: number;
-  readonly #requests = new Map<string, TokenCount>();
-  #tokens = NO_TOKENS;
+  readonly meter: ClaudeMeter;
+  /** The latest request of the session's own model. */
+  #request: ClaudeRequest | undefined;
   #messageId: string | undefined;
   #turns = 0;
-  /** Usage up to the last result that a further turn has superseded. */
+  /** The turns and tokens up to the last result that a further turn has superseded. */
   #superseded = NO_USAGE;
   #supersededDenials: ResultEvent['denied'] = [];
-  /** The cost so far at list prices, without unknown models and the output of subagents. */
-  estimatedMicros = 0;
   /** The last text of the session's model. */
   lastText = '';
   /** Equal to `lastText`, but empty once the model has continued to work after that text. */
@@ -336,6 +297,8 @@ export class Transcript {
   remindedText: string | undefined;
   /** The model has finished its work, and only its structured output is pending. */
   isEnding = false;
+  /** A response has started, and no tool has returned since. It may be the final one. */
+  isResponding = false;
   /** The last message of the session itself, which may have the cause of an error. */
   last: Pick<AssistantEvent, 'error' | 'stopReason'> | undefined;
   end: ResultEvent | undefined;
@@ -352,34 +315,30 @@ export class Transcript {
   /** The tools of the calls without a result, by id, including those of subagents. */
   readonly running = new Map<string, string>();
 
-  constructor(earlierCostMicros = 0) {
-    this.#earlierCostMicros = earlierCostMicros;
+  /** `earlier` is the usage of the session's earlier processes. */
+  constructor(earlier = NO_USAGE) {
+    this.meter = new ClaudeMeter(earlier);
   }
 
   get turns(): number {
     return this.#turns;
   }
 
-  /** Usage of this process. The cost is known only at the end. */
+  /** Usage of this process. */
   get usage(): Usage {
-    const { end } = this;
-    const counted = { turns: this.#turns, ...this.#tokens, costMicros: 0 };
-    if (end === undefined) return furthest(counted, this.#superseded);
-    // The client's total may leave out its subagents.
-    const costMicros = Math.max(0, microsOf(end.costUsd) - this.#earlierCostMicros);
-    // The cost of a result includes that of earlier ones, but its turns and tokens do not.
-    const reported = addUsage(this.#superseded, { turns: end.turns, ...end.tokens, costMicros: 0 });
-    const used = furthest(counted, { ...reported, costMicros });
-    // The client's count includes earlier processes of the session.
-    const unpricedTokens = Math.min(end.unpricedTokens, tokensOf(used));
-    return unpricedTokens === 0 ? used : { ...used, unpricedTokens };
+    return furthest({ ...this.meter.usage, turns: this.#turns }, this.#inResults);
+  }
+
+  /** The turns and tokens in the results, which are those of the session's own model. */
+  get #inResults(): Usage {
+    return addUsage(this.#superseded, { ...NO_USAGE, ...this.end?.tokens, turns: this.end?.turns ?? 0 });
   }
 
   /** Discards the result because a message has started another turn. Only the usage and denials of that result remain. */
   supersedeResult(): void {
     this.running.clear();
     // The client's count of turns includes an interrupt.
-    this.#superseded = { ...this.usage, turns: this.#turns };
+    this.#superseded = { ...this.#inResults, turns: this.#turns };
     this.#supersededDenials = this.end?.denied ?? this.#supersededDenials;
     [this.end, this.last, this.remindedText] = [undefined, undefined, undefined];
     [this.lastText, this.closingText, this.isEnding] = ['', '', false];
@@ -399,10 +358,7 @@ export class Transcript {
       case 'retrying':
         return `request to the model failed: ${retryCause(event)}; retrying (attempt ${event.attempt})\n`;
       case 'tool-result':
-        for (const { tool_use_id: id } of event.results) this.running.delete(id);
-        for (const { by, id } of event.refused) this.refused.set(id, by);
-        if (!event.isSubagent) this.stopFeedback.push(...event.stopBlocks.map((text) => ({ text, isBlocking: true })));
-        if (event.isReminder && !event.isSubagent) [this.remindedText, this.isEnding] = [this.lastText, true];
+        this.#addResults(event);
         return '';
       case 'stop-hook':
         this.stopFeedback.push(event);
@@ -416,11 +372,12 @@ export class Transcript {
       case 'echo':
         return '';
       case 'streaming':
-        this.#estimate(this.model, { ...NO_TOKENS, outputTokens: event.outputTokens });
+        this.#addPart(event);
         return '';
       case 'result': {
         // A hook that ends the session overrides the blocks of all hooks.
         if (event.terminalReason === 'stop_hook_prevented') this.stopFeedback = [];
+        this.meter.correct(event.totals);
         const earlier = this.#supersededDenials.filter(({ id }) => !event.denied.some((one) => one.id === id));
         this.end = { ...event, denied: [...earlier, ...event.denied] };
         return '';
@@ -429,7 +386,7 @@ export class Transcript {
   }
 
   #addMessage(event: AssistantEvent): string {
-    this.#count(event);
+    this.meter.addRequest(event);
     for (const { id, name } of event.calls) this.running.set(id, name);
     if (event.isSubagent) return '';
     if (event.messageId !== this.#messageId) this.#turns += 1;
@@ -443,23 +400,18 @@ export class Transcript {
     return [...texts.map((text) => text.trim()), ...event.calls.map(progressOf)].map((line) => `${line}\n`).join('');
   }
 
-  #estimate(model: string | undefined, tokens: Omit<TurnUsage, 'isUsOnly'>): void {
-    this.estimatedMicros += costOf(model?.replace(/\[1m\]$/i, '') ?? '', { ...tokens, isUsOnly: false }) ?? 0;
+  #addResults(event: ToolResultEvent): void {
+    if (event.request) this.meter.addRequest(event.request);
+    this.isResponding = false;
+    for (const { tool_use_id: id } of event.results) this.running.delete(id);
+    for (const { by, id } of event.refused) this.refused.set(id, by);
+    if (!event.isSubagent) this.stopFeedback.push(...event.stopBlocks.map((text) => ({ text, isBlocking: true })));
+    if (event.isReminder && !event.isSubagent) [this.remindedText, this.isEnding] = [this.lastText, true];
   }
 
-  /**
-   * Counts the tokens of a message. Every part reports the usage of the whole message so far, so it replaces the count
-   * of the previous part.
-   */
-  #count({ hourCacheWriteTokens, messageId, model, tokens }: AssistantEvent): void {
-    // The output tokens are left out, because a message reports only their count at the start of the response.
-    if (!this.#requests.has(messageId)) this.#estimate(model, { ...tokens, hourCacheWriteTokens, outputTokens: 0 });
-    const earlier = this.#requests.get(messageId) ?? NO_TOKENS;
-    this.#tokens = sum(this.#tokens, tokens, earlier);
-    this.#requests.delete(messageId);
-    this.#requests.set(messageId, tokens);
-    const [oldest] = this.#requests.keys();
-    if (this.#requests.size > MAX_OPEN_REQUESTS && oldest !== undefined) this.#requests.delete(oldest);
+  #addPart({ outputTokens, request }: Extract<ClaudeEvent, { readonly type: 'streaming' }>): void {
+    if (request !== undefined) [this.#request, this.isResponding] = [request, true];
+    if (this.#request) this.meter.addRequest({ ...this.#request, tokens: { ...this.#request.tokens, outputTokens } });
   }
 }
 
@@ -467,13 +419,4 @@ function retryCause({ error, status }: Extract<ClaudeEvent, { readonly type: 're
   const category = error === 'unknown' ? '' : error.replaceAll('_', ' ');
   if (status === undefined) return category || 'no response (connection error or timeout)';
   return category === '' ? `status ${status}` : `${category} (status ${status})`;
-}
-
-function sum(before: TokenCount, added: TokenCount, removed: TokenCount): TokenCount {
-  return {
-    inputTokens: before.inputTokens + added.inputTokens - removed.inputTokens,
-    outputTokens: before.outputTokens + added.outputTokens - removed.outputTokens,
-    cacheReadTokens: before.cacheReadTokens + added.cacheReadTokens - removed.cacheReadTokens,
-    cacheWriteTokens: before.cacheWriteTokens + added.cacheWriteTokens - removed.cacheWriteTokens,
-  };
 }

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { NO_USAGE, type Usage, usageSince, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { furthest, NO_USAGE, type Usage, usageSince, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
 import { commandIn } from '../../permissions/exact-command.ts';
@@ -29,6 +29,7 @@ import { omittedCommands } from './omitted-commands.ts';
 import { codexPermissions, WORKSPACE_WRITE } from './permissions.ts';
 import { readCodexSettings } from './settings.ts';
 import { strictSchemaText } from './strict-schema.ts';
+import { codexTokensSchema, ThreadRequests } from './usage.ts';
 
 const SCHEMA_FILE = 'schema.json';
 
@@ -85,7 +86,6 @@ function sessionArguments({ id, kind, parent }: ClientCall['session']): readonly
 }
 
 const text = z.string().catch('');
-const count = z.number().nonnegative().catch(0);
 
 const itemSchema = z.object({
   id: text,
@@ -99,6 +99,8 @@ const itemSchema = z.object({
   changes: z.array(z.object({ path: text })).catch([]),
   arguments: z.unknown().optional(),
   status: text,
+  /** The threads of the subagents that a call addresses. */
+  receiver_thread_ids: z.array(text).catch([]),
   aggregated_output: text,
   exit_code: z.number().optional().catch(undefined),
   result: z.object({ content: z.unknown().optional() }).optional().catch(undefined),
@@ -111,15 +113,8 @@ const eventSchema = z.object({
   message: text,
   error: z.object({ message: text }).optional().catch(undefined),
   item: itemSchema.optional().catch(undefined),
-  usage: z
-    .object({
-      input_tokens: count,
-      cached_input_tokens: count,
-      cache_write_input_tokens: count,
-      output_tokens: count,
-    })
-    .optional()
-    .catch(undefined),
+  /** The totals of the thread, including earlier processes. */
+  usage: codexTokensSchema.optional().catch(undefined),
 });
 
 type CodexEvent = Readonly<z.output<typeof eventSchema>>;
@@ -134,6 +129,7 @@ class CodexTranscript implements Transcript {
   #answer: Omit<Extract<ClientEnd, { kind: 'done' }>, 'kind'> = { answer: '', isSilent: true };
   #threadId: string | undefined;
   #tokens = NO_USAGE;
+  readonly #requests = new ThreadRequests();
   /** Why a command that the sandbox made fail cannot be granted; undefined without a policy. */
   readonly #cause: string | undefined;
   readonly denials: Denials;
@@ -149,9 +145,16 @@ class CodexTranscript implements Transcript {
     this.#earlier = earlier;
   }
 
-  /** The usage of this process. The tokens are known only at the end. */
   get usage(): Usage {
-    return withUnpriced({ ...this.#tokens, turns: this.turns });
+    return withUnpriced({ ...furthest(this.#tokens, this.#requests.usage), turns: this.turns });
+  }
+
+  get isEnding(): boolean {
+    return this.#answer.isSilent !== true;
+  }
+
+  readUsage(): Promise<void> {
+    return this.#requests.read(this.#environment);
   }
 
   get wait(): Wait {
@@ -167,6 +170,7 @@ class CodexTranscript implements Transcript {
     switch (event?.type) {
       case 'thread.started':
         this.#threadId = event.thread_id;
+        this.#requests.addThread(event.thread_id);
         return IGNORED_LINE;
       case 'item.started':
         return this.#start(callOf(event.item));
@@ -181,7 +185,7 @@ class CodexTranscript implements Transcript {
         this.end = { kind: 'failed', reason: event.message, ...FAILED.UNREACHABLE };
         return { ...notice(event.message), isFatal: true };
       case 'turn.completed': {
-        this.#count(event);
+        this.#tokens = usageSince(this.#earlier, event.usage ?? NO_USAGE);
         // The model gets control back after some seconds of a command, and may end its turn without waiting for the rest.
         const abandoned = [...this.#running.values()].filter((command) => command !== '');
         this.end = { kind: 'done', ...this.#answer, abandoned };
@@ -240,6 +244,7 @@ class CodexTranscript implements Transcript {
     if (item.type === 'error') return notice(item.message);
     // Some releases report a command that is still running as completed when the turn ends.
     if (item.type === 'command_execution' && item.status === 'in_progress') return IGNORED_LINE;
+    for (const id of item.receiver_thread_ids) this.#requests.addThread(id);
     this.turns += 1;
     const isFirst = this.sessionId === undefined;
     this.sessionId = this.#threadId;
@@ -250,18 +255,6 @@ class CodexTranscript implements Transcript {
     this.#answer =
       structured === undefined ? { answer: said, isSilent: said.trim() === '' } : { answer: '', structured };
     return { text: `${said.trim()}\n`, isTurn: isFirst, entries: textEntries('text', said) };
-  }
-
-  /**
-   * Records the tokens of this process. The event has the totals of the whole thread, with cached tokens in
-   * `input_tokens` and reasoning in `output_tokens`.
-   */
-  #count({ usage }: CodexEvent): void {
-    if (usage === undefined) return;
-    const { cache_write_input_tokens: cacheWriteTokens, cached_input_tokens: cacheReadTokens } = usage;
-    const inputTokens = Math.max(0, usage.input_tokens - cacheReadTokens - cacheWriteTokens);
-    const thread = { ...NO_USAGE, inputTokens, outputTokens: usage.output_tokens, cacheReadTokens, cacheWriteTokens };
-    this.#tokens = usageSince(this.#earlier, thread);
   }
 }
 

@@ -5,16 +5,10 @@
  * Source: https://github.com/openai/codex/issues/47433; tried with 0.177.3.
  */
 
-import { constants } from 'node:fs';
-import { join } from 'node:path';
 import * as z from 'zod';
-import { ifCode, ifSwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { open } from '#base/shell/files.ts';
 import type { Environment } from '../client.ts';
-import { Lines } from '../lines.ts';
-import { filesIn, homeOf } from '../settings-files.ts';
-import { directoryOf } from './descriptor.ts';
+import { findSessionFile } from './session-file.ts';
 
 interface OmittedCommand {
   readonly id: string;
@@ -26,8 +20,6 @@ interface OmittedCommand {
 /** Maximum number of omitted commands. The latest ones are kept. */
 const MAX_COMMANDS = 200;
 const MAX_OUTPUT_CHARS = 16_384;
-/** How long after a session's id its file may be created, which may be on the next day. */
-const CREATION_MS = 60_000;
 
 const text = z.string().catch('');
 
@@ -60,7 +52,7 @@ export async function omittedCommands(
   since: number,
 ): Promise<readonly OmittedCommand[]> {
   const turn = new Turn();
-  for await (const line of sessionLines(await sessionFile(environment, threadId))) {
+  for await (const line of (await findSessionFile(environment, threadId))?.newLines() ?? []) {
     const { data: record } = recordSchema.safeParse(parseJson(line));
     if (record !== undefined && Date.parse(record.timestamp) >= since) turn.add(record.payload);
   }
@@ -90,40 +82,5 @@ class Turn {
     const output = result.slice(head.length).slice(-MAX_OUTPUT_CHARS);
     this.omitted.push({ id, command, output, exitCode: Number(exitCode) });
     if (this.omitted.length > MAX_COMMANDS) this.omitted.shift();
-  }
-}
-
-/**
- * Finds the session file of a thread. The client files a session under its local date, and runs with `TZ=UTC`. The date
- * comes from the id, a UUIDv7, which contains its creation time.
- */
-async function sessionFile(environment: Environment, threadId: string): Promise<string | undefined> {
-  const [, high, low] = /^(0[\da-f]{7})-([\da-f]{4})-7/.exec(threadId) ?? [];
-  if (high === undefined) return undefined;
-  const createdAt = Number.parseInt(`${high}${low}`, 16);
-  const sessions = join(directoryOf(environment, homeOf(environment)), 'sessions');
-  for (const time of [createdAt, createdAt + CREATION_MS]) {
-    const day = new Date(time).toISOString().slice(0, 10).split('-');
-    const [path] = (await filesIn(join(sessions, ...day), `-${threadId}.jsonl`).catch(ifSwarmError)) ?? [];
-    if (path !== undefined) return path;
-  }
-  return undefined;
-}
-
-/**
- * Yields the lines of a session file. A confined agent can write to its directory, so anything but a regular file
- * counts as empty.
- */
-async function* sessionLines(path: string | undefined): AsyncGenerator<string> {
-  if (path === undefined) return;
-  const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-  const file = await open(path, flags).catch(ifCode('ENOENT', 'EACCES', 'ELOOP', 'ENXIO'));
-  if (file === undefined) return;
-  try {
-    if (!(await file.stat()).isFile()) return;
-    const lines = new Lines();
-    for await (const chunk of file.createReadStream({ encoding: 'utf8', autoClose: false })) yield* lines.add(chunk);
-  } finally {
-    await file.close();
   }
 }

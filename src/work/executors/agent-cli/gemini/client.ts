@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
-import { NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { furthest, NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
 import { commandIn } from '../../permissions/exact-command.ts';
@@ -28,11 +28,11 @@ import { prepareGeminiSetup, worktreeHookNotices } from './call-setup.ts';
 import { geminiAccess } from './confinement.ts';
 import { GEMINI } from './descriptor.ts';
 import { extensionsFlag } from './extensions.ts';
-import { takeFinishReason, telemetryFileOf, telemetryVariables } from './finish-reason.ts';
 import { geminiPermissions, whyNotInGemini } from './permissions.ts';
 import { nestPrivateHome } from './private-home.ts';
 import { readGeminiSettings } from './settings.ts';
 import { geminiShell } from './shell.ts';
+import { GeminiTelemetry, geminiUsage, telemetryFileOf, telemetryVariables } from './telemetry.ts';
 
 /**
  * Google's Gemini CLI. In non-interactive mode it does not offer tools that would need approval.
@@ -114,7 +114,7 @@ const STILL_DENIED = 'it was granted, but a deny or ask rule in your Gemini CLI 
 
 class GeminiTranscript implements Transcript {
   readonly #id: string;
-  readonly #telemetryFile: string | undefined;
+  readonly #telemetry: GeminiTelemetry | undefined;
   readonly #isUnasked: boolean;
   /** The calls that have no result yet, by id: the command of a shell call, otherwise empty. */
   readonly #commands = new Map<string, string>();
@@ -134,12 +134,20 @@ class GeminiTranscript implements Transcript {
     this.#isUnasked = isUnasked;
     this.denials = new Denials(execution, STILL_DENIED);
     this.#id = session.id;
-    this.#telemetryFile = telemetryFileOf({ execution, tempDir });
+    const path = telemetryFileOf({ execution, tempDir });
+    this.#telemetry = path ? new GeminiTelemetry({ path, sessionId: session.id }) : undefined;
   }
 
-  /** The usage of this process. The tokens are known only at the end. */
   get usage(): Usage {
-    return withUnpriced({ ...this.#tokens, turns: this.turns });
+    return withUnpriced({ ...furthest(this.#tokens, this.#telemetry?.usage ?? NO_USAGE), turns: this.turns });
+  }
+
+  get isEnding(): boolean {
+    return this.#answer !== '';
+  }
+
+  async readUsage(): Promise<void> {
+    await this.#telemetry?.read();
   }
 
   get wait(): Wait {
@@ -195,7 +203,8 @@ class GeminiTranscript implements Transcript {
 
   async settle(exitCode: number | undefined): Promise<void> {
     if (this.end?.kind === 'failed' && this.end !== this.#stop) this.#fail(statusOf(exitCode));
-    const failure = classifyFinish(this.#telemetryFile && (await takeFinishReason(this.#telemetryFile, this.#id)));
+    await this.#telemetry?.remove();
+    const failure = classifyFinish(this.#telemetry?.finishReason);
     if (failure !== undefined && this.end?.kind === 'done') this.end = { kind: 'failed', ...failure };
   }
 
@@ -235,12 +244,7 @@ class GeminiTranscript implements Transcript {
 
   #finish({ error, stats, status }: z.output<typeof eventSchema>): void {
     this.#endTurn('');
-    if (stats !== undefined) {
-      const { cached: cacheReadTokens, input_tokens: input } = stats;
-      // Thinking tokens are only in the total.
-      const outputTokens = Math.max(stats.output_tokens, stats.total_tokens - input);
-      this.#tokens = { ...NO_USAGE, inputTokens: Math.max(0, input - cacheReadTokens), outputTokens, cacheReadTokens };
-    }
+    if (stats !== undefined) this.#tokens = geminiUsage(stats);
     if (status === 'success') {
       // A full context window and some hooks end the session without any event.
       const answer = this.#answer.trim();

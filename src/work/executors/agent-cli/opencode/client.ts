@@ -119,6 +119,8 @@ class OpenCodeTranscript implements Transcript {
   #latest: ClientEnd | undefined;
   sessionId: string | undefined;
   usage: Usage = NO_USAGE;
+  /** True once a subagent has run, whose steps the client does not print. */
+  isUsagePartial = false;
   /** True during a whole step, because the client reports a tool only when it has ended. */
   isBusy = false;
   end: ClientEnd | undefined;
@@ -155,6 +157,7 @@ class OpenCodeTranscript implements Transcript {
       case 'tool_use': {
         const { callID: id = '', state, tool: name = '' } = event.part ?? {};
         this.#hasSpoken = false;
+        this.isUsagePartial ||= name === 'task';
         const refusal = state?.error ? `  ${state.error.split('\n')[0]}\n` : '';
         const call = { type: 'tool-call', id, name, input: state?.input } as const;
         if (name === 'bash' && DENIAL.test(state?.error ?? '')) this.#deny(commandIn(call.input), state?.error ?? '');

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { decodeEnvelope, encodeEnvelope, isWellFormed } from '#consensus/tasks/commands/codec.ts';
 import type { Envelope } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE, partialUsage } from '#consensus/tasks/task/usage.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 const plain = new Packr({ useRecords: false });
@@ -119,7 +119,7 @@ const COMMANDS = [
     tasks: [{ id: 'a', worktree: { run: 'r', base: from, history: 'merge', batch: 1, reverts: to } }],
   },
   { kind: 'report-capacity', ...fence, use: 'none' },
-  { kind: 'record-time', ...fence, workedMs: 3_600_000, usage: NO_USAGE },
+  { kind: 'report-usage', ...fence, workedMs: 3_600_000, usage: NO_USAGE },
   { kind: 'report-queue', queue: 'r', fence: 2, verifyTime: { taskId: 'a', durationMs: 0 } },
   { kind: 'report-phase', ...fence, phase: 'setup', waitsFor: 'a lock' },
   {
@@ -128,6 +128,7 @@ const COMMANDS = [
     pass: { state: 'due', authorCommit: to },
     author: { start: from, result: { status: 'done', summary: 's' }, commentsUpTo: 0 },
   },
+  { kind: 'report-usage', ...fence, usage: partialUsage(NO_USAGE) },
   { kind: 'start-review', ...fence, commit: to, output: 'done', commentsUpTo: 0 },
   {
     kind: 'record-review',

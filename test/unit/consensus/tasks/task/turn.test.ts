@@ -115,7 +115,7 @@ describe('a saved turn', () => {
   test.each(['fail', 'cancel'] as const)('is kept for a retry after %s, which resets the time worked', (kind) => {
     const { log, fence } = atWork({ retries: 0 });
     save(log, fence, 4);
-    for (const workedMs of [9, 5]) log.ok({ kind: 'record-time', taskId: 'a', fence, workedMs, usage: used(5) });
+    for (const workedMs of [9, 5]) log.ok({ kind: 'report-usage', taskId: 'a', fence, workedMs, usage: used(5) });
     log.ok({ kind, taskId: 'a', reason: 'no', ...(kind === 'fail' && { fence }) });
     expect(log.task('a')).toMatchObject({ workedMs: 9, usage: used(5) });
     log.ok({ kind: 'retry', taskId: 'a' });

@@ -1,5 +1,14 @@
 import { expect, test } from 'vitest';
-import { addUsage, costText, furthest, NO_USAGE, usageSince, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { usageAt } from '#consensus/tasks/commands/level.ts';
+import {
+  addUsage,
+  costText,
+  furthest,
+  NO_USAGE,
+  partialUsage,
+  usageSince,
+  withUnpriced,
+} from '#consensus/tasks/task/usage.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 const unknown = { ...NO_USAGE, inputTokens: 10, unpricedTokens: 10 };
@@ -11,6 +20,11 @@ test.each([
   { why: 'with an unknown price', usage: unknown, text: 'cost unknown' },
   { why: 'of the first release with an unknown price', usage: { ...NO_USAGE, inputTokens: 10 }, text: 'cost unknown' },
   { why: 'of models with and without a price', usage: addUsage(paid, unknown), text: 'at least $1.50' },
+  {
+    why: 'with a call that has reported nothing',
+    usage: addUsage(paid, partialUsage(NO_USAGE)),
+    text: 'at least $1.50',
+  },
 ])('the cost $why is shown as $text', ({ usage, text }) => {
   expect(costText(usage)).toBe(text);
 });
@@ -45,4 +59,33 @@ test('the log takes them from level 5 on, as older members do not know them', ()
   log.ok(complete);
   expect(log.task('a').usage).toEqual(unknown);
   expect(log.machine.usage).toEqual(unknown);
+});
+
+const estimate = partialUsage({ ...paid, turns: 2 });
+const lower = { ...paid, turns: 2, costMicros: 1_000_000 };
+
+test.each([
+  { why: 'an estimate remains a lower bound', reports: [estimate, estimate], total: estimate },
+  { why: 'a final figure lowers the estimate', reports: [estimate, lower], total: lower },
+  { why: 'an older report corrects nothing', reports: [estimate, { ...lower, turns: 1 }], total: estimate },
+  { why: 'a final figure is not lowered', reports: [lower, { ...lower, costMicros: 1 }], total: lower },
+])('in an attempt that is then cancelled, $why', ({ reports, total }) => {
+  const log = new Log();
+  log.submit('a');
+  log.ok({ kind: 'raise-level', level: 11 });
+  const report = { kind: 'report-usage', taskId: 'a', fence: log.claim('a') } as const;
+  for (const usage of reports) log.ok({ ...report, usage });
+  log.ok({ kind: 'cancel', taskId: 'a' });
+  expect(log.code({ ...report, usage: paid })).toBe('STALE_FENCE');
+  expect([log.task('a').usage, log.machine.usage]).toEqual([total, total]);
+});
+
+test('level 10 counts an estimate without its mark', () => {
+  const log = new Log();
+  log.submit('a');
+  log.ok({ kind: 'raise-level', level: 10 });
+  const complete = { kind: 'complete', taskId: 'a', fence: log.claim('a') } as const;
+  expect(log.code({ ...complete, usage: estimate })).toBe('MALFORMED');
+  log.ok({ ...complete, usage: usageAt(10, estimate) });
+  expect(costText(log.machine.usage)).toBe('$1.50');
 });

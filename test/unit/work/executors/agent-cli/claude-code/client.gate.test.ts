@@ -209,6 +209,8 @@ describe('a client without a result', () => {
     expect(output).toBe('model claude-test-1\nI look first.\n→ Bash: ls -la roses\n');
     // One message in two pieces: its tokens count once.
     expect(usage).toEqual({
+      partialCalls: 1,
+      unpricedTokens: 135,
       turns: 1,
       inputTokens: 10,
       outputTokens: 5,

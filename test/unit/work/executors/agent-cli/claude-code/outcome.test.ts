@@ -320,5 +320,5 @@ test.each([
   const event = readEvent(JSON.stringify({ type: 'assistant', message: { model: 'claude-sonnet-5-6', usage } }));
   const transcript = new Transcript();
   if (event !== undefined) transcript.add(event);
-  expect(transcript.estimatedMicros).toBe(micros);
+  expect(transcript.usage.costMicros).toBe(micros);
 });
