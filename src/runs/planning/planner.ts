@@ -201,7 +201,7 @@ function executionOf(
 function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: PlannerCall<unknown>): string {
   const { code, hold, outcome, output, reason = outcome } = result;
   if (outcome === 'timed-out') {
-    const advice = noun === 'plan' ? '; narrow the goal, or plan one part at a time' : '';
+    const advice = noun === 'plan' ? '; raise --planner-timeout, narrow the goal, or plan one part at a time' : '';
     return `the planner did not finish within ${Math.ceil(timeoutMs / 1000)} s${advice}`;
   }
   // `result.reason` is the last choice: it may advise retrying a task or restarting a swarm, and planning has neither.

@@ -46,7 +46,7 @@ export async function withPlanningCheckout<T>(request: Request, use: (checkout: 
 
 /**
  * Calls `use` with a place for checkouts that belong to no run, and removes them afterwards, together with the checkouts
- * and planners that killed callers have left.
+ * and planners that killed callers have left. `run` names an existing place to use.
  */
 export async function withDisposablePlace<T>(
   request: Request & { readonly run?: string | undefined },

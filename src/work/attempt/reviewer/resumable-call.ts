@@ -114,7 +114,7 @@ export class ResumableCall {
     return this.isKept && isInterruption(result) ? this.#store() : this.forget();
   }
 
-  /** Deletes what is stored, and frees the checkout for others. A conversation that is not just inherited can go on. */
+  /** Deletes the stored call, which frees its checkout. A conversation of this process stays in memory, for a correction. */
   async forget(): Promise<void> {
     if (this.inherited !== undefined) this.#conversation = undefined;
     this.inherited = undefined;

@@ -252,7 +252,13 @@ function failureOf(answer: ReviewAnswer): NoVerdict {
   const mayPass =
     hold === undefined && outcome === 'failed' && (next === 'retry' || mayHelp('new-conversation', answer));
   const mayContinue = outcome === 'timed-out' && answer.isKept;
-  return { error: hold?.reason ?? reason, isFinal: !mayPass && !mayContinue, next, ...present({ code, cause }) };
+  const remedy = outcome === 'timed-out' ? '; the `timeout` of a task with a prompt also limits its review' : '';
+  return {
+    error: (hold?.reason ?? reason) + remedy,
+    isFinal: !mayPass && !mayContinue,
+    next,
+    ...present({ code, cause }),
+  };
 }
 
 function endOf(answer: string): string {

@@ -82,7 +82,7 @@ test('an echo, a crash and a timeout are no approval, and a retry repeats only t
   );
   const retry = () => swarm.execute({ kind: 'retry', taskId: 't' }).then(() => swarm.settled());
   expect(await run()).toMatchObject({ state: 'parked', reason: expect.stringContaining('required format') });
-  expect((await retry()).t).toMatchObject({ state: 'parked', reason: expect.stringContaining('timed out') });
+  expect((await retry()).t).toMatchObject({ state: 'parked', reason: expect.stringMatching(/timed out.*`timeout`/) });
   expect((await retry()).t).toMatchObject({ state: 'completed', output: 'I did it.' });
   expect([rounds.length, reviews.length]).toEqual([1, 4]);
 });

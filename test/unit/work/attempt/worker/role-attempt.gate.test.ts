@@ -172,6 +172,16 @@ test('the checkout of a check that has timed out is reserved until the check can
   expect(existsSync(path)).toBe(false);
 });
 
+test('a planner continues after a usage limit', async () => {
+  const planner: Script = async ({ checkpoint }) => {
+    if ((await checkpoint.load()) !== undefined) return '{"tasks": []}';
+    await checkpoint.save(TURN);
+    return { outcome: 'failed', hold: { code: 'USAGE_LIMIT', reason: 'all used', until: 1 } };
+  };
+  const task = await check(swarmWith({ level: 10 }), planner, { role: { name: 'planner' } });
+  expect(task).toMatchObject({ state: 'completed', attempts: 2 });
+});
+
 test('three invalid answers fail the task without a retry', async () => {
   const swarm = swarmWith();
   expect(await check(swarm, () => 'Fine.', { retries: 2 })).toMatchObject({ state: 'failed', attempts: 1 });
