@@ -30,6 +30,7 @@ import { GEMINI } from './descriptor.ts';
 import { extensionsFlag } from './extensions.ts';
 import { geminiPermissions, whyNotInGemini } from './permissions.ts';
 import { nestPrivateHome } from './private-home.ts';
+import { undoRollback } from './rollback.ts';
 import { readGeminiSettings } from './settings.ts';
 import { geminiShell } from './shell.ts';
 import { GeminiTelemetry, geminiUsage, telemetryFileOf, telemetryVariables } from './telemetry.ts';
@@ -45,6 +46,7 @@ export const gemini: AgentClient = {
   nest: nestPrivateHome,
   command: async (call) => {
     const { environment, execution, tempDir, processEnv, session } = call;
+    await undoRollback(call);
     const model = modelOf(execution);
     const settings = await readGeminiSettings(execution, { environment, processEnv });
     const shell = await geminiShell(call, settings);
