@@ -74,8 +74,8 @@ export async function runTask(
 ): Promise<string> {
   const plan = { workspace: 'worktree', verify: 'true', ...keys, tasks: [{ id: 'a', prompt, retries: 0 }] };
   const args = ['run', project.write('plan.json', JSON.stringify(plan)), '--agents=1', `--executor=${executor}`];
-  const { exitCode, stderr } = await project.start(args, { cwd }).ended;
-  expect(exitCode, stderr).toBe(exitsWith);
+  const { exitCode, stderr, stdout } = await project.start(args, { cwd }).ended;
+  expect(exitCode, stderr + stdout).toBe(exitsWith);
   return stderr;
 }
 

@@ -1,6 +1,6 @@
 /** One call of a reviewer agent, with a conversation of its own and no access to the swarm. */
 
-import { isAbsolute, posix } from 'node:path';
+import { isAbsolute, join, posix } from 'node:path';
 import { DEFAULT_REVIEW_TIMEOUT_MS } from '#base/limits/tasks.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -103,6 +103,7 @@ async function executionOf(
   const format = { schema: VERDICT_SCHEMA, textFormat: verdictFormat(id) };
   return {
     ...consultationOf(agent, { checkout, cwd, variables, rules: REVIEW_RULES, message, ...format }),
+    userDirectory: join(checkout.place.repository, task.worktree?.directory ?? ''),
     taskId: bareId(task.id),
     title: task.title,
     instanceId: task.agent ?? '',

@@ -4,11 +4,13 @@
  */
 import { isAbsolute, join } from 'node:path';
 import type { Word } from 'unbash';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { ClientLaunch } from '#definitions/agents/client-keys.ts';
+import { CLIENTS } from '../../clients/catalog.ts';
 import { nodesOf, wordsOf } from '../permissions/script-syntax.ts';
 import { checkoutOf } from '../trust/sandbox-trust.ts';
-import type { Environment } from './client.ts';
+import type { ClientCall, Environment } from './client.ts';
 import { type Operand, operandOf } from './command-operand.ts';
 import { directoriesUpTo, homeOf, isFile, realPathOf } from './settings-files.ts';
 
@@ -24,6 +26,18 @@ export interface ScriptPlace {
 export function scriptPlace(directory: string, environment: Environment): ScriptPlace {
   const own = realPathOf(directory);
   return { cwd: own, directories: directoriesUpTo(own, checkoutOf(own)), home: homeOf(environment) };
+}
+
+/**
+ * The `ScriptPlace` of a call in a worktree. Undefined for any other call, in a bare repository, and without a
+ * `userDirectory`, as for the draft of a plan.
+ */
+export function checkoutPlace({
+  environment,
+  execution: { userDirectory, worktree },
+}: Pick<ClientCall, 'environment' | 'execution'>): ScriptPlace | undefined {
+  if (worktree === undefined || userDirectory === undefined) return undefined;
+  return gitFolderOf(checkoutOf(userDirectory)) === undefined ? undefined : scriptPlace(userDirectory, environment);
 }
 
 /** The scripts that a command starts. */
@@ -47,10 +61,12 @@ const PROJECT =
 const HOME = /^(~|\$HOME|\$\{HOME\})\//;
 
 /**
- * Matches the paths that are not rewritten: those in the client's directory, and tools that `setup` installs, which
+ * Matches the paths that are not rewritten: those in a client's directory, and tools that `setup` installs, which
  * must load the task's packages.
  */
-const ELSEWHERE = /^\$\{?CLAUDE_CONFIG_DIR\b|(^|\/)(node_modules|\.?venv)\//;
+const ELSEWHERE = new RegExp(
+  String.raw`^\$\{?(${CLIENTS.flatMap((client) => client.configDirVariable ?? []).join('|')})\b|(^|/)(node_modules|\.?venv)/`,
+);
 
 /**
  * Finds the script among the `words` of a command, and the `text` that replaces its word. `base` is the directory in

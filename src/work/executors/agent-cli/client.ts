@@ -1,4 +1,5 @@
 import type { Writable } from 'node:stream';
+import type { ProgramRun } from '#base/shell/program.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ProgramDescriptor } from '../../clients/descriptor.ts';
 import { ANTHROPIC_MODELS } from '../../clients/model-names.ts';
@@ -77,17 +78,24 @@ export interface ClientCall {
   readonly tempDir: string;
   /**
    * Runs the client with `args` in the task's directory, and returns its standard output. `environment` is added to the
-   * client's.
+   * client's. With `streams.onStdout`, the output goes there instead.
    *
    * @throws SwarmError BAD_INPUT when it exits with an error; TIMEOUT when it does not exit by itself.
    */
-  query(args: readonly string[], environment?: Readonly<Record<string, string>>): Promise<string>;
+  query(
+    args: readonly string[],
+    environment?: Readonly<Record<string, string>>,
+    streams?: QueryStreams,
+  ): Promise<string>;
   /**
    * Writes a script that has the name of the shell and runs its commands in the execution's sandbox, and returns its
    * path. Undefined if there is no sandbox or the script could not be started. Call it at most once.
    */
   confineShell?(rules: ShellRules): Promise<string | undefined>;
 }
+
+/** Access to the standard streams of a `query` while it runs. */
+export type QueryStreams = Pick<ProgramRun, 'input' | 'onInput' | 'onStderr' | 'onStdout'>;
 
 /** How a client starts its shell, and which commands are not confined. */
 export interface ShellRules {

@@ -18,7 +18,7 @@ import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import { answerSchemaOf } from '../results/agent-result.ts';
 import { explanationOf } from '../results/causes.ts';
 import { BudgetSupport } from './budget-support.ts';
-import type { AgentClient, ClientCall, ClientSession, Environment, Launch } from './client.ts';
+import type { AgentClient, ClientCall, ClientSession, Environment, Launch, QueryStreams } from './client.ts';
 import { loginsDirectory, privateDirectory } from './confinement/access.ts';
 import { CallSandbox } from './confinement/call-sandbox.ts';
 import { strictClientProblem } from './confinement/client-policy.ts';
@@ -178,8 +178,8 @@ class Attempt {
         ...base,
         ...present({ schema: isStructured ? answerSchemaOf(execution) : undefined }),
         earlier: addUsage(session.inherited ?? NO_USAGE, usageSince(session.spent, this.#spent)),
-        query: async (args, environment = {}) =>
-          this.#query(await sandbox.launch(program, { args, environment }), args, { tempDir, timeoutMs }),
+        query: async (args, environment = {}, streams = {}) =>
+          this.#query(await sandbox.launch(program, { args, environment }), args, { ...streams, tempDir, timeoutMs }),
         confineShell: (rules) => sandbox.shell(rules),
       };
       const prepared = await this.#client
@@ -233,13 +233,14 @@ class Attempt {
   async #query(
     launch: Launch,
     args: readonly string[],
-    { tempDir, timeoutMs }: { readonly tempDir: string; readonly timeoutMs: number },
+    { tempDir, timeoutMs, ...streams }: QueryStreams & { readonly tempDir: string; readonly timeoutMs: number },
   ): Promise<string> {
     const { cwd, signal } = this.#execution;
     const file = join(tempDir, 'query.out');
     const { end, stderr } = await runProgram({
+      ...streams,
       program: '/bin/sh',
-      args: ['-c', 'exec "$@" >"$0"', file, launch.program, ...launch.args],
+      args: ['-c', streams.onStdout ? ': >"$0"; exec "$@"' : 'exec "$@" >"$0"', file, launch.program, ...launch.args],
       cwd,
       signal,
       timeoutMs,

@@ -3,6 +3,8 @@ import { quoted } from '#base/values/words.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { AgentSearch } from '#definitions/agents/roles.ts';
 import type { Worktree } from '../../git/place.ts';
+import { grantsOf } from '../permissions/grants.ts';
+import { allowsServer } from '../permissions/restrictions.ts';
 
 /**
  * What the user's settings of a client mean for a task, before the client is called. `where` is a directory of the user's
@@ -32,4 +34,20 @@ const MAX_LIST_CHARS = 160;
 export function listingNotice(statement: string, names: readonly string[]): readonly string[] {
   const list = [...new Set(names)].map((name) => quoted(name)).join(', ');
   return list === '' ? [] : [`${statement}: ${clip(list, MAX_LIST_CHARS)}`];
+}
+
+/** The notices for those of the user's servers, subagents and skills that the agent's `tools` withhold. */
+export function withheldNotices(
+  agent: AgentDefinition,
+  { servers = [], skills = [], subagents = [] }: Partial<Record<'servers' | 'skills' | 'subagents', readonly string[]>>,
+): readonly string[] {
+  const { withheld } = grantsOf({ agent });
+  const notice = (text: string, names: readonly string[]) => listingNotice(`the agent ${agent.name} ${text}`, names);
+  // Our own server is for the user's session.
+  const denied = servers.filter((name) => name !== 'raft-manager' && !allowsServer(agent.tools, name));
+  return [
+    ...notice('does not get these MCP servers, which its tools do not list', denied),
+    ...notice('cannot start these subagents', withheld.includes('subagents') ? subagents : []),
+    ...notice('lacks the tool Skill, so it cannot load these skills', withheld.includes('skills') ? skills : []),
+  ];
 }

@@ -1,10 +1,8 @@
 import { basename, dirname, join } from 'node:path';
 import type { AgentSearch } from '#definitions/agents/roles.ts';
 import { causeText } from '#views/cause-text.ts';
-import { grantsOf } from '../../permissions/grants.ts';
-import { allowsServer } from '../../permissions/restrictions.ts';
 import { filesIn } from '../settings-files.ts';
-import { listingNotice, type UserSetup } from '../user-setup.ts';
+import { listingNotice, type UserSetup, withheldNotices } from '../user-setup.ts';
 import { checkoutGuardProblem, hooksIn, keysIn, WIDENING_KEYS } from './checkout-setup.ts';
 import { findSessionDirectory } from './confinement.ts';
 import { type GeminiSettings, readGeminiSettings, type SettingsFile } from './settings.ts';
@@ -13,22 +11,12 @@ import { type GeminiSettings, readGeminiSettings, type SettingsFile } from './se
 export const geminiSetup: UserSetup = {
   async agentNotices(agent, where) {
     const { checkout, servers, user } = await settingsFor(where);
-    const { withheld } = grantsOf({ agent });
     const files = [user, ...checkout];
-    return [
-      ...listingNotice(
-        `the agent ${agent.name} does not get these MCP servers, which its tools do not list`,
-        servers.filter((name) => !allowsServer(agent.tools, name)),
-      ),
-      ...listingNotice(
-        `the agent ${agent.name} cannot start these subagents`,
-        withheld.includes('subagents') ? await namesBeside(files, 'agents') : [],
-      ),
-      ...listingNotice(
-        `the agent ${agent.name} lacks the tool Skill, so it cannot load these skills`,
-        withheld.includes('skills') ? await namesBeside(files, 'skills', '../.agents/skills') : [],
-      ),
-    ];
+    return withheldNotices(agent, {
+      servers,
+      subagents: await namesBeside(files, 'agents'),
+      skills: await namesBeside(files, 'skills', '../.agents/skills'),
+    });
   },
   async worktreeNotices(where) {
     const settings = await settingsFor(where);
