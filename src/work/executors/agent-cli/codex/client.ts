@@ -23,6 +23,7 @@ import {
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules, readerOf } from '../prompt.ts';
 import { isSandboxFailure, STRICT_CAUSE } from '../sandbox-failure.ts';
+import { codexCheckoutSetup } from './checkout-setup.ts';
 import { codexAccess, nestCodex } from './confinement.ts';
 import { CODEX } from './descriptor.ts';
 import { omittedCommands } from './omitted-commands.ts';
@@ -46,7 +47,8 @@ export const codex: AgentClient = {
   access: codexAccess,
   nest: nestCodex,
   takesSchema: async () => true,
-  command: async ({ environment, execution, schema, session, tempDir }) => {
+  command: async (call) => {
+    const { environment, execution, schema, session, tempDir } = call;
     const model = modelOf(execution);
     const root = execution.worktree?.root;
     const settings = await readCodexSettings(execution.cwd, environment, root);
@@ -55,6 +57,7 @@ export const codex: AgentClient = {
       tempDir,
       zone: environment.TZ,
     });
+    const checkout = await codexCheckoutSetup(call, settings);
     return {
       notices,
       args: [
@@ -62,6 +65,7 @@ export const codex: AgentClient = {
         '--json',
         '--skip-git-repo-check',
         ...args,
+        ...checkout.args,
         ...(root !== undefined && args.includes(WORKSPACE_WRITE) ? [`--add-dir=${root}`] : []),
         // Memories are turned off, because a reviewer, planner or tester keeps no notes.
         ...(execution.consultation === undefined ? [] : ['--config=features.memories=false']),
@@ -71,7 +75,7 @@ export const codex: AgentClient = {
         ...sessionArguments(session),
         '-',
       ],
-      input: promptWithRules(execution, session, readerOf(schema)),
+      input: checkout.preamble + promptWithRules(execution, session, readerOf(schema)),
       ...(schema && { files: { [SCHEMA_FILE]: strictSchemaText(schema) } }),
       // Codex reports the reset time of a usage limit in local time.
       environment: { TZ: 'UTC' },

@@ -31,6 +31,7 @@ export const CODEX: ClientDescriptor = {
   files: {
     directory: '.codex',
     needsTrust: true,
+    setup: ['agents', 'config.toml', 'hooks', 'rules'],
     instructionSettings: {
       paths: ['.codex/config.toml'],
       keys: ['project_doc_fallback_filenames', 'model_instructions_file'],

@@ -7,6 +7,7 @@ import { hiddenPaths, type SandboxPolicy } from '../../../sandbox/policy.ts';
 import { temporaryVariables } from '../../../sandbox/variables.ts';
 import { filesIn, readSettingsText, strings, table } from '../settings-files.ts';
 import { isUnproxied, LOOPBACK, PRIVATE_NETWORKS } from '../unproxied-hosts.ts';
+import { inlineToml } from './inline-toml.ts';
 
 const flag = z.boolean().optional().catch(undefined);
 
@@ -102,14 +103,14 @@ export function permissionProfile(
   const localHost = hosts.find((host) => isUnproxied(host, unreachable));
   const mayBind = !limits.forbidsLocalBinding && localHost === undefined;
   const network = isOnline
-    ? `{enabled=true,allow_local_binding=${mayBind},domains=${inlineTable(domains)}}`
+    ? `{enabled=true,allow_local_binding=${mayBind},domains=${inlineToml(Object.fromEntries(domains))}}`
     : '{enabled=false}';
   // Tables are merged, so a file that knew the name could add to the profile.
   const name = `raft-manager-${randomUUID()}`;
   return {
     overrides: [
       `default_permissions="${name}"`,
-      `permissions.${name}={filesystem=${inlineTable(filesystem)},network=${network}}`,
+      `permissions.${name}={filesystem=${inlineToml(Object.fromEntries(filesystem))},network=${network}}`,
       // Without the proxy every host would be reachable.
       ...(isOnline ? ['features.network_proxy=true'] : []),
       ...Object.entries(temporaryVariables(temporary)).map(
@@ -128,8 +129,4 @@ export function permissionProfile(
         : []),
     ],
   };
-}
-
-function inlineTable(entries: ReadonlyMap<string, string>): string {
-  return `{${[...entries].map(([key, value]) => `${JSON.stringify(key)}="${value}"`).join(',')}}`;
 }

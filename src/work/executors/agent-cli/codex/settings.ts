@@ -4,6 +4,7 @@ import type { Environment } from '../client.ts';
 import {
   directoriesUpTo,
   homeOf,
+  isFile,
   projectDirectories,
   readSettingsFile,
   realPathOf,
@@ -12,6 +13,7 @@ import {
 } from '../settings-files.ts';
 import { checkoutOverrides } from './checkout-settings.ts';
 import { directoryOf } from './descriptor.ts';
+import { readPluginServers } from './plugin-servers.ts';
 import { type CodexLimits, limitsOf, limitsSchema } from './sandbox.ts';
 
 /** The parts of Codex's configuration that our flags could override. */
@@ -21,6 +23,12 @@ export interface CodexSettings {
    * denied paths.
    */
   readonly sandbox: 'read-only' | 'profile' | 'unrestricted';
+  /** The `trust_level` of the project, if the user has chosen one. */
+  readonly trust: string | undefined;
+  /** The user has reviewed a hook in some project, or the system has one. */
+  readonly mayHaveHooks: boolean;
+  /** Whether the user has reviewed a hook for the start or end of a subagent, in any project. */
+  readonly hasSubagentHooks: boolean;
   /** Every command needs approval: the project or the approval policy is `untrusted`. */
   readonly isUntrusted: boolean;
   /** Patterns of variables that are hidden from commands. */
@@ -49,6 +57,8 @@ const layerSchema = profileSchema.extend({
   profile: optionalText,
   profiles: table,
   projects: table,
+  hooks: table,
+  plugins: table,
   mcp_servers: table,
   shell_environment_policy: table.pipe(z.object({ inherit: optionalText, exclude: strings, filters: table })),
 });
@@ -72,7 +82,7 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
   const home = directoryOf(environment, homeOf(environment));
   const directories = await projectDirectories(cwd);
   // The layers are ordered with the highest precedence first.
-  const own = await Promise.all([home, '/etc/codex'].map((directory) => readLayer(join(directory, 'config.toml'))));
+  const own = await Promise.all(ownConfigFiles(environment).map(readLayer));
   const project = await Promise.all(directories.map((directory) => readLayer(join(directory, '.codex/config.toml'))));
   const projects = own.flatMap((layer) => Object.entries(layer.projects));
   const [trust] = directories
@@ -83,8 +93,15 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
   const sandboxes = (trust === 'trusted' ? [layers] : [project, own]).map(sandboxOf);
   const policies = layers.map((layer) => layer.shell_environment_policy);
   const filters = policies.flatMap((policy) => Object.entries(policy.filters));
+  const plugins = layers.flatMap((layer) => Object.keys(layer.plugins));
+  const ofPlugins = (await Promise.all(plugins.map((plugin) => readPluginServers({ home, plugin })))).flat();
   return {
     sandbox: sandboxes.findLast((one) => one !== 'unrestricted') ?? 'unrestricted',
+    trust,
+    mayHaveHooks: own.some(({ hooks }) => Object.keys(hooks).length > 0) || isFile('/etc/codex/hooks.json'),
+    hasSubagentHooks: own.some(({ hooks }) =>
+      Object.keys(table.parse(hooks.state)).some((key) => key.includes(':subagent_')),
+    ),
     isUntrusted: trust === 'untrusted' || layers.some((layer) => layer.approval_policy === 'untrusted'),
     excluded: [
       ...policies.flatMap(({ exclude }) => exclude),
@@ -92,8 +109,8 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
     ],
     hasFilters: filters.length > 0,
     inheritsAll: policies.every(({ inherit = 'all' }) => inherit === 'all'),
-    servers: layers
-      .flatMap((layer) => Object.entries(layer.mcp_servers))
+    servers: [...ofPlugins, ...layers.map((layer) => layer.mcp_servers)]
+      .flatMap((servers) => Object.entries(servers))
       .flatMap(([name, server]) =>
         TRANSPORTS.filter((key) => key in table.parse(server)).map((transport) => ({ name, transport })),
       ),
@@ -101,6 +118,11 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
     switches: trust === 'trusted' ? (await Promise.all(directoriesUpTo(cwd, root).map(checkoutOverrides))).flat() : [],
     limits: await limitsOf({ home, own, project, isTrusted: trust === 'trusted' }),
   };
+}
+
+/** The configuration files of the user and the system. */
+export function ownConfigFiles(environment: Environment): readonly string[] {
+  return [directoryOf(environment, homeOf(environment)), '/etc/codex'].map((one) => join(one, 'config.toml'));
 }
 
 function sandboxOf(layers: readonly Layer[]): CodexSettings['sandbox'] {

@@ -1,0 +1,27 @@
+import { checkoutPlace, scriptPlace } from '../checkout-scripts.ts';
+import type { ClientCall } from '../client.ts';
+import { checkoutOf } from '../settings-files.ts';
+import { hookOverrides } from './hooks.ts';
+import { checkoutInstructions } from './instructions.ts';
+import type { CodexSettings } from './settings.ts';
+
+/**
+ * The flags and the start of the prompt that give a call in a worktree the hooks and instructions of the user's checkout.
+ *
+ * @throws SwarmError as `hookOverrides` and `checkoutInstructions`.
+ */
+export async function codexCheckoutSetup(
+  call: ClientCall,
+  settings: CodexSettings,
+): Promise<{ readonly args: readonly string[]; readonly preamble: string }> {
+  const { consultation, cwd, userDirectory, worktree } = call.execution;
+  const place = scriptPlace(userDirectory ?? (await checkoutOf(cwd)) ?? cwd, call.environment);
+  const hooks = worktree !== undefined && settings.mayHaveHooks ? await hookOverrides(call, place) : [];
+  // No task can change the instructions in the checkout of another role.
+  const isCoder = consultation === undefined && checkoutPlace(call) !== undefined;
+  const { overrides = [], text = '' } = isCoder ? await checkoutInstructions(call, place, settings) : {};
+  return {
+    args: [...hooks, ...overrides].map((one) => `--config=${one}`),
+    preamble: call.session.kind === 'resumed' ? '' : text,
+  };
+}
