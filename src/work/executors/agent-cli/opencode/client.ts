@@ -7,6 +7,7 @@ import { commandIn } from '../../permissions/exact-command.ts';
 import { grantsOf } from '../../permissions/grants.ts';
 import { callLine } from '../../results/call-line.ts';
 import { classifyFinish } from '../../results/failure-table.ts';
+import { checkoutPlace } from '../checkout-scripts.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -19,15 +20,13 @@ import {
 } from '../client.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
+import { isOn, writeCheckoutConfig } from './checkout-config.ts';
 import { openCodeAccess } from './confinement.ts';
 import { OPENCODE } from './descriptor.ts';
 import { openCodePermissions, whyNotInOpenCode } from './permissions.ts';
-
-/**
- * The flags that print the errors of OpenCode's log to standard error. The client retries a failed request silently,
- * for as long as `Retry-After` says, and only its log has the error.
- */
-const LOG_FLAGS = ['--print-logs', '--log-level=ERROR'];
+import { LOG_FLAGS } from './plugin-check.ts';
+import { unloadedRules } from './settings.ts';
+import { requireCheckoutPlugins } from './worktree-plugins.ts';
 
 /**
  * OpenCode, with `opencode run`. It automatically rejects calls that would need approval.
@@ -40,7 +39,15 @@ export const openCode: AgentClient = {
   command: async (call) => {
     const { execution, session } = call;
     const model = modelOf(execution);
-    const { environment, ...shell } = await openCodePermissions(grantsOf(execution), call);
+    const place = isOn(call.environment.OPENCODE_DISABLE_PROJECT_CONFIG) ? undefined : checkoutPlace(call);
+    // No task can change the plugins in the checkout of another role.
+    if (place && execution.consultation === undefined) await requireCheckoutPlugins(call, place);
+    const config = place && (await writeCheckoutConfig(call, place));
+    const { environment, ...shell } = await openCodePermissions(
+      grantsOf(execution),
+      { ...call, query: (args, more, streams) => call.query(args, { ...config, ...more }, streams) },
+      await unloadedRules(execution, place),
+    );
     return {
       ...shell,
       args: [
@@ -52,7 +59,7 @@ export const openCode: AgentClient = {
         ...(session.parent === undefined ? [] : ['--fork']),
       ],
       input: promptWithRules(execution, session),
-      environment: { OPENCODE_DISABLE_AUTOUPDATE: '1', ...environment },
+      environment: { OPENCODE_DISABLE_AUTOUPDATE: '1', ...config, ...environment },
     };
   },
   createTranscript: (call, { isUnasked = false }) => new OpenCodeTranscript(call, isUnasked),

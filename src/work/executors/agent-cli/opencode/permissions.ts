@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import { type ParseError, parse as parseJsonc } from 'jsonc-parser';
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
 import { matchesWildcard } from '#base/values/wildcard.ts';
 import { compoundCause } from '../../permissions/exact-command.ts';
 import type { Grants, OfferedTool } from '../../permissions/grants.ts';
 import { allowsServer, restrictsServers } from '../../permissions/restrictions.ts';
-import { settingsError } from '../../results/causes.ts';
 import type { ClientCall } from '../client.ts';
 import { ALLOW_LIST, runsUnasked, type ShellSetup, unaskedShell } from '../confinement/unasked.ts';
-import { directoriesUpTo, table } from '../settings-files.ts';
-import { checkoutRules, type PermissionRule, permissionSchema, toolPrefixOf } from './settings.ts';
+import { table } from '../settings-files.ts';
+import { parseConfigText } from './config-files.ts';
+import { LOG_FLAGS, requireLoadedPlugins } from './plugin-check.ts';
+import { type PermissionRule, permissionSchema, toolPrefixOf } from './settings.ts';
 
 const TOOLS: Readonly<Record<OfferedTool, readonly string[]>> = {
   read: ['read'],
@@ -32,18 +32,19 @@ const configSchema = z.object({
 type Permission = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /**
- * The variables that add the restrictions of the agent file and of the main checkout to the user's permissions.
+ * The variables that add the restrictions of the agent file and the `inherited` ones to the user's permissions.
  * OpenCode allows edits and commands by default, so nothing needs to be granted.
  *
  * The last matching rule wins, and the rules of an agent follow the global ones.
  * Source: https://opencode.ai/docs/permissions
  *
- * @throws SwarmError BAD_INPUT when the client's configuration cannot be read, or as `checkoutRules`; TIMEOUT as
+ * @throws SwarmError BAD_INPUT when the client's configuration cannot be read, or a plugin fails; TIMEOUT as
  *   `query`.
  */
 export async function openCodePermissions(
   grants: Grants,
   call: Pick<ClientCall, 'confineShell' | 'environment' | 'execution' | 'query'>,
+  inherited: readonly PermissionRule[],
 ): Promise<ShellSetup> {
   const { environment, execution, query } = call;
   const { edits, rules, web, withheld } = grants;
@@ -52,34 +53,33 @@ export async function openCodePermissions(
   const verify = grants.verify.map((part) => part.replaceAll('*', '?'));
   const commands = typeof grants.commands === 'string' ? grants.commands : [...grants.commands, ...verify, ...exact];
   const isDefault = [commands, edits, web].every((grant) => grant === 'settings');
-  const directories = directoriesUpTo(execution.cwd, execution.worktree?.root);
-  const inherited = (await Promise.all(directories.map(checkoutRules))).flat();
   const isUnchanged = isDefault && withheld.length === 0 && inherited.length === 0 && !restrictsServers(rules);
-  if (isUnchanged && !runsUnasked(execution)) return ALLOW_LIST;
+  if (isUnchanged && execution.worktree === undefined && !runsUnasked(execution)) return ALLOW_LIST;
   const config = await readConfig(query);
   const shell = await confinedShell(call, config.shell);
+  const servers = Object.keys(config.mcp).filter((server) => !allowsServer(rules, server));
   const tools = [
     ...(isDefault ? [] : ['external_directory']),
     ...(edits === 'denied' ? ['edit'] : []),
     ...(web === 'denied' ? ['webfetch'] : []),
     ...withheld.flatMap((tool) => TOOLS[tool]),
-    ...Object.keys(config.mcp)
-      .filter((server) => !allowsServer(rules, server))
-      .map(toolPrefixOf),
+    ...servers.map(toolPrefixOf),
   ];
   const after = (...userRules: readonly Permission[]): Permission =>
     inherited.reduce(
       (added, rule) => withDenyRule(rule, added, userRules),
       restrictionsAfter(userRules, { tools, commands: shell.isUnasked ? ['*'] : commands }),
     );
-  const global = objectIn('OPENCODE_PERMISSION', environment.OPENCODE_PERMISSION || '{}');
+  const global = parseConfigText('OPENCODE_PERMISSION', environment.OPENCODE_PERMISSION || '{}');
   const agents = Object.entries(config.agent)
     .filter(([, { permission }]) => Object.keys(permission).length > 0)
     .map(([name, { permission }]) => [name, after(config.permission, permission)] as const);
   const content = shell.environment.OPENCODE_CONFIG_CONTENT ?? (environment.OPENCODE_CONFIG_CONTENT || '{}');
   const variables = {
     OPENCODE_PERMISSION: JSON.stringify({ ...global, ...after(config.permission) }),
-    ...(agents.length === 0 ? {} : { OPENCODE_CONFIG_CONTENT: withAgents(content, agents) }),
+    ...(agents.length + servers.length === 0
+      ? {}
+      : { OPENCODE_CONFIG_CONTENT: withRestrictions(content, agents, servers) }),
   };
   return { ...shell, environment: { ...shell.environment, ...variables } };
 }
@@ -88,8 +88,14 @@ async function readConfig(
   query: ClientCall['query'],
   environment?: Readonly<Record<string, string>>,
 ): Promise<z.output<typeof configSchema>> {
-  const output = await query(['debug', 'config'], environment);
-  const { data: config } = configSchema.safeParse(objectIn('the output of "opencode debug config"', output));
+  let log = '';
+  const output = await query(['debug', 'config', ...LOG_FLAGS], environment, {
+    onStderr(text) {
+      log += text;
+    },
+  });
+  requireLoadedPlugins(log);
+  const { data: config } = configSchema.safeParse(parseConfigText('the output of "opencode debug config"', output));
   if (config !== undefined) return config;
   throw new SwarmError(
     'BAD_INPUT',
@@ -110,7 +116,7 @@ async function confinedShell(
   const isUsable = !/(^|\/)(fish|nu)$/.test(chosen) && (!isAbsolute(chosen) || existsSync(chosen));
   return unaskedShell(call, { shell: isUsable ? chosen : 'bash' }, async (script) => {
     if (!configured) return { SHELL: script };
-    const content = objectIn('OPENCODE_CONFIG_CONTENT', call.environment.OPENCODE_CONFIG_CONTENT || '{}');
+    const content = parseConfigText('OPENCODE_CONFIG_CONTENT', call.environment.OPENCODE_CONFIG_CONTENT || '{}');
     const environment = { OPENCODE_CONFIG_CONTENT: JSON.stringify({ ...content, shell: script }) };
     const isApplied = (await readConfig(call.query, environment)).shell === script;
     return isApplied ? environment : 'your managed OpenCode configuration sets "shell"';
@@ -178,29 +184,20 @@ function narrowerOf(one: string, other: string): string | undefined {
   return includes(one, other) ? other : undefined;
 }
 
-/** Adds permissions to agents in the user's inline configuration. */
-function withAgents(content: string, added: readonly (readonly [name: string, Permission])[]): string {
-  const config = objectIn('OPENCODE_CONFIG_CONTENT', content);
+/** Adds permissions to agents in the user's inline configuration, and keeps `servers` from starting. */
+function withRestrictions(
+  content: string,
+  added: readonly (readonly [name: string, Permission])[],
+  servers: readonly string[],
+): string {
+  const config = parseConfigText('OPENCODE_CONFIG_CONTENT', content);
   const agent = table.parse(config.agent);
   for (const [name, permission] of added) {
     const own = table.parse(agent[name]);
     agent[name] = { ...own, permission: { ...permissionSchema.parse(own.permission), ...permission } };
   }
-  return JSON.stringify({ ...config, agent });
-}
-
-/**
- * Parses `text` as a JSON object with comments. The error names `source` and does not quote `text`, which may contain
- * secrets.
- */
-function objectIn(source: string, text: string): Readonly<Record<string, unknown>> {
-  const errors: ParseError[] = [];
-  const { data } = z.record(z.string(), z.unknown()).safeParse(parseJsonc(text, errors, { allowTrailingComma: true }));
-  if (data !== undefined && errors.length === 0) return data;
-  throw settingsError({
-    problem: `cannot read your OpenCode permissions: ${source} is not a JSON object`,
-    remedy: 'fix it',
-  });
+  const disabled = Object.fromEntries(servers.map((name) => [name, { enabled: false }]));
+  return JSON.stringify({ ...config, agent, mcp: { ...table.parse(config.mcp), ...disabled } });
 }
 
 /** Why no permission rule of OpenCode allows exactly `command`; undefined if one does. */

@@ -1,7 +1,12 @@
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { matchesWildcard } from '#base/values/wildcard.ts';
-import { notInWorktree, onlyInCheckout, requireInWorktree } from '../main-checkout.ts';
-import { readSettingsFile, table } from '../settings-files.ts';
+import type { Execution } from '../../port.ts';
+import { settingsError } from '../../results/causes.ts';
+import type { ScriptPlace } from '../checkout-scripts.ts';
+import { notInWorktree } from '../main-checkout.ts';
+import { checkoutOf, directoriesUpTo, readSettingsFile, readSettingsText, table } from '../settings-files.ts';
 
 /** An action for all uses of a tool, or one for each pattern. */
 const actionsSchema = z.union([z.string().transform((action) => ({ '*': action })), z.record(z.string(), z.string())]);
@@ -22,35 +27,51 @@ const FILES = ['opencode.json', 'opencode.jsonc', '.opencode/opencode.json', '.o
 
 /** The agents that `opencode run` can use without any configuration. */
 const AGENTS = ['build', 'general', 'explore'];
+const AGENT_FILES = AGENTS.flatMap((agent) => [`.opencode/agent/${agent}.md`, `.opencode/agents/${agent}.md`]);
 
 /** The frontmatter of an agent file, if it restricts something. */
 const RESTRICTING_FRONTMATTER = /^---(?:(?!\n---).)*:\s*["']?(?:deny|ask|false)\b.*?\n---/gs;
 
 /**
- * The deny and ask rules that the main checkout has and its worktree `cwd` lacks. They are read from the files, because
- * `opencode debug config` would run the plugins of the checkout and write into it.
+ * The deny and ask rules that the client does not load by itself: those that only the worktree has if it loads the
+ * settings of `checkout`, and otherwise those that only the main checkout has.
  *
  * @throws SwarmError BAD_INPUT when such a rule is for one agent or has an exception, or a file cannot be read.
  */
-export async function checkoutRules(cwd: string): Promise<readonly PermissionRule[]> {
-  for (const directory of ['agent', 'agents']) {
-    for (const agent of AGENTS)
-      await requireInWorktree(cwd, `.opencode/${directory}/${agent}.md`, RESTRICTING_FRONTMATTER);
-  }
+export async function unloadedRules(
+  { cwd, worktree }: Pick<Execution, 'cwd' | 'worktree'>,
+  checkout: ScriptPlace | undefined,
+): Promise<readonly PermissionRule[]> {
   const rules: PermissionRule[] = [];
-  for (const name of FILES) {
-    const missing = await onlyInCheckout(cwd, name, restrictionsAt);
-    if (missing.some(({ agent, hasException }) => hasException || agent !== undefined)) throw notInWorktree(cwd, name);
-    rules.push(...missing);
+  for (const [at, own] of directoriesUpTo(cwd, worktree?.root).entries()) {
+    const other = checkout?.directories[at] ?? (await checkoutOf(own)) ?? own;
+    const [source, loaded] = checkout === undefined ? [other, own] : [own, other];
+    for (const name of source === loaded ? [] : [...FILES, ...AGENT_FILES]) {
+      const present = await restrictionsAt(join(loaded, name));
+      const missing = (await restrictionsAt(join(source, name))).filter(
+        (rule) => !present.some((one) => isDeepStrictEqual(one, rule)),
+      );
+      rules.push(...missing);
+      if (!missing.some(({ agent, hasException }) => hasException || agent !== undefined)) continue;
+      if (checkout === undefined) throw notInWorktree(own, name);
+      throw settingsError({
+        problem: `${join(own, name)} has restrictions that are missing from your checkout`,
+        remedy: `add them to ${join(other, name)}, or remove them`,
+      });
+    }
   }
   return rules;
 }
 
 /**
  * Reads the deny and ask rules. `hasException` is set if a later rule allows a subset: without that allow rule, the
- * restriction would deny something that the user relies on.
+ * restriction would deny something that the user relies on. The frontmatter of an agent file counts as one rule.
  */
 async function restrictionsAt(path: string): Promise<readonly (PermissionRule & { readonly hasException: boolean })[]> {
+  if (path.endsWith('.md')) {
+    const pattern = (await readSettingsText(path)).match(RESTRICTING_FRONTMATTER)?.[0].replaceAll(/\s+/g, ' ');
+    return pattern === undefined ? [] : [{ tool: '*', pattern, action: 'deny', hasException: true }];
+  }
   const config = await readSettingsFile(path);
   const agents = table.parse(config.agent);
   const chosen = typeof config.default_agent === 'string' ? [config.default_agent] : [];

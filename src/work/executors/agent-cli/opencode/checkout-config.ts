@@ -1,0 +1,113 @@
+/**
+ * Makes OpenCode load the project's settings, plugins and instructions from the user's checkout instead of a worktree,
+ * where a task could rewrite them. The client takes one extra file and one extra directory, just before and after those of
+ * the project, so each call gets one of each that combines several. Source: https://opencode.ai/docs/config
+ */
+import { dirname, join, relative } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
+import { pathsBelow } from '../../../sandbox/paths.ts';
+import { settingsError } from '../../results/causes.ts';
+import type { ScriptPlace } from '../checkout-scripts.ts';
+import type { ClientCall } from '../client.ts';
+import { directoriesUpTo, isFile, realPathOf, type Settings, strings, table } from '../settings-files.ts';
+import { configSources, directoriesOfKind, entriesOfKind, readConfigFiles } from './config-files.ts';
+import { importingPlugin } from './plugin-check.ts';
+
+/**
+ * Writes the configuration into the call's temporary directory, and returns the variables that select it.
+ *
+ * @throws SwarmError BAD_INPUT if a file cannot be read.
+ */
+export async function writeCheckoutConfig(
+  { environment, execution: { cwd, worktree }, tempDir }: ClientCall,
+  place: ScriptPlace,
+): Promise<Readonly<Record<string, string>>> {
+  const target = join(tempDir, 'opencode');
+  const { directories } = place;
+  const sources = configSources(place, environment);
+  const all = await readConfigFiles(sources.all, environment);
+  const scripts = await entriesOfKind('plugin', sources.directories);
+  const plugins = [
+    all.plugin ?? [],
+    scripts.filter((path) => /\.[jt]s$/.test(path)).map((path) => pathToFileURL(path).href),
+  ].flat();
+  // Skills stay in the worktree, because the agent must be able to read the files beside them.
+  const skills = directoriesOfKind('skill', [
+    ...directoriesUpTo(cwd, worktree?.root).map((one) => join(one, '.opencode')),
+    ...sources.custom,
+  ]);
+  const files = {
+    'early.json': await readConfigFiles(sources.early, environment),
+    'opencode.json': {
+      ...(await readConfigFiles(sources.late, environment)),
+      plugin: plugins.length === 0 ? [] : [...plugins, './check.js'],
+      instructions: [...documentsIn(directories, environment), ...patternsOf(all, directories, target)],
+      skills: { ...table.parse(all.skills), paths: [...skills, ...strings.parse(table.parse(all.skills).paths)] },
+    },
+    // With this file and `node_modules`, the client installs nothing. Plugins find their packages where they are.
+    'package-lock.json': { packages: { '': { dependencies: { '@opencode-ai/plugin': '*' } } } },
+  };
+  await mkdir(join(target, 'node_modules'), { recursive: true });
+  for (const [name, content] of Object.entries(files)) await writeFile(join(target, name), JSON.stringify(content));
+  await writeFile(join(target, 'check.js'), importingPlugin(plugins));
+  // The client fails if it cannot create this file, as under `sandbox: strict`.
+  await writeFile(join(target, '.gitignore'), '');
+  // The client takes the user's own instructions from the extra directory, if there is one.
+  await symlink(join(sources.custom[0] ?? sources.global, 'AGENTS.md'), join(target, 'AGENTS.md'));
+  await linkDefinitions(sources.directories, target);
+  return {
+    OPENCODE_DISABLE_PROJECT_CONFIG: '1',
+    OPENCODE_CONFIG: join(target, 'early.json'),
+    OPENCODE_CONFIG_DIR: target,
+  };
+}
+
+/** The instruction files in `directories` with the first of the usual names that any of them has. */
+function documentsIn(directories: readonly string[], environment: ClientCall['environment']): readonly string[] {
+  const skipsClaude =
+    isOn(environment.OPENCODE_DISABLE_CLAUDE_CODE) || isOn(environment.OPENCODE_DISABLE_CLAUDE_CODE_PROMPT);
+  const names = ['AGENTS.md', ...(skipsClaude ? [] : ['CLAUDE.md']), 'CONTEXT.md'];
+  return (
+    names.map((name) => directories.map((one) => join(one, name)).filter(isFile)).find((paths) => paths.length > 0) ??
+    []
+  );
+}
+
+/**
+ * The relative patterns of `instructions` for each of `directories`. They start at `target`, because the client expands
+ * only the last segment of an absolute pattern.
+ */
+function patternsOf({ instructions }: Settings, directories: readonly string[], target: string): readonly string[] {
+  const starts = directories.map((one) => relative(target, one).replaceAll(/[\\*?[\]{}()]/g, '\\$&'));
+  return strings
+    .parse(instructions)
+    .flatMap((pattern) => (/^(~?\/|https?:)/.test(pattern) ? pattern : starts.map((start) => join(start, pattern))));
+}
+
+/** Links the agents, commands and tools of `sources` into `target`. */
+async function linkDefinitions(sources: readonly string[], target: string): Promise<void> {
+  for (const source of sources) {
+    for (const path of ['agent', 'command', 'mode', 'tool']
+      .flatMap((kind) => directoriesOfKind(kind, [source]))
+      .flatMap((one) => pathsBelow(one))
+      .filter(isFile)) {
+      const link = join(target, relative(source, path));
+      // The client would merge two files of one agent, and either may have restrictions.
+      if (isFile(link) && /^(agent|mode)/.test(relative(source, path))) {
+        throw settingsError({
+          problem: `${path} and ${realPathOf(link)} define the same agent`,
+          remedy: 'merge them into one file',
+        });
+      }
+      await mkdir(dirname(link), { recursive: true });
+      await rm(link, { force: true });
+      await symlink(path, link);
+    }
+  }
+}
+
+/** Whether a variable turns on a flag of the client. */
+export function isOn(value = ''): boolean {
+  return /^(1|true)$/i.test(value);
+}

@@ -1,0 +1,57 @@
+/**
+ * Keeps a task's code out of the process that runs the guards. OpenCode imports the plugins of its working directory even
+ * if the project's configuration is turned off, although it then ignores their hooks.
+ */
+import { dirname, join, relative, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { isDeepStrictEqual } from 'node:util';
+import { isWithin } from '#base/shell/files.ts';
+import { settingsError } from '../../results/causes.ts';
+import type { ScriptPlace } from '../checkout-scripts.ts';
+import type { ClientCall } from '../client.ts';
+import { directoriesUpTo, isFile, readSettingsFile, readSettingsText, realPathOf, strings } from '../settings-files.ts';
+import { configFilesIn, entriesOfKind, readConfigFiles } from './config-files.ts';
+
+/** Matches a relative import, and captures its path without `.js`, which may stand for `.ts`. */
+const RELATIVE_IMPORT = /\b(?:require|import|from)[\s(]*["'](\.\.?\/[^"'\n]*?)(?:\.js)?["']/g;
+const MODULE_ENDINGS = ['', '.js', '.ts', '/index.js', '/index.ts'];
+
+/** Checks that the checkout has each plugin of the worktree, with the same code. @throws SwarmError BAD_INPUT otherwise. */
+export async function requireCheckoutPlugins(
+  { environment, execution: { cwd, worktree } }: ClientCall,
+  checkout: ScriptPlace,
+): Promise<void> {
+  const [own, top] = [realPathOf(cwd), realPathOf(worktree?.root ?? cwd)];
+  const originalOf = (path: string): string => join(checkout.cwd, relative(own, path));
+  const changed = (path: string): Error =>
+    settingsError({
+      problem: `OpenCode would run plugin code through ${path}, which differs from your checkout`,
+      remedy: `review that file, then remove it or make it equal to ${originalOf(path)}`,
+    });
+  const project = directoriesUpTo(own, top);
+  const directories = project.map((one) => join(one, '.opencode'));
+  const files = [...project, ...directories].flatMap(configFilesIn);
+  for (const path of files) {
+    const known = await listedIn(originalOf(path));
+    if ((await listedIn(path)).some((plugin) => !known.some((one) => isDeepStrictEqual(one, plugin))))
+      throw changed(path);
+  }
+  const listed = strings.parse([(await readConfigFiles(files, environment)).plugin].flat(2));
+  const modules = new Set([
+    ...(await entriesOfKind('plugin', directories)).filter((path) => /\.[jt]s$/.test(path)),
+    ...listed.flatMap((one) => (one.startsWith('file:///') ? fileURLToPath(one) : [])),
+  ]);
+  for (const module of modules) {
+    for (const path of MODULE_ENDINGS.map((end) => module + end).filter((one) => isWithin(top, one) && isFile(one))) {
+      const text = await readSettingsText(path);
+      if (text !== (await readSettingsText(originalOf(path)))) throw changed(path);
+      for (const [, name = ''] of text.matchAll(RELATIVE_IMPORT)) modules.add(resolve(dirname(path), name));
+    }
+  }
+}
+
+/** The plugins that a configuration file lists, under the current key or the newer one. */
+async function listedIn(path: string): Promise<readonly unknown[]> {
+  const { plugin = [], plugins = [] } = await readSettingsFile(path);
+  return [plugin, plugins].flat();
+}
