@@ -27,6 +27,8 @@ const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<
 export async function userSetupOf(executor: string): Promise<UserSetup | undefined> {
   if (executor === 'claude-code') return (await import('./agent-cli/claude-code/user-setup.ts')).claudeCodeSetup;
   if (executor === 'gemini') return (await import('./agent-cli/gemini/user-setup.ts')).geminiSetup;
+  if (executor === 'codex') return (await import('./agent-cli/codex/user-setup.ts')).codexSetup;
+  if (executor === 'opencode') return (await import('./agent-cli/opencode/user-setup.ts')).openCodeSetup;
   return undefined;
 }
 

@@ -1,0 +1,124 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { AgentClient, ClientCall } from '#work/executors/agent-cli/client.ts';
+import { codex } from '#work/executors/agent-cli/codex/client.ts';
+import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
+import { type Files, writeFiles } from '../../../../support/executors/agent-cli/files.ts';
+import { executionOf } from '../../../../support/executors/execution.ts';
+import { ownFolder } from '../../../../support/shell/playground.ts';
+
+/** The command for a coder in the worktree `tree` of the trusted checkout `main`. */
+async function commandOf(client: AgentClient, files: Files, query: ClientCall['query'] = async () => '{}') {
+  const home = ownFolder();
+  const [userDirectory, cwd] = [join(home, 'main'), join(home, 'tree')];
+  writeFiles(home, {
+    '.codex/config.toml': { hooks: { state: {} }, projects: { [userDirectory]: { trust_level: 'trusted' } } },
+    'main/.git/HEAD': '',
+    'tree/.git': `gitdir: ${userDirectory}/.git/worktrees/tree\n`,
+    ...files,
+  });
+  const command = await client.command({
+    execution: executionOf({ cwd, userDirectory, worktree: { verify: undefined } }),
+    session: { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE },
+    processEnv: {},
+    environment: { HOME: home },
+    earlier: NO_USAGE,
+    tempDir: join(home, 'call'),
+    query,
+  });
+  return { ...command, home };
+}
+
+describe('Codex', () => {
+  const GUARD = {
+    key: 'k',
+    eventName: 'preToolUse',
+    command: 'true',
+    source: 'project',
+    sourcePath: 'hooks.json',
+    enabled: true,
+    currentHash: 'h',
+    trustStatus: 'trusted',
+  };
+  /** A client that lists these variants of `GUARD`, first for the checkout and then for the worktree. */
+  const listing =
+    (...lists: object[][]): ClientCall['query'] =>
+    async (_args, _environment, streams) => {
+      const hooks = (lists.shift() ?? []).map((hook) => ({ ...GUARD, ...hook }));
+      streams?.onStdout?.(`${JSON.stringify({ id: 'hooks', result: { data: [{ hooks, errors: [] }] } })}\n`);
+      return '';
+    };
+
+  test.each([
+    { why: 'a missing script', hook: { command: 'sh gone.sh' }, told: /runs `gone.sh`/ },
+    { why: "the task's Makefile", hook: { command: 'make guard' }, told: /runs `make`/ },
+    { why: "a plugin's relative path", hook: { command: 'sh guard.sh', source: 'plugin' }, told: /could change/ },
+    { why: 'a hook that the worktree lacks', hook: {}, told: /would not run the PreToolUse hook/ },
+    { why: 'an unknown format', hook: { enabled: 'yes' }, told: /did not list your hooks/ },
+  ])('is not started for $why', async ({ hook, told }) => {
+    await expect(commandOf(codex, { 'main/guard.sh': '' }, listing([hook], []))).rejects.toThrow(told);
+  });
+
+  test.each([{ enabled: false }, { trustStatus: 'modified' }])('gets no copy of a hook with %j', async (state) => {
+    const { args } = await commandOf(codex, { 'main/guard.sh': '' }, listing([{ command: 'sh guard.sh', ...state }]));
+    expect(args.join()).not.toContain('hooks');
+  });
+
+  test('gets the directory without which it ignores untracked hooks', async () => {
+    const { home } = await commandOf(codex, { 'main/.codex/hooks.json': {} }, listing([{}], [{}]));
+    expect(existsSync(join(home, 'tree/.codex'))).toBe(true);
+  });
+
+  test("gets the checkout's instructions, within the user's limit", async () => {
+    const files = {
+      'main/.codex/config.toml': { project_doc_fallback_filenames: ['TEAM.md'], project_doc_max_bytes: 5 },
+      'main/TEAM.md': 'Prune roses.',
+      'tree/.codex/config.toml': { developer_instructions: 'Rest.' },
+    };
+    const { args, input } = await commandOf(codex, files, listing());
+    expect(input).toContain('\nPrune\n');
+    expect(args).toEqual(
+      expect.arrayContaining(['--config=project_doc_max_bytes=0', '--config=developer_instructions=""']),
+    );
+  });
+});
+
+describe('OpenCode', () => {
+  test("gets the checkout's merged settings, and only restrictions from the worktree", async () => {
+    const { environment = {}, home } = await commandOf(openCode, {
+      'main/opencode.json': { permission: 'ask', enabled_providers: ['a', 'b'], username: '{file:name}' },
+      'main/opencode.jsonc': '\uFEFF{\r\n"permission": { "read": "allow" }, // mine\r\n"enabled_providers": ["a"], }',
+      'tree/opencode.json': { permission: { bash: 'allow', edit: { '*.lock': 'deny' } } },
+    });
+    expect(JSON.parse(readFileSync(environment.OPENCODE_CONFIG ?? '', 'utf8'))).toEqual({
+      permission: { '*': 'ask', read: 'allow' },
+      enabled_providers: ['a'],
+      username: `{file:${home}/main/name}`,
+      instructions: [],
+      plugin: [],
+    });
+    expect(environment.OPENCODE_DISABLE_PROJECT_CONFIG).toBe('1');
+    expect(environment.OPENCODE_PERMISSION).toContain('{"*.lock":"deny"}');
+  });
+
+  test.each<{ files: Files; told: RegExp }>([
+    { files: { 'main/opencode.json': '{"plugin": [' }, told: /opencode.json is not a JSON object/ },
+    { files: { 'tree/opencode.json': { default_agent: 'plan' } }, told: /missing from your checkout/ },
+    { files: { 'main/.opencode/agents/a.md': '', '.opencode/agents/a.md': '' }, told: /define the same agent/ },
+    { files: { 'tree/.opencode/plugins/new.js': 'run();' }, told: /new.js, which differs/ },
+    { files: { 'tree/opencode.json': { plugin: ['kit'] } }, told: /opencode.json, which differs/ },
+    {
+      files: {
+        'main/.opencode/plugin/a.ts': "import '../../rules.js';",
+        'tree/.opencode/plugin/a.ts': "import '../../rules.js';",
+        'main/rules.ts': 'deny();',
+        'tree/rules.ts': 'allow();',
+      },
+      told: /rules.ts, which differs/,
+    },
+  ])('is not started: $told', async ({ files, told }) => {
+    await expect(commandOf(openCode, files)).rejects.toThrow(told);
+  });
+});
