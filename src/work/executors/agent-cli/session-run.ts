@@ -135,7 +135,7 @@ export class SessionRun {
     const ending = this.#endingOf(run);
     // Saving a turn that exhausts the budget would park a task that is already finished.
     if (ending && mayContinue(ending, call.execution) && this.#exhaustion() === undefined) this.#saveTurn();
-    if (!ending && this.#isSuspended() && this.#transcript.turns > 0) this.#saveTurn();
+    if (!ending && this.#isInterrupted(run) && this.#transcript.turns > 0) this.#saveTurn();
     this.#record(textEntries('notice', run.stderr));
     this.#keepSession();
     // Clients run each command in a separate process session, and leave some running.
@@ -315,8 +315,9 @@ export class SessionRun {
     return exhaustion(addUsage(budget.spent, this.#transcript.usage ?? NO_USAGE), budget);
   }
 
-  /** Whether a stall or a hard budget has stopped the client, possibly before it completed a turn. */
-  #isSuspended(): boolean {
+  /** Whether a timeout, a stall or a hard budget has stopped the client, possibly before it completed a turn. */
+  #isInterrupted(run: ProgramResult): boolean {
+    if (run.end.kind === 'timed-out') return true;
     const { hardCostMicros, signal } = this.#options.call.execution;
     const { end } = this.#transcript;
     return (
