@@ -44,12 +44,9 @@ export class Spending {
       case 'fail':
       case 'release':
         if (command.usage !== undefined) this.#advance(command, command.usage.inputTokens);
-        return this.#dropIfOver(command, result);
-      case 'cancel':
-        this.#kept.delete(command.taskId);
+        if (command.kind === 'complete') this.#kept.delete(command.taskId);
         return;
       case 'revise':
-        this.#kept.delete(command.task.id);
         this.#limits.delete(command.task.id);
         return;
       default:
@@ -95,11 +92,6 @@ export class Spending {
 
   #advance(task: TaskFence, meter: number): void {
     this.#meters.set(`${task.taskId}/${task.fence}`, Math.max(this.meterOf(task), meter));
-  }
-
-  #dropIfOver(command: TaskCommand & TaskFence, result: TaskResult & { ok: true }): void {
-    const state = command.kind === 'fail' ? (result.value as ResultValues['fail']).state : undefined;
-    if (command.kind === 'complete' || state === 'failed') this.#kept.delete(command.taskId);
   }
 
   #left(taskId: string): number {
