@@ -76,9 +76,10 @@ export class SwarmMetrics {
   #commitTime: Histogram | undefined;
   #node: Readonly<Record<'commitIndex' | 'free' | 'log' | 'reserve' | 'snapshot' | 'write', Gauge>> | undefined;
 
-  /** `now`: wall clock in ms. Attempts that ended before it do not count, as a node that starts hears of them again. */ /** The highest totals so far. A corrected estimate must not lower a counter, which would look like a reset. */
+  /** The highest totals so far. A corrected estimate must not lower a counter, which would look like a reset. */
   #highestUsage = NO_USAGE;
 
+  /** `now`: wall clock in ms. Attempts that ended before it do not count, as a node that starts hears of them again. */
   constructor(version: string, now: number) {
     this.#since = now;
     this.#gauge('build_info', 'Constant 1, labelled with the version', ['version']).set({ version }, 1);

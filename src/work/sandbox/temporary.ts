@@ -1,6 +1,6 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifCode, isSystemError } from '#base/errors/errors.ts';
+import { ifCode, ifSystemError } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdir, rm, socketRoot } from '#base/shell/files.ts';
 
@@ -9,9 +9,7 @@ import { mkdir, rm, socketRoot } from '#base/shell/files.ts';
  * temporary directories of dead processes.
  */
 export async function removeTemporary(folder: string): Promise<void> {
-  await rm(folder, { recursive: true, force: true, maxRetries: 3 }).catch((error: unknown) => {
-    if (!isSystemError(error)) throw error;
-  });
+  await rm(folder, { recursive: true, force: true, maxRetries: 3 }).catch(ifSystemError);
 }
 
 /** The path of a `TMPDIR` that outlasts a process, for the checkout whose record is in the directory `record`. */

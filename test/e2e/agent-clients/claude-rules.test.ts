@@ -32,7 +32,9 @@ async function work(steps, { committed = {}, untracked = {}, ...task } = {}) {
       CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
     },
   });
-  const result = await executor.execute(executionOf({ prompt: 'Go.', cwd, environment, worktree: {}, ...task }));
+  const result = await executor.execute(
+    executionOf({ prompt: 'Go.', cwd, environment, userDirectory: repository.top, worktree: {}, ...task }),
+  );
   return { cwd, result, seen: JSON.stringify(api.requests.at(-1).body.messages) };
 }
 

@@ -2,10 +2,13 @@
  * Makes the hooks and servers of a client run their scripts from the user's checkout, where a task cannot rewrite
  * them. They still run in the task's directory, and all their other paths name its files.
  */
+
 import { isAbsolute, join } from 'node:path';
 import type { Word } from 'unbash';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { shellWord } from '#base/values/shell-word.ts';
+import { clip, oneLine } from '#base/values/text.ts';
+import { quoted } from '#base/values/words.ts';
 import type { ClientLaunch } from '#definitions/agents/client-keys.ts';
 import { CLIENTS } from '../../clients/catalog.ts';
 import { nodesOf, wordsOf } from '../permissions/script-syntax.ts';
@@ -46,6 +49,14 @@ export interface Scripts {
   readonly paths: readonly string[];
   /** The words that may start anything else, such as a missing script or a file of the task. */
   readonly unresolved: readonly string[];
+}
+
+/** Maximum length of a quoted command in a failure reason. It leaves room for the remedy. */
+const MAX_QUOTED_CHARS = 80;
+
+/** Quotes a hook's command, or a word of it, for a failure reason. */
+export function quotedCommand(text: string): string {
+  return quoted(clip(oneLine(text), MAX_QUOTED_CHARS));
 }
 
 interface Rewritten extends Scripts {

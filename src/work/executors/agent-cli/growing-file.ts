@@ -1,5 +1,5 @@
 import { constants } from 'node:fs';
-import { isSystemError } from '#base/errors/errors.ts';
+import { ifSystemError } from '#base/errors/errors.ts';
 import { open } from '#base/shell/files.ts';
 import { Lines } from './lines.ts';
 
@@ -23,9 +23,7 @@ export class GrowingFile {
   /** Yields the lines that were completed since the last call. */
   async *newLines(): AsyncGenerator<string> {
     const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-    const file = await open(this.#path, flags).catch((error: unknown) => {
-      if (!isSystemError(error)) throw error;
-    });
+    const file = await open(this.#path, flags).catch(ifSystemError);
     if (file === undefined) return;
     try {
       const stats = await file.stat();

@@ -11,10 +11,9 @@ import { clientHooks, clientValue, declaredServers } from '#definitions/agents/c
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { unknownEntries } from '#definitions/agents/key-fates.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
-import { hasShell } from '../../permissions/denials.ts';
 import { deniesServer } from '../../permissions/restrictions.ts';
 import { settingsError } from '../../results/causes.ts';
-import { scriptPlace, withCheckoutScripts } from '../checkout-scripts.ts';
+import { checkoutPlace, scriptPlace, withCheckoutScripts } from '../checkout-scripts.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
 import { checkoutOf, directoriesUpTo, merged, realPathOf, type Settings } from '../settings-files.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';
@@ -69,8 +68,8 @@ export async function agentKeys({
   const [skills, offered] = [preloadSkills(names, sources), skillHook(sources, tempDir)];
   const effort = clientValue(agent, 'effort');
   const hooks = hookSettings(agent, layers, environment);
-  // A planner only reads, and must run no hook of a repository that the user has merely cloned.
-  const onlyReads = execution.consultation !== undefined && !hasShell(execution);
+  // The draft of a plan has no such place. It must run no hook of a repository that the user has merely cloned.
+  const ofCheckout = checkoutPlace({ environment, execution }) ? checkoutHooks(layers, place) : {};
   return {
     args: [
       ...(hasDefinition ? [`--agents=${join(tempDir, DEFINITION_FILE)}`, `--agent=${name}`] : []),
@@ -80,13 +79,9 @@ export async function agentKeys({
       ...offered.files,
       ...(hasDefinition && { [DEFINITION_FILE]: JSON.stringify(agents), [FILTER_FILE]: FILTER_SCRIPT }),
     },
-    settings: [
-      hooks.settings,
-      guardSettings(agent, place),
-      onlyReads ? {} : checkoutHooks(layers, place),
-      settingsOf(agent),
-      offered.settings,
-    ].reduce(merged),
+    settings: [hooks.settings, guardSettings(agent, place), ofCheckout, settingsOf(agent), offered.settings].reduce(
+      merged,
+    ),
     notices: [...hooks.notices, ...skills.notices],
     preface: skills.text,
     prepare: () => lendLocalMemory(execution, { name, userDirectory: own }),

@@ -19,7 +19,6 @@ type HookEvent = 'PreToolUse' | 'Stop';
  */
 export function checkoutHooks(layers: readonly SettingsLayer[], place: ScriptPlace): Settings {
   const [cwd, [own = cwd]] = [realPathOf(place.cwd), place.directories];
-  if (own === cwd) return {};
   const appliesIn = (directory: string, { path, source }: SettingsLayer): boolean =>
     source !== 'project' || dirname(path) === join(directory, '.claude');
   const ofUser = layers.filter((layer) => appliesIn(own, layer));

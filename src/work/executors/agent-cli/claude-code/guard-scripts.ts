@@ -1,16 +1,12 @@
 /** Keeps a task from changing its `PreToolUse` guard: every script of the guard must be a file of the user. */
+
 import { SwarmError } from '#base/errors/errors.ts';
-import { clip, oneLine } from '#base/values/text.ts';
-import { quoted } from '#base/values/words.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { type ScriptPlace, type Scripts, scriptsOf } from '../checkout-scripts.ts';
+import { quotedCommand, type ScriptPlace, type Scripts, scriptsOf } from '../checkout-scripts.ts';
 import { realPathOf, type Settings } from '../settings-files.ts';
 import type { HookPlace } from './agent-hooks.ts';
 import { rulePath } from './checkout-settings.ts';
-
-/** Maximum length of the quoted word in a failure reason. It leaves room for the remedy. */
-const MAX_WORD_CHARS = 80;
 
 function guardScripts(agent: AgentDefinition, place: ScriptPlace): readonly Scripts[] {
   return (clientHooks(agent).get('PreToolUse') ?? [])
@@ -29,7 +25,7 @@ export function guardProblem(
   const [word] = guardScripts(agent, place).flatMap(({ unresolved }) => unresolved);
   if (word === undefined) return undefined;
   return {
-    message: `the PreToolUse guard runs ${quoted(clip(oneLine(word), MAX_WORD_CHARS))}, which cannot be read from your checkout, so a task could change or lack it`,
+    message: `the PreToolUse guard runs ${quotedCommand(word)}, which cannot be read from your checkout, so a task could change or lack it`,
     hint: 'put its code into a script there, and call that as "$CLAUDE_PROJECT_DIR"/PATH; if that changes the agent file, trust it again and restart the workers that have it',
   };
 }

@@ -2,21 +2,17 @@
  * Gives a worktree the hooks that Codex runs in the user's checkout. The client reads them from there, but would run the
  * worktree's scripts. Such a hook is turned off for the call, and replaced by a copy that names the checkout's script.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { isWithin, mkdir } from '#base/shell/files.ts';
-import { clip } from '#base/values/text.ts';
-import { quoted } from '#base/values/words.ts';
 import { settingsError } from '../../results/causes.ts';
-import { type ScriptPlace, scriptsOf, scriptWithCheckoutScripts } from '../checkout-scripts.ts';
+import { quotedCommand, type ScriptPlace, scriptsOf, scriptWithCheckoutScripts } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { directoriesUpTo } from '../settings-files.ts';
 import { type CodexHook, listCodexHooks } from './hook-list.ts';
 import { inlineToml } from './inline-toml.ts';
-
-/** Maximum length of the quoted word in a failure reason. It leaves room for the remedy. */
-const MAX_WORD_CHARS = 80;
 
 /**
  * The values for `--config` with which the hooks that the user has trusted run in the call's worktree.
@@ -74,7 +70,7 @@ function copyOf(hook: CodexHook, place: ScriptPlace): CodexHook | undefined {
   const word = isReplaceable ? unresolved[0] : paths.find(isRelative);
   if (word !== undefined && eventOf(hook) === 'PreToolUse' && !hook.async) {
     throw settingsError({
-      problem: `the PreToolUse guard of ${hook.sourcePath} runs ${quoted(clip(word, MAX_WORD_CHARS))}, which a task could change or lack`,
+      problem: `the PreToolUse guard of ${hook.sourcePath} runs ${quotedCommand(word)}, which a task could change or lack`,
       remedy: 'make it call an existing script or program by its absolute path, trust it again with /hooks in Codex',
     });
   }

@@ -1,11 +1,10 @@
 /** Decides which settings of the user's checkout a task gets. The client never loads those of a worktree. */
+
 import * as z from 'zod';
 import { present } from '#base/values/present.ts';
-import { clip, oneLine } from '#base/values/text.ts';
-import { quoted } from '#base/values/words.ts';
 import type { ToolRules } from '#definitions/agents/fields.ts';
 import { allowsServer } from '../../permissions/restrictions.ts';
-import { withCheckoutScripts } from '../checkout-scripts.ts';
+import { quotedCommand, withCheckoutScripts } from '../checkout-scripts.ts';
 import { merged, type Settings, strings, table } from '../settings-files.ts';
 import { activeHooks, BLOCKING_EVENT, type GeminiHook, withCheckoutHooks } from './hooks.ts';
 import type { GeminiSettings, SettingsFile } from './settings.ts';
@@ -31,9 +30,6 @@ const RESTRICTING_KEYS = [
   'security.toolSandboxing',
   'skills.disabled',
 ];
-
-/** Maximum length of a quoted command in a failure reason. It leaves room for the remedy. */
-const MAX_COMMAND_CHARS = 80;
 
 /** The value of a dotted `key`. */
 export function settingAt(settings: Settings, key: string): unknown {
@@ -61,10 +57,9 @@ export function hooksIn({ content, place }: SettingsFile, { checkout, user }: Ge
 
 /** Why a task would lack a guard of the user's checkout, with the remedy; undefined if all guards apply. */
 export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem' | 'remedy', string> | undefined {
-  const quote = (text: string): string => quoted(clip(oneLine(text), MAX_COMMAND_CHARS));
   for (const file of settings.checkout) {
     const guards = hooksIn(file, settings).filter(({ event }) => BLOCKING_EVENT.test(event));
-    const [hook] = guards.map(({ event, name }) => `the ${event} hook ${quote(name)}`);
+    const [hook] = guards.map(({ event, name }) => `the ${event} hook ${quotedCommand(name)}`);
     if (hook !== undefined && !file.isTrusted) {
       return {
         problem: `${hook} in ${file.path} cannot run, because you have not trusted that folder in Gemini CLI`,
@@ -82,7 +77,7 @@ export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem'
     const changeable = guards.find(({ event, unresolved }) => event.startsWith('Before') && unresolved.length > 0);
     if (changeable !== undefined) {
       return {
-        problem: `a ${changeable.event} hook in ${file.path} runs ${quote(changeable.unresolved.join(' '))}, which cannot be read from your checkout, so a task could change or lack it`,
+        problem: `a ${changeable.event} hook in ${file.path} runs ${quotedCommand(changeable.unresolved.join(' '))}, which cannot be read from your checkout, so a task could change or lack it`,
         remedy: 'call it by its absolute path, or from a script in your checkout',
       };
     }

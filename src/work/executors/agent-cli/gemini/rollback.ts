@@ -5,7 +5,7 @@
 
 import { constants } from 'node:fs';
 import { join } from 'node:path';
-import { isSystemError } from '#base/errors/errors.ts';
+import { ifSystemError } from '#base/errors/errors.ts';
 import { withFile } from '#base/shell/files.ts';
 import type { ClientCall } from '../client.ts';
 import { filesIn, homeOf, realPathOf } from '../settings-files.ts';
@@ -27,9 +27,7 @@ export async function undoRollback({ environment, execution, session }: ClientCa
   );
   const paths = directory === undefined ? [] : await filesIn(join(directory, 'chats'));
   for (const path of paths.filter((one) => one.endsWith(`-${session.id.slice(0, 8)}.jsonl`))) {
-    await truncateRollback(path).catch((error: unknown) => {
-      if (!isSystemError(error)) throw error;
-    });
+    await truncateRollback(path).catch(ifSystemError);
   }
 }
 

@@ -5,7 +5,7 @@
  */
 import { basename, join } from 'node:path';
 import * as z from 'zod';
-import { isSystemError } from '#base/errors/errors.ts';
+import { ifSystemError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { rm } from '#base/shell/files.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
@@ -84,9 +84,7 @@ export class GeminiTelemetry {
   }
 
   async remove(): Promise<void> {
-    await rm(this.#path).catch((error: unknown) => {
-      if (!isSystemError(error)) throw error;
-    });
+    await rm(this.#path).catch(ifSystemError);
   }
 
   #endRecord(): void {

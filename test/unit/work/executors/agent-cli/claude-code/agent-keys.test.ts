@@ -193,18 +193,15 @@ test.each([
   );
 });
 
-test.each([
-  { who: 'a coder gets', keys: 'tools: Read', events: ['Stop'] },
-  { who: 'a tester gets', keys: 'tools: Bash', consultation: {}, events: ['Stop'] },
-  { who: 'a planner does not get', keys: 'tools: Read', consultation: {}, events: [] },
-])('$who a hook that only the checkout has', async ({ consultation, events, keys }) => {
+test('a task gets a hook that only the checkout has, and the draft of a plan does not', async () => {
   const hooks = { Stop: [{ hooks: [{ type: 'command', command: 'true' }] }] };
-  const call = callWith({ '.claude/settings.json': { hooks } }, keys);
+  const call = callWith({ '.claude/settings.json': { hooks } });
   const [userDirectory, cwd] = [call.execution.cwd, join(ownFolder(), 'tree')];
   const commit = 'git -c user.name=t -c user.email=t@example.com commit -qm a --allow-empty';
   execSync(`git init -q && ${commit} && git worktree add -q '${cwd}'`, { cwd: userDirectory });
-  const { settings } = await agentKeys({ ...call, execution: { ...call.execution, consultation, cwd, userDirectory } });
-  expect(Object.keys(settings.hooks ?? {})).toEqual(events);
+  const keysFor = (more) => agentKeys({ ...call, execution: { ...call.execution, cwd, worktree: {}, ...more } });
+  expect((await keysFor({ userDirectory })).settings.hooks).toEqual(hooks);
+  expect((await keysFor({ userDirectory: undefined })).settings.hooks).toBeUndefined();
 });
 
 const ONLY_A = 'tools: Skill(a), Skill(built-in)';
