@@ -150,9 +150,9 @@ test('a running command is no stall, and a request without a response is continu
   expect(client.requests()[2]).toMatch(/touch started.*showed no progress/);
 });
 
-test('under a hard budget, the cost of each turn is estimated as the client later reports it', async () => {
+test('the cost of each turn is estimated as the client later reports it', async () => {
   const client = await setUpClient(() => [wants(use('Bash', { command: 'true' })), reports('pruned')]);
-  const { usage } = await client.execute({ hardCostMicros: 1_000_000 });
+  const { usage } = await client.execute({});
   expect(client.checkpoint.saved[0]?.usage.costMicros).toBe(Number(usage?.costMicros) / 2);
 });
 

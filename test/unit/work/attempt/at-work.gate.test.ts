@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { NodeId } from '#base/values/ids.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isSettled, type TaskDetail } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE, partialUsage, type Usage } from '#consensus/tasks/task/usage.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
 import type { Notice } from '#swarm/port.ts';
 import type { Execution, ExecutionResult, Executor, SavedTurn } from '#work/executors/port.ts';
@@ -302,6 +302,18 @@ describe('how an attempt ends', () => {
     await until(async () => codes.length > 0);
     expect(codes).toEqual(['BUDGET_EXHAUSTED']);
   });
+});
+
+test('usage counts without a turn or a result, and a call that reports nothing makes the total a lower bound', async () => {
+  const executor = executing(async ({ onUsage, taskId }) => {
+    await onUsage?.(partialUsage(taskId === 'silent' ? NO_USAGE : turns(2)));
+    throw new Error('crashed');
+  });
+  const { client } = await stand({ instances: 1, executor });
+  await submit(client, { id: 'silent', retries: 0 }, { id: 'busy', retries: 0 });
+  expect(await settled(client, 'silent')).toMatchObject({ usage: null, turn: null });
+  expect((await settled(client, 'busy')).usage).toEqual(partialUsage(turns(2)));
+  expect((await client.query({ kind: 'overview' })).usage).toEqual({ ...turns(2), partialCalls: 2 });
 });
 
 test('an attempt learns what is reserved of a file in a nested repository, by its name in the outer one', async () => {

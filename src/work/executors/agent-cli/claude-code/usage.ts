@@ -132,7 +132,7 @@ export class ClaudeMeter {
   correct(totals: Usage): void {
     const share = usageSince(this.#earlier, totals);
     const { unpricedTokens: _unpriced, ...counted } = this.usage;
-    // Older releases report only the cost.
+    // Without token counts, nothing shows that the cost is incomplete.
     const isCostOnly = tokensOf(totals) === 0 && share.costMicros > 0;
     this.isEstimate = !isCostOnly && tokensOf(share) < tokensOf(counted);
     this.usage = furthest(this.isEstimate ? this.usage : { ...counted, costMicros: 0 }, share);
