@@ -173,8 +173,8 @@ export const TASK_MUTANTS: readonly Mutant[] = [
     id: 'usage-counted-twice',
     bug: 'each report of an attempt adds its total, not what is new',
     file: 'consensus/tasks/machine/controls.ts',
-    find: 'addToTotals(change, record, usageSince(before, after))',
-    replace: 'addToTotals(change, record, after)',
+    find: 'updateTotals(change, record, update)',
+    replace: 'updateTotals(change, record, { ...update, before: NO_USAGE })',
     killedBy: 'unit/consensus/tasks/task/turn.test.ts',
   },
   {
