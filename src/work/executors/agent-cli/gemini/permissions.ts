@@ -123,7 +123,7 @@ function exactRule(command: string): PolicyRule {
 
 /** The rule for a part of `verify`, which may have any shell syntax. */
 function verifyRule(part: string): PolicyRule {
-  return { ...ANY_COMMAND, commandRegex: geminiRegexOf(part) };
+  return { ...exactRule(part), allowRedirection: true, ...(/[(`]/.test(part) && { allowCommandSubstitution: true }) };
 }
 
 /**
