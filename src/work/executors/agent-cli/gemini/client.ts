@@ -35,6 +35,9 @@ import { readGeminiSettings } from './settings.ts';
 import { geminiShell } from './shell.ts';
 import { GeminiTelemetry, geminiUsage, telemetryFileOf, telemetryVariables } from './telemetry.ts';
 
+const LATE_USAGE =
+  'with its own telemetry or sandbox, Gemini CLI reports tokens only at the end of a call, so a whole call can exceed the budget';
+
 /**
  * Google's Gemini CLI. In non-interactive mode it does not offer tools that would need approval.
  *
@@ -52,9 +55,16 @@ export const gemini: AgentClient = {
     const shell = await geminiShell(call, settings);
     const { args, files, notices } = geminiPermissions(grantsOf(execution), settings, tempDir, shell.isUnasked);
     const telemetry = settings.hasTelemetry || settings.hasOwnSandbox ? undefined : telemetryFileOf(call);
+    const isCountedLate =
+      telemetry === undefined && (execution.budget.maxTokens ?? execution.swarmBudget.maxTokens) !== undefined;
     return {
       files,
-      notices: [...notices, ...shell.notices, ...(await worktreeHookNotices(execution.cwd, settings))],
+      notices: [
+        ...notices,
+        ...shell.notices,
+        ...(isCountedLate ? [LATE_USAGE] : []),
+        ...(await worktreeHookNotices(execution.cwd, settings)),
+      ],
       isUnasked: shell.isUnasked,
       environment: {
         ...(await prepareGeminiSetup(call, settings)),

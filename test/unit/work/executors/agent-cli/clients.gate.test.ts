@@ -115,7 +115,9 @@ test.each([
 ])("Gemini CLI's telemetry stays as the user has configured it with $why", async ({ files }) => {
   const setup = setUpClient(GEMINI.client, [GEMINI.work]);
   writeFiles(setup.folder, files);
-  await setup.execute();
+  const lines: string[] = [];
+  await setup.execute({ swarmBudget: { maxTokens: 1e6 }, onOutput: (text) => lines.push(text) });
+  expect(lines.join('')).toContain('a whole call can exceed the budget');
   expect(Object.keys(setup.calls()[0]?.env ?? {}).filter((name) => name.includes('TELEMETRY'))).toEqual([]);
 });
 
