@@ -8,6 +8,11 @@ export function hasFailedVerification({ code, state }: Pick<TaskJson, 'code'> & 
   return state === 'parked' && code === 'VERIFY_FAILED';
 }
 
+/** Whether the output of `verify` explains why the task is parked: its own work fails, or the base does. */
+export function hasFailureOutput(task: Parameters<typeof hasFailedVerification>[0]): boolean {
+  return hasFailedVerification(task) || (task.state === 'parked' && task.code === 'BASE_FAILING');
+}
+
 /** The order for display. An approval cannot merge work that fails `verify`, so an answer comes first. */
 export function inSuggestedOrder(
   task: Pick<TaskJson, 'code' | 'state'>,

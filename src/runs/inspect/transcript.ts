@@ -5,7 +5,7 @@ import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '#consensus/ta
 import { readTranscriptFile, type TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
 import { historyName, TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
 import { lastVerifyOutput } from '#views/check-output.ts';
-import { hasFailedVerification } from '#views/failed-verification.ts';
+import { hasFailureOutput } from '#views/failed-verification.ts';
 import type { FoundTask } from '../project/project.ts';
 
 export interface AttemptTranscript extends AttemptJson {
@@ -65,7 +65,7 @@ export function failedOutputOf(
   attempts: OpenTranscript['attempts'],
 ): string | undefined {
   const verify = task.worktree?.verify;
-  if (!hasFailedVerification(task) || verify === undefined) return undefined;
+  if (!hasFailureOutput(task) || verify === undefined) return undefined;
   const entries = attempts.at(-1)?.read().entries ?? [];
   const checks = entries.flatMap((entry) => (entry.type === 'check' ? [entry.text] : []));
   return lastVerifyOutput(checks, verify);

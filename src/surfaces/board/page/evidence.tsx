@@ -1,6 +1,6 @@
 /** How the work of a task was checked: the lines of `task show`, and the output of `setup` and `verify`. */
 import type { JSX } from 'preact';
-import { hasFailedVerification } from '#views/failed-verification.ts';
+import { hasFailureOutput } from '#views/failed-verification.ts';
 import type { Checks, EvidenceLine, OpenedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
 import { Fold, Verbatim } from './fold.tsx';
@@ -25,7 +25,7 @@ export function EvidenceView({ card, detail }: { card: Card; detail: FetchState<
   const fetched = useFetch<Checks>(taskPath(card.id, '/checks'), `${card.changes} ${card.phase}`, 1000);
   if (task === undefined) return <p class="empty">{error ?? ''}</p>;
   const commit: EvidenceLine[] = task.commit === null ? [] : [{ label: 'commit', text: task.commit, isCode: true }];
-  const isFailing = hasFailedVerification(card);
+  const isFailing = hasFailureOutput(card);
   const failed: EvidenceLine[] = isFailing ? [{ label: 'verify', text: card.reason, isNotable: true }] : [];
   const lines = [...failed, ...commit, ...task.evidence];
   const failure = isFailing ? fetched.value?.failure : undefined;

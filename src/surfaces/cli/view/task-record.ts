@@ -8,7 +8,7 @@ import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import { costText, microsOf, usdText } from '#consensus/tasks/task/usage.ts';
 import { archiveText } from '#views/archived-files.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
-import { hasFailedVerification } from '#views/failed-verification.ts';
+import { hasFailureOutput } from '#views/failed-verification.ts';
 import { agentAndMachine } from '#views/machines.ts';
 import { taskSections } from '#views/report.ts';
 import { labelledLines } from './evidence.ts';
@@ -41,7 +41,7 @@ const MAX_FAILURE_LINES = 40;
 
 /** The end of the output of the `verify` that a task is parked for, or the command that prints it. */
 export function failureLines(task: TaskDetail, output: string | undefined): readonly string[] {
-  if (!hasFailedVerification(task)) return [];
+  if (!hasFailureOutput(task)) return [];
   const logs = `raft-manager task logs ${fullIdOf(task, task.id)}`;
   if (output === undefined)
     return section('verify failed', [

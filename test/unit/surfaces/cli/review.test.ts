@@ -161,6 +161,7 @@ describe('a task that fails verify', () => {
       expect.arrayContaining(['  … 11 earlier lines omitted; see raft-manager task logs r1/pack', '  not ok 51']),
     );
     expect(recordLines(failing).at(-1)).toContain('raft-manager task logs r1/pack');
+    expect(recordLines({ ...failing, code: 'BASE_FAILING' }, undefined, output).at(-1)).toBe('  not ok 51');
     expect(recordLines(WAITING)).not.toContain('verify failed');
   });
 
