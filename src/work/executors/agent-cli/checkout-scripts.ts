@@ -17,6 +17,7 @@ import type { ClientCall, Environment } from './client.ts';
 import { type Operand, operandOf } from './command-operand.ts';
 import { directoriesUpTo, homeOf, isFile, realPathOf } from './settings-files.ts';
 
+/** The directories in which the paths in a command of a hook or server are resolved. */
 export interface ScriptPlace {
   /** The task's directory. */
   readonly cwd: string;

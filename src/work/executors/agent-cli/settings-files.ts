@@ -7,6 +7,7 @@ import { parse as parseToml } from 'smol-toml';
 import * as z from 'zod';
 import { ifMissing, isCode, messageOf, orElse } from '#base/errors/errors.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { Execution } from '../port.ts';
 import { settingsError } from '../results/causes.ts';
 
 /** The content of a settings file. */
@@ -20,6 +21,9 @@ export const strings = z
 
 /** A table in a settings file; empty when it is missing. */
 export const table = z.record(z.string(), z.unknown()).catch(() => ({}));
+
+/** A list of tables in a settings file; empty when it is missing. */
+export const tables = z.array(table).catch([]);
 
 /** Merges two sets of settings: joins lists and merges tables. For any other value, `other` takes precedence. */
 export function merged(one: Settings, other: Settings): Settings {
@@ -115,6 +119,14 @@ export async function projectDirectories(cwd: string): Promise<readonly string[]
 /** The directory of the main checkout that corresponds to `cwd`; undefined unless `cwd` is in a linked worktree. */
 export async function checkoutOf(cwd: string): Promise<string | undefined> {
   return (await directoriesOf(cwd)).checkout[0];
+}
+
+/** The directory of a call in the user's checkout. Without such a checkout, it is `cwd` itself. */
+export async function userDirectoryOf({
+  cwd,
+  userDirectory,
+}: Pick<Execution, 'cwd' | 'userDirectory'>): Promise<string> {
+  return userDirectory ?? (await checkoutOf(cwd)) ?? cwd;
 }
 
 /** The real paths of `cwd` and its parents up to `root`, nearest first. Without `root`, `cwd` as it is. */

@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { clip } from '#base/values/text.ts';
 import { quoted } from '#base/values/words.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
@@ -5,6 +6,7 @@ import type { AgentSearch } from '#definitions/agents/roles.ts';
 import type { Worktree } from '../../git/place.ts';
 import { grantsOf } from '../permissions/grants.ts';
 import { allowsServer } from '../permissions/restrictions.ts';
+import { filesIn } from './settings-files.ts';
 
 /**
  * What the user's settings of a client mean for a task, before the client is called. `where` is a directory of the user's
@@ -34,6 +36,12 @@ const MAX_LIST_CHARS = 160;
 export function listingNotice(statement: string, names: readonly string[]): readonly string[] {
   const list = [...new Set(names)].map((name) => quoted(name)).join(', ');
   return list === '' ? [] : [`${statement}: ${clip(list, MAX_LIST_CHARS)}`];
+}
+
+/** The names of the skills or subagents in `directories`. */
+export async function definitionNames(directories: readonly string[]): Promise<readonly string[]> {
+  const entries = await Promise.all(directories.map((directory) => filesIn(directory)));
+  return entries.flat().map((path) => basename(path, '.md'));
 }
 
 /** The notices for those of the user's servers, subagents and skills that the agent's `tools` withhold. */

@@ -15,7 +15,7 @@ import { deniesServer } from '../../permissions/restrictions.ts';
 import { settingsError } from '../../results/causes.ts';
 import { checkoutPlace, scriptPlace, withCheckoutScripts } from '../checkout-scripts.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
-import { checkoutOf, directoriesUpTo, merged, realPathOf, type Settings } from '../settings-files.ts';
+import { directoriesUpTo, merged, realPathOf, type Settings, userDirectoryOf } from '../settings-files.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';
 import { checkoutHooks } from './checkout-hooks.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
@@ -52,7 +52,7 @@ export async function agentKeys({
   const { agent, cwd } = execution;
   const layers = await readSettingsLayers(cwd, environment);
   const denied = layers.flatMap(({ content }) => restrictionsSchema.parse(content).permissions.deny);
-  const own = realPathOf(execution.userDirectory ?? (await checkoutOf(cwd)) ?? cwd);
+  const own = realPathOf(await userDirectoryOf(execution));
   const place = { ...scriptPlace(own, environment), cwd, filter: join(tempDir, FILTER_FILE) };
   // A script may have left the checkout since the attempt began.
   requireGuardScripts(agent, place);

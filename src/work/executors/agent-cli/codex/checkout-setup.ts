@@ -1,6 +1,6 @@
 import { checkoutPlace, scriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
-import { checkoutOf } from '../settings-files.ts';
+import { userDirectoryOf } from '../settings-files.ts';
 import { hookOverrides } from './hooks.ts';
 import { checkoutInstructions } from './instructions.ts';
 import type { CodexSettings } from './settings.ts';
@@ -14,8 +14,8 @@ export async function codexCheckoutSetup(
   call: ClientCall,
   settings: CodexSettings,
 ): Promise<{ readonly args: readonly string[]; readonly preamble: string }> {
-  const { consultation, cwd, userDirectory, worktree } = call.execution;
-  const place = scriptPlace(userDirectory ?? (await checkoutOf(cwd)) ?? cwd, call.environment);
+  const { consultation, worktree } = call.execution;
+  const place = scriptPlace(await userDirectoryOf(call.execution), call.environment);
   const hooks = worktree !== undefined && settings.mayHaveHooks ? await hookOverrides(call, place) : [];
   // No task can change the instructions in the checkout of another role.
   const isCoder = consultation === undefined && checkoutPlace(call) !== undefined;

@@ -1,7 +1,5 @@
-/** The hooks in Gemini CLI's settings. Source: https://geminicli.com/docs/hooks/reference */
-import * as z from 'zod';
 import { type ScriptPlace, scriptsOf, scriptWithCheckoutScripts } from '../checkout-scripts.ts';
-import { type Settings, strings, table } from '../settings-files.ts';
+import { type Settings, strings, table, tables } from '../settings-files.ts';
 
 /** A hook that the client would run. */
 export interface GeminiHook {
@@ -14,8 +12,6 @@ export interface GeminiHook {
 
 /** Matches the events at which a hook can deny a prompt, a request, a tool call or a result. */
 export const BLOCKING_EVENT: RegExp = /^(Before|After)/;
-
-const tables = z.array(table).catch([]);
 
 /** The command hooks of `settings`, except those that `config`, the merged `hooksConfig`, turns off. */
 export function activeHooks({ hooks }: Settings, config: Settings, place: ScriptPlace): readonly GeminiHook[] {

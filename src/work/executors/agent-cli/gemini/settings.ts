@@ -20,6 +20,8 @@ import {
   type Settings,
   strings,
   table,
+  tables,
+  userDirectoryOf,
 } from '../settings-files.ts';
 import { systemFilesOf } from './descriptor.ts';
 
@@ -110,7 +112,7 @@ export async function readGeminiSettings(
   const own = await Promise.all([systemPath, join(home, '.gemini/settings.json'), defaultsPath].map(readLayer));
   const given = userDirectory === undefined ? undefined : scriptPlace(userDirectory, environment);
   // A bare repository has no checkout, so the task's own directory takes that place.
-  const place = given?.directories.some(gitFolderOf) ? given : scriptPlace((await checkoutOf(cwd)) ?? cwd, environment);
+  const place = given?.directories.some(gitFolderOf) ? given : scriptPlace(await userDirectoryOf({ cwd }), environment);
   const directories = [...new Set([...(await projectDirectories(cwd)), ...place.directories])];
   const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
   const trusts = await readTrust(directories, { processEnv, own, trustFile });
@@ -245,13 +247,11 @@ function expandPath(path: string, environment: Environment): string {
     });
 }
 
-const rulesSchema = z.array(table).catch([]);
-
 async function rulesAt(path: string): Promise<readonly PolicyRule[]> {
   const files = await Promise.all(
     (path.endsWith('.toml') ? [path] : await filesIn(path, '.toml')).map(readSettingsFile),
   );
-  return files.flatMap(({ rule }) => rulesSchema.parse(rule));
+  return files.flatMap(({ rule }) => tables.parse(rule));
 }
 
 /** Reads the deny and ask rules. Allow rules of a project or an extension must not be promoted to the user's tier. */

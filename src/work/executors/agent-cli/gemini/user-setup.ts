@@ -1,8 +1,8 @@
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { AgentSearch } from '#definitions/agents/roles.ts';
 import { causeText } from '#views/cause-text.ts';
 import { filesIn } from '../settings-files.ts';
-import { listingNotice, type UserSetup, withheldNotices } from '../user-setup.ts';
+import { definitionNames, listingNotice, type UserSetup, withheldNotices } from '../user-setup.ts';
 import { checkoutGuardProblem, hooksIn, keysIn, WIDENING_KEYS } from './checkout-setup.ts';
 import { findSessionDirectory } from './confinement.ts';
 import { type GeminiSettings, readGeminiSettings, type SettingsFile } from './settings.ts';
@@ -57,7 +57,6 @@ function settingsFor({ directory, environment }: AgentSearch): Promise<GeminiSet
 }
 
 /** The names of the skills or subagents in `directories`, which are relative to those of `files`. */
-async function namesBeside(files: readonly SettingsFile[], ...directories: string[]): Promise<readonly string[]> {
-  const entries = files.flatMap(({ path }) => directories.map((name) => filesIn(join(dirname(path), name))));
-  return (await Promise.all(entries)).flat().map((path) => basename(path, '.md'));
+function namesBeside(files: readonly SettingsFile[], ...directories: string[]): Promise<readonly string[]> {
+  return definitionNames(files.flatMap(({ path }) => directories.map((name) => join(dirname(path), name))));
 }

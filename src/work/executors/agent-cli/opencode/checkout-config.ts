@@ -4,14 +4,13 @@
  * the project, so each call gets one of each that combines several. Source: https://opencode.ai/docs/config
  */
 import { dirname, join, relative } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
 import { pathsBelow } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
 import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { directoriesUpTo, isFile, realPathOf, type Settings, strings, table } from '../settings-files.ts';
-import { configSources, directoriesOfKind, entriesOfKind, readConfigFiles } from './config-files.ts';
+import { configSources, directoriesOfKind, discoverPlugins, readConfigFiles } from './config-files.ts';
 import { importingPlugin } from './plugin-check.ts';
 
 /**
@@ -27,11 +26,7 @@ export async function writeCheckoutConfig(
   const { directories } = place;
   const sources = configSources(place, environment);
   const all = await readConfigFiles(sources.all, environment);
-  const scripts = await entriesOfKind('plugin', sources.directories);
-  const plugins = [
-    all.plugin ?? [],
-    scripts.filter((path) => /\.[jt]s$/.test(path)).map((path) => pathToFileURL(path).href),
-  ].flat();
+  const plugins = [all.plugin ?? [], await discoverPlugins(sources.directories)].flat();
   // Skills stay in the worktree, because the agent must be able to read the files beside them.
   const skills = directoriesOfKind('skill', [
     ...directoriesUpTo(cwd, worktree?.root).map((one) => join(one, '.opencode')),

@@ -56,9 +56,10 @@ export function directoriesOfKind(kind: string, parents: readonly string[]): rea
   return parents.flatMap((one) => [join(one, kind), join(one, `${kind}s`)]);
 }
 
-/** The paths of the entries of `directoriesOfKind`. */
-export async function entriesOfKind(kind: string, parents: readonly string[]): Promise<readonly string[]> {
-  return (await Promise.all(directoriesOfKind(kind, parents).map((one) => filesIn(one)))).flat();
+/** The file URLs of the plugins that the client finds in the configuration `directories` without an entry in `plugin`. */
+export async function discoverPlugins(directories: readonly string[]): Promise<readonly string[]> {
+  const entries = await Promise.all(directoriesOfKind('plugin', directories).map((one) => filesIn(one)));
+  return entries.flat().flatMap((path) => (/\.[jt]s$/.test(path) ? pathToFileURL(path).href : []));
 }
 
 /**

@@ -10,7 +10,7 @@ import { settingsError } from '../../results/causes.ts';
 import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { directoriesUpTo, isFile, readSettingsFile, readSettingsText, realPathOf, strings } from '../settings-files.ts';
-import { configFilesIn, entriesOfKind, readConfigFiles } from './config-files.ts';
+import { configFilesIn, discoverPlugins, readConfigFiles } from './config-files.ts';
 
 /** Matches a relative import, and captures its path without `.js`, which may stand for `.ts`. */
 const RELATIVE_IMPORT = /\b(?:require|import|from)[\s(]*["'](\.\.?\/[^"'\n]*?)(?:\.js)?["']/g;
@@ -37,10 +37,8 @@ export async function requireCheckoutPlugins(
       throw changed(path);
   }
   const listed = strings.parse([(await readConfigFiles(files, environment)).plugin].flat(2));
-  const modules = new Set([
-    ...(await entriesOfKind('plugin', directories)).filter((path) => /\.[jt]s$/.test(path)),
-    ...listed.flatMap((one) => (one.startsWith('file:///') ? fileURLToPath(one) : [])),
-  ]);
+  const urls = [...(await discoverPlugins(directories)), ...listed].filter((one) => one.startsWith('file:///'));
+  const modules = new Set(urls.map((url) => fileURLToPath(url)));
   for (const module of modules) {
     for (const path of MODULE_ENDINGS.map((end) => module + end).filter((one) => isWithin(top, one) && isFile(one))) {
       const text = await readSettingsText(path);
