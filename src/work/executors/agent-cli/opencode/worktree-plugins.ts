@@ -6,6 +6,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { isWithin } from '#base/shell/files.ts';
+import { ifGitRefuses, runGit } from '#base/shell/git.ts';
 import { settingsError } from '../../results/causes.ts';
 import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
@@ -16,25 +17,31 @@ import { configFilesIn, discoverPlugins, readConfigFiles } from './config-files.
 const RELATIVE_IMPORT = /\b(?:require|import|from)[\s(]*["'](\.\.?\/[^"'\n]*?)(?:\.js)?["']/g;
 const MODULE_ENDINGS = ['', '.js', '.ts', '/index.js', '/index.ts'];
 
-/** Checks that the checkout has each plugin of the worktree, with the same code. @throws SwarmError BAD_INPUT otherwise. */
+/**
+ * Checks that each plugin of the worktree is the user's code: as in their checkout, or as they have committed it.
+ *
+ * @throws SwarmError BAD_INPUT otherwise.
+ */
 export async function requireCheckoutPlugins(
   { environment, execution: { cwd, worktree } }: ClientCall,
   checkout: ScriptPlace,
 ): Promise<void> {
   const [own, top] = [realPathOf(cwd), realPathOf(worktree?.root ?? cwd)];
   const originalOf = (path: string): string => join(checkout.cwd, relative(own, path));
-  const changed = (path: string): Error =>
-    settingsError({
+  const requireCommitted = async (path: string): Promise<void> => {
+    if (await isAsCommitted(path, { checkout: originalOf(top), worktree: top }).catch(ifGitRefuses)) return;
+    throw settingsError({
       problem: `OpenCode would run plugin code through ${path}, which differs from your checkout`,
       remedy: `review that file, then remove it or make it equal to ${originalOf(path)}`,
     });
+  };
   const project = directoriesUpTo(own, top);
   const directories = project.map((one) => join(one, '.opencode'));
   const files = [...project, ...directories].flatMap(configFilesIn);
   for (const path of files) {
     const known = await listedIn(originalOf(path));
     if ((await listedIn(path)).some((plugin) => !known.some((one) => isDeepStrictEqual(one, plugin))))
-      throw changed(path);
+      await requireCommitted(path);
   }
   const listed = strings.parse([(await readConfigFiles(files, environment)).plugin].flat(2));
   const urls = [...(await discoverPlugins(directories)), ...listed].filter((one) => one.startsWith('file:///'));
@@ -42,10 +49,23 @@ export async function requireCheckoutPlugins(
   for (const module of modules) {
     for (const path of MODULE_ENDINGS.map((end) => module + end).filter((one) => isWithin(top, one) && isFile(one))) {
       const text = await readSettingsText(path);
-      if (text !== (await readSettingsText(originalOf(path)))) throw changed(path);
+      if (text !== (await readSettingsText(originalOf(path)))) await requireCommitted(path);
       for (const [, name = ''] of text.matchAll(RELATIVE_IMPORT)) modules.add(resolve(dirname(path), name));
     }
   }
+}
+
+/** Whether a file of the worktree is as in the last commit that the worktree shares with the user's checkout. */
+async function isAsCommitted(
+  path: string,
+  { checkout, worktree }: Record<'checkout' | 'worktree', string>,
+): Promise<boolean> {
+  const git = async (cwd: string, args: readonly string[]) => (await runGit(args, { cwd })).stdout.trim();
+  const name = relative(worktree, realPathOf(path));
+  const base = await git(checkout, ['merge-base', 'HEAD', await git(worktree, ['rev-parse', 'HEAD'])]);
+  const committed = await git(checkout, ['rev-parse', '--verify', `${base}:${name}`]);
+  // The file is hashed in the checkout, because a task can change the index and the attributes of its worktree.
+  return committed === (await git(checkout, ['hash-object', `--path=${name}`, '--', path]));
 }
 
 /** The plugins that a configuration file lists, under the current key or the newer one. */

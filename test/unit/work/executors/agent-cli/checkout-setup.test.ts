@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
@@ -8,9 +8,10 @@ import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { type Files, writeFiles } from '../../../../support/executors/agent-cli/files.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 import { ownFolder } from '../../../../support/shell/playground.ts';
+import { TestRepository } from '../../../../support/worktree/repository.ts';
 
 /** The command for a coder in the worktree `tree` of the trusted checkout `main`. */
-async function commandOf(client: AgentClient, files: Files, query: ClientCall['query'] = async () => '{}') {
+async function commandOf(client: AgentClient, files: Files, query?: ClientCall['query']) {
   const home = ownFolder();
   const [userDirectory, cwd] = [join(home, 'main'), join(home, 'tree')];
   writeFiles(home, {
@@ -19,6 +20,14 @@ async function commandOf(client: AgentClient, files: Files, query: ClientCall['q
     'tree/.git': `gitdir: ${userDirectory}/.git/worktrees/tree\n`,
     ...files,
   });
+  return commandIn(client, { cwd, home, userDirectory }, query);
+}
+
+async function commandIn(
+  client: AgentClient,
+  { cwd, home, userDirectory }: Record<'cwd' | 'home' | 'userDirectory', string>,
+  query: ClientCall['query'] = async () => '{}',
+) {
   const command = await client.command({
     execution: executionOf({ cwd, userDirectory, worktree: { verify: undefined } }),
     session: { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE },
@@ -101,6 +110,20 @@ describe('OpenCode', () => {
     });
     expect(environment.OPENCODE_DISABLE_PROJECT_CONFIG).toBe('1');
     expect(environment.OPENCODE_PERMISSION).toContain('{"*.lock":"deny"}');
+  });
+
+  test("accepts the user's changes to plugins during a run, but not a commit of the task", async () => {
+    const plugin = '.opencode/plugins/guard.js';
+    const repository = TestRepository.withFiles({ [plugin]: 'deny();', 'opencode.json': '{"plugin": ["kit@1"]}' });
+    const place = { cwd: join(repository.folder, 'tree'), home: repository.folder, userDirectory: repository.top };
+    repository.git('worktree', 'add', '--detach', place.cwd);
+    repository.commit({ 'opencode.json': '{"plugin": ["kit@2"]}' });
+    writeFileSync(join(repository.top, plugin), 'denyMore();');
+    await expect(commandIn(openCode, place)).resolves.toHaveProperty('args');
+
+    writeFileSync(join(place.cwd, plugin), 'allow();');
+    repository.in(place.cwd, 'commit', '--all', '--message=work');
+    await expect(commandIn(openCode, place)).rejects.toThrow(/guard.js, which differs/);
   });
 
   test.each<{ files: Files; told: RegExp }>([
