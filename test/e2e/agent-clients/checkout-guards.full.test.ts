@@ -52,9 +52,10 @@ test.each(['auto', 'strict'])(
   },
 );
 
-test('a plugin that OpenCode cannot import parks the task', async () => {
-  const { inTask, project, repository, turns } = await setUpOpenCode();
-  writeFiles(repository.top, { '.opencode/plugins/ignored-too.js': "import './missing.js';" });
+test.each(['project', 'global'])('a %s plugin that OpenCode cannot import parks the task', async (source) => {
+  const { home, inTask, project, repository, turns } = await setUpOpenCode();
+  const directory = source === 'global' ? join(home, '.config/opencode') : join(repository.top, '.opencode');
+  writeFiles(directory, { 'plugins/ignored-too.js': "import './missing.js';" });
   const { requests } = await inTask(turns, { exitsWith: 1 });
   expect(requests).toEqual([]);
   const { stdout } = await project.run(['task', 'show', 'a', '--json'], { cwd: repository.top });

@@ -27,6 +27,8 @@ export async function writeCheckoutConfig(
   const sources = configSources(place, environment);
   const all = await readConfigFiles(sources.all, environment);
   const plugins = [all.plugin ?? [], await discoverPlugins(sources.directories)].flat();
+  // The client finds the global plugins by itself.
+  const checked = [...(await discoverPlugins([sources.global])), ...plugins];
   // Skills stay in the worktree, because the agent must be able to read the files beside them.
   const skills = directoriesOfKind('skill', [
     ...directoriesUpTo(cwd, worktree?.root).map((one) => join(one, '.opencode')),
@@ -36,7 +38,7 @@ export async function writeCheckoutConfig(
     'early.json': await readConfigFiles(sources.early, environment),
     'opencode.json': {
       ...(await readConfigFiles(sources.late, environment)),
-      plugin: plugins.length === 0 ? [] : [...plugins, './check.js'],
+      plugin: checked.length === 0 ? [] : [...plugins, './check.js'],
       instructions: [...documentsIn(directories, environment), ...patternsOf(all, directories, target)],
       skills: { ...table.parse(all.skills), paths: [...skills, ...strings.parse(table.parse(all.skills).paths)] },
     },
@@ -45,7 +47,7 @@ export async function writeCheckoutConfig(
   };
   await mkdir(join(target, 'node_modules'), { recursive: true });
   for (const [name, content] of Object.entries(files)) await writeFile(join(target, name), JSON.stringify(content));
-  await writeFile(join(target, 'check.js'), importingPlugin(plugins));
+  await writeFile(join(target, 'check.js'), importingPlugin(checked));
   // The client fails if it cannot create this file, as under `sandbox: strict`.
   await writeFile(join(target, '.gitignore'), '');
   // The client takes the user's own instructions from the extra directory, if there is one.

@@ -17,9 +17,14 @@ const MAX_ERROR_CHARS = 300;
 const FAILED_PLUGIN =
   / message="failed to load plugin" (?!.*Plugin export is not a function)(?:path=\S+\/opencode\/check\.js )?(.*)/;
 
+/** Matches the URLs of other files in a plugin directory: tests, type declarations and files of macOS or Emacs. */
+const COMPANION_FILE = /\.(test|spec|d)\.\w+$|\/\.(_|%23)[^/]*$/;
+
 /** The source of a plugin that imports the files among `plugins`. The client logs a failed start, but no failed import. */
 export function importingPlugin(plugins: readonly unknown[]): string {
-  const urls = strings.parse(plugins.flat()).filter((one) => /^file:.*\.[cm]?[jt]sx?$/.test(one));
+  const urls = strings
+    .parse(plugins.flat())
+    .filter((one) => /^file:.*\.[cm]?[jt]sx?$/.test(one) && !COMPANION_FILE.test(one));
   return `export default async () => {
   for (const url of ${JSON.stringify(urls)}) await import(url).catch((error) => { throw new Error(url + ': ' + error.message); });
   return {};

@@ -126,6 +126,14 @@ describe('OpenCode', () => {
     await expect(commandIn(openCode, place)).rejects.toThrow(/guard.js, which differs/);
   });
 
+  test('checks the import of a global plugin, but not of its test', async () => {
+    const files = { '.config/opencode/plugins/guard.ts': '', '.config/opencode/plugins/guard.test.ts': '' };
+    const { home } = await commandOf(openCode, files);
+    const read = (name: string) => readFileSync(join(home, 'call/opencode', name), 'utf8');
+    expect(JSON.parse(read('opencode.json')).plugin).toEqual(['./check.js']);
+    expect(read('check.js').match(/guard[.\w]+/g)).toEqual(['guard.ts']);
+  });
+
   test.each<{ files: Files; told: RegExp }>([
     { files: { 'main/opencode.json': '{"plugin": [' }, told: /opencode.json is not a JSON object/ },
     { files: { 'tree/opencode.json': { default_agent: 'plan' } }, told: /missing from your checkout/ },
