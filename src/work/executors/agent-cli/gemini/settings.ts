@@ -103,7 +103,7 @@ const IGNORE_PATTERN = /^[ \t]*[^\s#!].*/gm;
  *   or a file or path cannot be read.
  */
 export async function readGeminiSettings(
-  { cwd, userDirectory }: Pick<Execution, 'cwd' | 'userDirectory'>,
+  { consultation, cwd, userDirectory }: Pick<Execution, 'consultation' | 'cwd' | 'userDirectory'>,
   { environment, processEnv }: { readonly environment: Environment; readonly processEnv: Environment },
 ): Promise<GeminiSettings> {
   const home = environment.GEMINI_CLI_HOME || homeOf(environment);
@@ -115,7 +115,7 @@ export async function readGeminiSettings(
   const place = given?.directories.some(gitFolderOf) ? given : scriptPlace(await userDirectoryOf({ cwd }), environment);
   const directories = [...new Set([...(await projectDirectories(cwd)), ...place.directories])];
   const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
-  const trusts = await readTrust(directories, { processEnv, own, trustFile });
+  const trustedBy = await readTrust(directories, { processEnv, own, trustFile });
   const projects = directories
     .filter((directory) => directory !== realPathOf(home))
     .map((directory) => join(directory, '.gemini'));
@@ -141,8 +141,11 @@ export async function readGeminiSettings(
   const restartsInSandbox = variable
     ? !/^(0|false)$/i.test(variable.trim())
     : [...own, ...project].flatMap(sandboxOf).length > 0;
+  const { checkout, user } = await readFiles(place, home, trustedBy);
+  const isDraft = consultation !== undefined && userDirectory === undefined;
   return {
-    ...(await readFiles(place, home, trusts)),
+    user,
+    checkout: isDraft ? checkout.map((file) => fileForDraft(file, trustedBy)) : checkout,
     policyPaths,
     restrictions: [
       ...project.flatMap((layer) => projectRestrictions(layer, servers)),
@@ -163,11 +166,24 @@ export async function readGeminiSettings(
   };
 }
 
+/** Returns the path whose entry in the trust file trusts `directory`: `/` if all are trusted, undefined if it is not. */
+type TrustLookup = (directory: string) => string | undefined;
+
+/**
+ * A project's file as the planner gets it for the draft of a plan. Trust that was not given in this repository also
+ * covers one that the user has merely cloned, so then only the restrictions apply.
+ */
+function fileForDraft(file: SettingsFile, trustedBy: TrustLookup): SettingsFile {
+  const entry = trustedBy(file.place.cwd);
+  if (entry === undefined || file.place.directories.some((directory) => isWithin(directory, entry))) return file;
+  return { ...file, content: { ...file.content, hooks: {} }, isTrusted: false };
+}
+
 /** Reads the settings files of the user and of the checkout. */
 async function readFiles(
   own: ScriptPlace,
   home: string,
-  trusts: (directory: string) => boolean,
+  trustedBy: TrustLookup,
 ): Promise<Pick<GeminiSettings, 'checkout' | 'user'>> {
   const read = async (directory: string, place: ScriptPlace): Promise<SettingsFile> => {
     const path = join(directory, '.gemini/settings.json');
@@ -175,7 +191,7 @@ async function readFiles(
     const content = table.parse(parseJsonc(await readSettingsText(path), errors, { allowEmptyContent: true }));
     // The parser skips what it cannot read, which may be a guard.
     if (errors.length > 0) throw settingsError({ problem: `${path} is not valid JSON`, remedy: 'fix it' });
-    return { path, content, place, isTrusted: trusts(place.cwd) };
+    return { path, content, place, isTrusted: trustedBy(place.cwd) !== undefined };
   };
   const files = own.directories.flatMap((cwd, at) =>
     cwd === realPathOf(home) ? [] : read(cwd, { ...own, cwd, directories: own.directories.slice(at) }),
@@ -198,8 +214,7 @@ export async function envFileText(directories: readonly string[]): Promise<strin
 }
 
 /**
- * Returns a function that tells whether the user has trusted a directory. In the trust file, the longest path that
- * contains it decides.
+ * Reads the user's trust decisions. In the trust file, the longest path that contains a directory decides.
  *
  * @throws SwarmError BAD_INPUT if the user has distrusted `directories`, a decision that `--skip-trust` would override.
  */
@@ -210,7 +225,7 @@ async function readTrust(
     own,
     trustFile,
   }: { readonly processEnv: Environment; readonly own: readonly Layer[]; readonly trustFile: string },
-): Promise<(directory: string) => boolean> {
+): Promise<TrustLookup> {
   const untrusted = (cause: string): SwarmError =>
     new SwarmError(
       'BAD_INPUT',
@@ -219,7 +234,7 @@ async function readTrust(
   if (processEnv.GEMINI_RESTRICTED_MODE === 'true') throw untrusted('GEMINI_RESTRICTED_MODE is true');
   if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'false') throw untrusted('GEMINI_CLI_TRUST_WORKSPACE is false');
   const [isEnabled] = own.flatMap(({ security }) => security.folderTrust.enabled ?? []);
-  if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'true' || isEnabled === false) return () => true;
+  if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'true' || isEnabled === false) return () => '/';
   const rules = Object.entries(await readSettingsFile(trustFile)).sort(([a], [b]) => b.length - a.length);
   const ruleFor = (some: readonly string[]): readonly unknown[] =>
     rules.find(([one, trust]) => {
@@ -228,7 +243,10 @@ async function readTrust(
     }) ?? [];
   const [path, level] = ruleFor(directories);
   if (level === 'DO_NOT_TRUST') throw untrusted(`${trustFile} marks ${path} as DO_NOT_TRUST`);
-  return (directory) => /^TRUST_(FOLDER|PARENT)$/.test(String(ruleFor([directory])[1]));
+  return (directory) => {
+    const [entry, trust] = ruleFor([directory]);
+    return trust === 'TRUST_FOLDER' || trust === 'TRUST_PARENT' ? realPathOf(String(entry)) : undefined;
+  };
 }
 
 /** Replaces `~`, `$NAME`, `${NAME}` and `${NAME:-default}`, as the client does in its settings. */

@@ -119,6 +119,18 @@ test.each<Given & { told: RegExp }>([
   expect((await notices())?.join()).toMatch(given.told);
 });
 
+test.each([
+  { trust: 'the repository', trusted: 'main', user: {}, runs: true },
+  { trust: 'a parent directory', trusted: '.', user: {}, runs: false },
+  { trust: 'everything', trusted: 'other', user: { security: { folderTrust: { enabled: false } } }, runs: false },
+])("with trust in $trust, the draft of a plan runs the project's code: $runs", async ({ runs, trusted, user }) => {
+  const project = { ...GUARD, mcpServers: { a: { command: 'serve' } }, skills: { disabled: ['dig'] } };
+  const { command } = setUp({ trusted, files: { [USER]: user, [PROJECT]: project } });
+  const { environment } = await command({ consultation: { rules: [], message: 'Plan.' } });
+  const settings = JSON.parse(readFileSync(join(environment?.GEMINI_CLI_HOME ?? '', USER), 'utf8'));
+  expect(['hooks', 'mcpServers', 'skills'].map((key) => key in settings)).toEqual([runs, runs, true]);
+});
+
 test('a hook that only the worktree has is named', async () => {
   const { notices } = await setUp({ files: { [TASK]: GUARD } }).command();
   expect(notices?.join()).toMatch(/not running.*sh guard\.sh/);
