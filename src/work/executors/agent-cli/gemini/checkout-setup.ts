@@ -31,6 +31,13 @@ const RESTRICTING_KEYS = [
   'skills.disabled',
 ];
 
+/** The allow lists that a project replaces instead of extending them, so that it can narrow those of the user. */
+const REPLACED_KEYS = [
+  'security.allowedExtensions',
+  'security.environmentVariableRedaction.allowed',
+  'tools.sandboxAllowedPaths',
+];
+
 /** The value of a dotted `key`. */
 export function settingAt(settings: Settings, key: string): unknown {
   return key.split('.').reduce<unknown>((value, name) => table.parse(value)[name], settings);
@@ -87,7 +94,7 @@ export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem'
 
 /** The user's settings, with those of the checkout that an agent with these `tools` gets. */
 export function taskSettings({ blockedServers, checkout, user }: GeminiSettings, tools: ToolRules): Settings {
-  const all = [withCheckoutHooks(user.content, user.place), ...checkout.map(passedSettings)].reduce(merged);
+  const all = [withCheckoutHooks(user.content, user.place), ...checkout.map(passedSettings)].reduce(overlaid);
   const servers = checkout
     .filter(({ isTrusted }) => isTrusted)
     .flatMap(serversIn)
@@ -95,6 +102,13 @@ export function taskSettings({ blockedServers, checkout, user }: GeminiSettings,
   // A server replaces one of the same name as a whole.
   const mcpServers = { ...table.parse(all.mcpServers), ...Object.fromEntries(servers) };
   return servers.length === 0 ? all : { ...all, mcpServers };
+}
+
+/** Merges the settings of a project over `lower`. */
+function overlaid(lower: Settings, project: Settings): Settings {
+  const replaced = REPLACED_KEYS.filter((key) => settingAt(project, key) !== undefined);
+  const kept = replaced.reduce((rest, key) => withSetting(rest, key), lower);
+  return merged(kept, project);
 }
 
 /** The part of a project's file that a task gets, apart from its servers. Without trust, that is only its restrictions. */

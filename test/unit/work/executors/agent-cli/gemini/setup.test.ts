@@ -97,6 +97,14 @@ test.each<Given & { why: string; gets: object | undefined; notice?: RegExp }>([
     notice: /tools\.allowed/,
   },
   {
+    why: "the project narrows the user's allow list",
+    files: {
+      [USER]: { security: { environmentVariableRedaction: { allowed: ['TOKEN'] } } },
+      [PROJECT]: { security: { environmentVariableRedaction: { allowed: [] } } },
+    },
+    gets: { security: { environmentVariableRedaction: { allowed: [] } } },
+  },
+  {
     why: 'instructions that the task has rewritten',
     files: { 'main/GEMINI.md': 'Dig.', 'tree/GEMINI.md': 'Rest.' },
     gets: { context: { fileName: ['GEMINI.md', 'user-checkout/GEMINI.md'] } },
