@@ -91,7 +91,8 @@ function installed(words: readonly string[], at: number): Operand | undefined {
   return index === -1 ? undefined : { index, kind: 'unknown' };
 }
 
-function isLauncher(name: string): boolean {
+/** Whether the program `name` starts a script or another program. */
+export function isLauncher(name: string): boolean {
   return [SHELL, INTERPRETER, WRAPPER, INSTALLER].some((pattern) => pattern.test(name));
 }
 

@@ -7,13 +7,15 @@ type ClientIdentity = Pick<AgentClient, 'name' | 'program' | 'title' | 'variable
 /** Finds the client's executable: the name or path in its override variable, otherwise its default name in `PATH`. */
 export function findClient(client: ClientIdentity, processEnv: Environment): string | undefined {
   const executable = configuredProgram(client, processEnv);
-  const candidates = executable.includes('/')
-    ? [resolve(executable)]
-    : (processEnv.PATH ?? '')
-        .split(':')
-        .filter(isAbsolute)
-        .map((directory) => join(directory, executable));
-  return candidates.find(isExecutable);
+  return executable.includes('/') ? [resolve(executable)].find(isExecutable) : findInPath(executable, processEnv);
+}
+
+/** Finds the program `name` in the absolute directories of `PATH`. */
+export function findInPath(name: string, { PATH = '' }: Environment): string | undefined {
+  return PATH.split(':')
+    .filter(isAbsolute)
+    .map((directory) => join(directory, name))
+    .find(isExecutable);
 }
 
 /** The error message for a client that cannot be found. */

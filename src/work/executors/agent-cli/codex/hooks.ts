@@ -9,7 +9,9 @@ import { ifCode } from '#base/errors/errors.ts';
 import { isWithin, mkdir } from '#base/shell/files.ts';
 import { settingsError } from '../../results/causes.ts';
 import { quotedCommand, type ScriptPlace, scriptsOf, scriptWithCheckoutScripts } from '../checkout-scripts.ts';
-import type { ClientCall } from '../client.ts';
+import type { ClientCall, Environment } from '../client.ts';
+import { isLauncher } from '../command-operand.ts';
+import { findInPath } from '../find-client.ts';
 import { directoriesUpTo } from '../settings-files.ts';
 import { type CodexHook, listCodexHooks } from './hook-list.ts';
 import { inlineToml } from './inline-toml.ts';
@@ -20,7 +22,7 @@ import { inlineToml } from './inline-toml.ts';
  * @throws SwarmError BAD_INPUT if one of them would not run or the task could change a guard, or as `listCodexHooks`.
  */
 export async function hookOverrides(
-  { execution: { cwd, worktree }, query }: Pick<ClientCall, 'execution' | 'query'>,
+  { environment, execution: { cwd, worktree }, query }: Pick<ClientCall, 'environment' | 'execution' | 'query'>,
   place: ScriptPlace,
 ): Promise<readonly string[]> {
   const expected = (await listCodexHooks(query, place.directories.find(existsSync) ?? place.cwd)).filter(isActive);
@@ -30,7 +32,7 @@ export async function hookOverrides(
     if (existsSync(join(place.directories[at] ?? directory, '.codex')))
       await mkdir(join(directory, '.codex')).catch(ifCode('EEXIST'));
   }
-  const copies = expected.flatMap((hook) => copyOf(hook, place) ?? []);
+  const copies = expected.flatMap((hook) => copyOf(hook, place, environment) ?? []);
   const overrides = ['features.hooks=true', ...declarationsOf(copies)];
   const found = await listCodexHooks(query, cwd, overrides);
   const declared = found.filter(({ source }) => source === 'sessionFlags');
@@ -60,9 +62,23 @@ function eventOf({ eventName }: CodexHook): string {
   return eventName.charAt(0).toUpperCase() + eventName.slice(1);
 }
 
+/** Matches the programs that take their commands from the files of a project. */
+const TASK_RUNNER = /^(g?make|just|task|mise|rake|p?npm|yarn|cargo|go|gradle|mvn|tox|nox|pytest|pre-commit|lefthook)$/;
+
+/**
+ * Whether a hook of the user's global settings only calls a program in `PATH`, without a path or a subcommand `run` or
+ * `exec`. Such a hook serves all projects, so it counts like one that calls its program by an absolute path.
+ */
+function isInstalledTool({ command, source }: CodexHook, environment: Environment): boolean {
+  const words = command?.split(' ') ?? [];
+  const isPlain = (word: string): boolean =>
+    /^[\w=-]+$/.test(word) && word !== 'run' && !isLauncher(word) && !TASK_RUNNER.test(word);
+  return source === 'user' && words.every(isPlain) && findInPath(words[0] ?? '', environment) !== undefined;
+}
+
 /** The hook with the scripts of the checkout. Undefined if it has none, or belongs to a plugin or an administrator. */
-function copyOf(hook: CodexHook, place: ScriptPlace): CodexHook | undefined {
-  if (!hook.command) return undefined;
+function copyOf(hook: CodexHook, place: ScriptPlace, environment: Environment): CodexHook | undefined {
+  if (!hook.command || isInstalledTool(hook, environment)) return undefined;
   const isReplaceable = hook.source === 'user' || hook.source === 'project';
   const { paths, unresolved } = scriptsOf({ command: hook.command }, place);
   const isRelative = (path: string) =>

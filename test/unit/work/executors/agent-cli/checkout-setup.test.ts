@@ -7,7 +7,7 @@ import { codex } from '#work/executors/agent-cli/codex/client.ts';
 import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { type Files, writeFiles } from '../../../../support/executors/agent-cli/files.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
-import { ownFolder } from '../../../../support/shell/playground.ts';
+import { ownFolder, PATH } from '../../../../support/shell/playground.ts';
 import { TestRepository } from '../../../../support/worktree/repository.ts';
 
 /** The command for a coder in the worktree `tree` of the trusted checkout `main`. */
@@ -32,7 +32,7 @@ async function commandIn(
     execution: executionOf({ cwd, userDirectory, worktree: { verify: undefined } }),
     session: { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE },
     processEnv: {},
-    environment: { HOME: home },
+    environment: { HOME: home, PATH },
     earlier: NO_USAGE,
     tempDir: join(home, 'call'),
     query,
@@ -64,6 +64,9 @@ describe('Codex', () => {
     { why: 'a missing script', hook: { command: 'sh gone.sh' }, told: /runs `gone.sh`/ },
     { why: "the task's Makefile", hook: { command: 'make guard' }, told: /runs `make`/ },
     { why: "a plugin's relative path", hook: { command: 'sh guard.sh', source: 'plugin' }, told: /could change/ },
+    { why: "the project's unknown program", hook: { command: 'cksum' }, told: /runs `cksum`/ },
+    { why: "the user's missing program", hook: { command: 'no-such-guard', source: 'user' }, told: /could change/ },
+    { why: "the user's call of a package script", hook: { command: 'npm test', source: 'user' }, told: /runs `npm`/ },
     { why: 'a hook that the worktree lacks', hook: {}, told: /would not run the PreToolUse hook/ },
     { why: 'an unknown format', hook: { enabled: 'yes' }, told: /did not list your hooks/ },
   ])('is not started for $why', async ({ hook, told }) => {
@@ -73,6 +76,11 @@ describe('Codex', () => {
   test.each([{ enabled: false }, { trustStatus: 'modified' }])('gets no copy of a hook with %j', async (state) => {
     const { args } = await commandOf(codex, { 'main/guard.sh': '' }, listing([{ command: 'sh guard.sh', ...state }]));
     expect(args.join()).not.toContain('hooks');
+  });
+
+  test("runs the user's global guard that is an installed program", async () => {
+    const hook = { command: 'cksum --check', source: 'user' };
+    expect((await commandOf(codex, {}, listing([hook], [hook]))).args).toContain('--config=features.hooks=true');
   });
 
   test('gets the directory without which it ignores untracked hooks', async () => {
