@@ -26,12 +26,12 @@ export const table = z.record(z.string(), z.unknown()).catch(() => ({}));
 export const tables = z.array(table).catch([]);
 
 /** Merges two sets of settings: joins lists and merges tables. For any other value, `other` takes precedence. */
-export function merged(one: Settings, other: Settings): Settings {
+export function mergeSettings(one: Settings, other: Settings): Settings {
   const result = { ...one };
   for (const [key, value] of Object.entries(other)) {
     const known = result[key];
     if (Array.isArray(value)) result[key] = [...new Set([...(Array.isArray(known) ? known : []), ...value])];
-    else if (typeof value === 'object') result[key] = merged(table.parse(known), table.parse(value));
+    else if (typeof value === 'object') result[key] = mergeSettings(table.parse(known), table.parse(value));
     else result[key] = value ?? known;
   }
   return result;

@@ -15,7 +15,7 @@ import { deniesServer } from '../../permissions/restrictions.ts';
 import { settingsError } from '../../results/causes.ts';
 import { checkoutPlace, scriptPlace, withCheckoutScripts } from '../checkout-scripts.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
-import { directoriesUpTo, merged, realPathOf, type Settings, userDirectoryOf } from '../settings-files.ts';
+import { directoriesUpTo, mergeSettings, realPathOf, type Settings, userDirectoryOf } from '../settings-files.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';
 import { checkoutHooks } from './checkout-hooks.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
@@ -80,7 +80,7 @@ export async function agentKeys({
       ...(hasDefinition && { [DEFINITION_FILE]: JSON.stringify(agents), [FILTER_FILE]: FILTER_SCRIPT }),
     },
     settings: [hooks.settings, guardSettings(agent, place), ofCheckout, settingsOf(agent), offered.settings].reduce(
-      merged,
+      mergeSettings,
     ),
     notices: [...hooks.notices, ...skills.notices],
     preface: skills.text,

@@ -5,7 +5,7 @@ import { isWithin } from '#base/shell/files.ts';
 import { HOOK_GROUPS, type HookGroup } from '#definitions/agents/client-keys.ts';
 import { readSettings } from '../../../sandbox/paths.ts';
 import { type ScriptPlace, scriptsOf } from '../checkout-scripts.ts';
-import { merged, realPathOf, type Settings, table } from '../settings-files.ts';
+import { mergeSettings, realPathOf, type Settings, table } from '../settings-files.ts';
 import { hookWithCheckoutScripts } from './agent-hooks.ts';
 import { rulePath } from './checkout-settings.ts';
 import type { SettingsLayer } from './settings.ts';
@@ -44,7 +44,7 @@ export function checkoutHooks(layers: readonly SettingsLayer[], place: ScriptPla
   };
   return (['PreToolUse', 'Stop'] as const)
     .flatMap((event) => singleHooks(ofUser, event).flatMap((group) => settingsFor(event, group)))
-    .reduce(merged, {});
+    .reduce(mergeSettings, {});
 }
 
 /** The hooks of `layers` for `event`, each in a group of its own. */

@@ -14,7 +14,7 @@ import {
   type Transcript as Report,
 } from '../client.ts';
 import { promptOf, readerOf } from '../prompt.ts';
-import { merged } from '../settings-files.ts';
+import { mergeSettings } from '../settings-files.ts';
 import { agentKeys, rejectedKeys } from './agent-keys.ts';
 import { claudeAgentError, clientArguments, permissionModeOf, ruleSettings } from './command-line.ts';
 import { claudeCodeAccess } from './confinement.ts';
@@ -61,7 +61,7 @@ export const claudeCode: AgentClient = {
     const { placeholders = [], ...added } = await sessionSettings(
       { environment, execution, processEnv, tempDir },
       mode,
-      merged(keys.settings, ruleSettings({ agent, permissionMode, settings, worktree })),
+      mergeSettings(keys.settings, ruleSettings({ agent, permissionMode, settings, worktree })),
     );
     const rules = [
       ...(placeholders.length === 0 || execution.consultation ? [] : [PLACEHOLDER_RULE]),

@@ -8,7 +8,7 @@ import {
   checkoutOf,
   directoriesUpTo,
   homeOf,
-  merged,
+  mergeSettings,
   readSettingsFile,
   realPathOf,
   type Settings,
@@ -38,7 +38,7 @@ export async function withParentSettings(
     { permissions: { ask: fromTop(ask), deny: fromTop([...deny, ...splitDenied(agent.tools.denied)]) } },
   ];
   for (const directory of directoriesUpTo(cwd, worktree.root).slice(1)) layers.push(...(await layersOf(directory)));
-  return JSON.stringify(layers.reduce(merged, table.parse(JSON.parse(settings ?? '{}'))));
+  return JSON.stringify(layers.reduce(mergeSettings, table.parse(JSON.parse(settings ?? '{}'))));
 }
 
 async function layersOf(directory: string): Promise<readonly Settings[]> {

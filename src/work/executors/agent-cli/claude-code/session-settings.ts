@@ -8,7 +8,7 @@ import { simpleCommand } from '../../permissions/shell-grant.ts';
 import { verifyCommand } from '../../permissions/verify-command.ts';
 import type { ClientCall, ClientCommand } from '../client.ts';
 import { loginsDirectory } from '../confinement/access.ts';
-import { merged, realPathOf, type Settings, table } from '../settings-files.ts';
+import { mergeSettings, realPathOf, type Settings, table } from '../settings-files.ts';
 import { checkoutSettings } from './checkout-settings.ts';
 import { grantHook } from './grant-hook.ts';
 import { withParentSettings } from './parent-settings.ts';
@@ -44,7 +44,7 @@ export async function sessionSettings(
   const { environment, execution } = call;
   const inherited = await withParentSettings(await checkoutSettings(execution.cwd), execution, environment);
   const { settings, ...extras } = await additionsOf(call, mode);
-  const all = merged(table.parse(JSON.parse(inherited ?? '{}')), merged(ofAgent, settings));
+  const all = mergeSettings(table.parse(JSON.parse(inherited ?? '{}')), mergeSettings(ofAgent, settings));
   return { ...extras, args: Object.keys(all).length === 0 ? [] : [`--settings=${JSON.stringify(all)}`] };
 }
 

@@ -8,7 +8,7 @@ import { escapeRegExp } from '#base/values/text.ts';
 export type SkillTemplate = readonly Part[];
 
 interface Part {
-  /** What the part reads if no argument replaces it. */
+  /** The text of the part if no argument replaces it. */
   readonly text: string;
   /** The position of the argument that replaces the part, or `all` for the whole text of the arguments. */
   readonly argument?: number | 'all';

@@ -10,7 +10,7 @@ import {
 import { wrapBubblewrap } from '../confinement/nested-bubblewrap.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
 import { CODEX_LOGINS, directoryOf } from './descriptor.ts';
-import { ownConfigFiles } from './settings.ts';
+import { globalConfigFiles } from './settings.ts';
 
 /**
  * Matches the entries with the state of other sessions, which stay hidden. Those sessions execute some of it, such as
@@ -26,7 +26,7 @@ const STATE =
  */
 export async function codexAccess({ user }: AccessRequest): Promise<ClientAccess> {
   const directory = directoryOf(user, homeOf(user));
-  const layers = await Promise.all(ownConfigFiles(user).map(readSettingsFile));
+  const layers = await Promise.all(globalConfigFiles(user).map(readSettingsFile));
   const urls = layers.flatMap((layer) => [
     layer.openai_base_url,
     layer.chatgpt_base_url,

@@ -5,7 +5,7 @@ import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { directoriesUpTo, isFile, readSettingsFile, readSettingsText, strings } from '../settings-files.ts';
 import { inlineToml } from './inline-toml.ts';
-import { type CodexSettings, ownConfigFiles } from './settings.ts';
+import { type CodexSettings, globalConfigFiles } from './settings.ts';
 
 /** The client's default for `project_doc_max_bytes`. */
 const MAX_DOCUMENT_BYTES = 32 * 1024;
@@ -22,7 +22,7 @@ export async function checkoutInstructions(
 ): Promise<{ readonly overrides: readonly string[]; readonly text: string }> {
   const filesOf = (some: readonly string[]) =>
     trust === 'trusted' ? some.map((one) => join(one, '.codex/config.toml')) : [];
-  const ofUser = await settingFinder([...filesOf(directories), ...ownConfigFiles(environment)]);
+  const ofUser = await settingFinder([...filesOf(directories), ...globalConfigFiles(environment)]);
   const ofTask = await settingFinder(filesOf(directoriesUpTo(cwd, worktree?.root)));
   const [prompt, taskPrompt] = [ofUser, ofTask].map((find) => find('model_instructions_file'));
   if (prompt === undefined && taskPrompt !== undefined) {

@@ -25,7 +25,7 @@ export interface CodexSettings {
   readonly sandbox: 'read-only' | 'profile' | 'unrestricted';
   /** The `trust_level` of the project, if the user has chosen one. */
   readonly trust: string | undefined;
-  /** The user has reviewed a hook in some project, or the system has one. */
+  /** Whether the user has reviewed a hook in some project, or the system has one. */
   readonly mayHaveHooks: boolean;
   /** Whether the user has reviewed a hook for the start or end of a subagent, in any project. */
   readonly hasSubagentHooks: boolean;
@@ -82,7 +82,7 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
   const home = directoryOf(environment, homeOf(environment));
   const directories = await projectDirectories(cwd);
   // The layers are ordered with the highest precedence first.
-  const own = await Promise.all(ownConfigFiles(environment).map(readLayer));
+  const own = await Promise.all(globalConfigFiles(environment).map(readLayer));
   const project = await Promise.all(directories.map((directory) => readLayer(join(directory, '.codex/config.toml'))));
   const projects = own.flatMap((layer) => Object.entries(layer.projects));
   const [trust] = directories
@@ -121,7 +121,7 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
 }
 
 /** The configuration files of the user and the system. */
-export function ownConfigFiles(environment: Environment): readonly string[] {
+export function globalConfigFiles(environment: Environment): readonly string[] {
   return [directoryOf(environment, homeOf(environment)), '/etc/codex'].map((one) => join(one, 'config.toml'));
 }
 

@@ -6,7 +6,7 @@ import { settingsError } from '../../results/causes.ts';
 import type { ClientCall } from '../client.ts';
 import {
   isFile,
-  merged,
+  mergeSettings,
   readSettingsFile,
   readSettingsText,
   realPathOf,
@@ -26,7 +26,7 @@ const OVERRIDING_LINE =
   /^[ \t]*(?:export\s+)?(BASH_ENV|NODE_OPTIONS|PYTHONPATH|GEMINI_(?:SYSTEM_MD|PROMPT_\w+|CLI_\w+))\b.*/gm;
 
 /**
- * Prepares the settings of a call, and returns the variables that lead the client to them.
+ * Prepares the settings of a call, and returns the variables that select them.
  *
  * @throws SwarmError BAD_INPUT when a guard of the checkout would not apply.
  */
@@ -59,7 +59,7 @@ export async function worktreeHookNotices(cwd: string, { checkout, user }: Gemin
   );
 }
 
-/** Adds the instruction files of the trusted checkout that the worktree lacks, or has with another text, to `wanted`. */
+/** Adds the instruction files of the trusted checkout that the worktree lacks, or has with other content, to `wanted`. */
 async function withInstructions(
   wanted: Settings,
   { cwd, top }: Record<'cwd' | 'top', string>,
@@ -75,7 +75,7 @@ async function withInstructions(
     if (isFile(copy) && (await readSettingsText(copy)) === (await readSettingsText(path))) continue;
     added.push(join(CHECKOUT_LINK, relative(top, path)));
   }
-  return added.length === 0 ? wanted : merged(wanted, { context: { fileName: [...names, ...added] } });
+  return added.length === 0 ? wanted : mergeSettings(wanted, { context: { fileName: [...names, ...added] } });
 }
 
 /**

@@ -5,7 +5,7 @@ import { present } from '#base/values/present.ts';
 import type { ToolRules } from '#definitions/agents/fields.ts';
 import { allowsServer } from '../../permissions/restrictions.ts';
 import { quotedCommand, withCheckoutScripts } from '../checkout-scripts.ts';
-import { merged, type Settings, strings, table } from '../settings-files.ts';
+import { mergeSettings, type Settings, strings, table } from '../settings-files.ts';
 import { activeHooks, BLOCKING_EVENT, type GeminiHook, withCheckoutHooks } from './hooks.ts';
 import type { GeminiSettings, SettingsFile } from './settings.ts';
 
@@ -51,21 +51,24 @@ function withSetting(settings: Settings, key: string, value?: unknown): Settings
   return present({ ...settings, [name]: inner });
 }
 
-/** Those of `keys` that `file` turns on, or gives a text or list that is not empty. */
-export function keysIn({ content }: SettingsFile, keys: readonly string[]): readonly string[] {
+/** Those of `keys` that `file` turns on, or sets to a string or list that is not empty. */
+export function keysInUse({ content }: SettingsFile, keys: readonly string[]): readonly string[] {
   return keys.filter((key) => [settingAt(content, key)].flat().some(Boolean));
 }
 
 /** The hooks of `file` that the client alone would run in the trusted checkout. */
-export function hooksIn({ content, place }: SettingsFile, { checkout, user }: GeminiSettings): readonly GeminiHook[] {
-  const config = [user, ...checkout].map((file) => table.parse(file.content.hooksConfig)).reduce(merged);
+export function activeHooksOfFile(
+  { content, place }: SettingsFile,
+  { checkout, user }: GeminiSettings,
+): readonly GeminiHook[] {
+  const config = [user, ...checkout].map((file) => table.parse(file.content.hooksConfig)).reduce(mergeSettings);
   return activeHooks(content, config, place);
 }
 
 /** Why a task would lack a guard of the user's checkout, with the remedy; undefined if all guards apply. */
 export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem' | 'remedy', string> | undefined {
   for (const file of settings.checkout) {
-    const guards = hooksIn(file, settings).filter(({ event }) => BLOCKING_EVENT.test(event));
+    const guards = activeHooksOfFile(file, settings).filter(({ event }) => BLOCKING_EVENT.test(event));
     const [hook] = guards.map(({ event, name }) => `the ${event} hook ${quotedCommand(name)}`);
     if (hook !== undefined && !file.isTrusted) {
       return {
@@ -73,7 +76,7 @@ export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem'
         remedy: `run "gemini" in ${file.place.cwd} to trust it, or remove the hook`,
       };
     }
-    const guard = hook ?? keysIn(file, RESTRICTING_KEYS)[0];
+    const guard = hook ?? keysInUse(file, RESTRICTING_KEYS)[0];
     if (guard !== undefined && settings.restartsInSandbox) {
       return {
         problem: `${guard} in ${file.path} cannot be passed into the sandbox of Gemini CLI`,
@@ -108,14 +111,14 @@ export function taskSettings({ blockedServers, checkout, user }: GeminiSettings,
 function overlaid(lower: Settings, project: Settings): Settings {
   const replaced = REPLACED_KEYS.filter((key) => settingAt(project, key) !== undefined);
   const kept = replaced.reduce((rest, key) => withSetting(rest, key), lower);
-  return merged(kept, project);
+  return mergeSettings(kept, project);
 }
 
 /** The part of a project's file that a task gets, apart from its servers. Without trust, that is only its restrictions. */
 function passedSettings(file: SettingsFile): Settings {
   const { content, isTrusted, place } = file;
   if (!isTrusted) {
-    return keysIn(file, RESTRICTING_KEYS).reduce((kept, key) => withSetting(kept, key, settingAt(content, key)), {});
+    return keysInUse(file, RESTRICTING_KEYS).reduce((kept, key) => withSetting(kept, key, settingAt(content, key)), {});
   }
   const withheld = [...WIDENING_KEYS, ...CONVERTED_KEYS, 'mcpServers'];
   return withheld.reduce((kept, key) => withSetting(kept, key), withCheckoutHooks(content, place));

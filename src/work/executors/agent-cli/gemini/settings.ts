@@ -54,7 +54,7 @@ export interface GeminiSettings {
   readonly sandbox: string | undefined;
   /** The client starts its own sandbox, for itself or for its tools. */
   readonly hasOwnSandbox: boolean;
-  /** The whole client starts again inside its own sandbox, where a private home is not available. */
+  /** Whether the whole client restarts inside its own sandbox, where a private home is not available. */
   readonly restartsInSandbox: boolean;
   /** The user or the administrator has turned the client's telemetry on or off. */
   readonly hasTelemetry: boolean;

@@ -3,7 +3,7 @@ import type { AgentSearch } from '#definitions/agents/roles.ts';
 import { causeText } from '#views/cause-text.ts';
 import { filesIn } from '../settings-files.ts';
 import { definitionNames, listingNotice, type UserSetup, withheldNotices } from '../user-setup.ts';
-import { checkoutGuardProblem, hooksIn, keysIn, WIDENING_KEYS } from './checkout-setup.ts';
+import { activeHooksOfFile, checkoutGuardProblem, keysInUse, WIDENING_KEYS } from './checkout-setup.ts';
 import { findSessionDirectory } from './confinement.ts';
 import { type GeminiSettings, readGeminiSettings, type SettingsFile } from './settings.ts';
 
@@ -35,12 +35,12 @@ export const geminiSetup: UserSetup = {
       ),
       ...listingNotice(
         'tasks get no permissions, tools or directories from these Gemini CLI settings of the project',
-        passed.flatMap((file) => keysIn(file, WIDENING_KEYS)),
+        passed.flatMap((file) => keysInUse(file, WIDENING_KEYS)),
       ),
       ...listingNotice(
         'these Gemini CLI hooks run something other than a script of yours, so a task may be able to change what they do',
         [user, ...passed]
-          .flatMap((file) => hooksIn(file, settings))
+          .flatMap((file) => activeHooksOfFile(file, settings))
           .flatMap(({ name, unresolved }) => (unresolved.length > 0 ? name : [])),
       ),
       ...listingNotice('worktrees lack these subagents of the project', await namesBeside(checkout, 'agents')),

@@ -11,7 +11,7 @@ import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { directoriesUpTo, isFile, realPathOf, type Settings, strings, table } from '../settings-files.ts';
 import { configSources, directoriesOfKind, discoverPlugins, readConfigFiles } from './config-files.ts';
-import { importingPlugin } from './plugin-check.ts';
+import { importCheckSource } from './plugin-check.ts';
 
 /**
  * Writes the configuration into the call's temporary directory, and returns the variables that select it.
@@ -47,7 +47,7 @@ export async function writeCheckoutConfig(
   };
   await mkdir(join(target, 'node_modules'), { recursive: true });
   for (const [name, content] of Object.entries(files)) await writeFile(join(target, name), JSON.stringify(content));
-  await writeFile(join(target, 'check.js'), importingPlugin(checked));
+  await writeFile(join(target, 'check.js'), importCheckSource(checked));
   // The client fails if it cannot create this file, as under `sandbox: strict`.
   await writeFile(join(target, '.gitignore'), '');
   // The client takes the user's own instructions from the extra directory, if there is one.
@@ -63,7 +63,8 @@ export async function writeCheckoutConfig(
 /** The instruction files in `directories` with the first of the usual names that any of them has. */
 function documentsIn(directories: readonly string[], environment: ClientCall['environment']): readonly string[] {
   const skipsClaude =
-    isOn(environment.OPENCODE_DISABLE_CLAUDE_CODE) || isOn(environment.OPENCODE_DISABLE_CLAUDE_CODE_PROMPT);
+    isFlagEnabled(environment.OPENCODE_DISABLE_CLAUDE_CODE) ||
+    isFlagEnabled(environment.OPENCODE_DISABLE_CLAUDE_CODE_PROMPT);
   const names = ['AGENTS.md', ...(skipsClaude ? [] : ['CLAUDE.md']), 'CONTEXT.md'];
   return (
     names.map((name) => directories.map((one) => join(one, name)).filter(isFile)).find((paths) => paths.length > 0) ??
@@ -105,6 +106,6 @@ async function linkDefinitions(sources: readonly string[], target: string): Prom
 }
 
 /** Whether a variable turns on a flag of the client. */
-export function isOn(value = ''): boolean {
+export function isFlagEnabled(value = ''): boolean {
   return /^(1|true)$/i.test(value);
 }

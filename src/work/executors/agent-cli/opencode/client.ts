@@ -20,7 +20,7 @@ import {
 } from '../client.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
-import { isOn, writeCheckoutConfig } from './checkout-config.ts';
+import { isFlagEnabled, writeCheckoutConfig } from './checkout-config.ts';
 import { openCodeAccess } from './confinement.ts';
 import { OPENCODE } from './descriptor.ts';
 import { openCodePermissions, whyNotInOpenCode } from './permissions.ts';
@@ -39,7 +39,7 @@ export const openCode: AgentClient = {
   command: async (call) => {
     const { execution, session } = call;
     const model = modelOf(execution);
-    const place = isOn(call.environment.OPENCODE_DISABLE_PROJECT_CONFIG) ? undefined : checkoutPlace(call);
+    const place = isFlagEnabled(call.environment.OPENCODE_DISABLE_PROJECT_CONFIG) ? undefined : checkoutPlace(call);
     // No task can change the plugins in the checkout of another role.
     if (place && execution.consultation === undefined) await requireCheckoutPlugins(call, place);
     const config = place && (await writeCheckoutConfig(call, place));

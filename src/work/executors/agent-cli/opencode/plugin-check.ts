@@ -13,7 +13,7 @@ export const LOG_FLAGS: readonly string[] = ['--print-logs', '--log-level=ERROR'
 /** Maximum length of the quoted error. It leaves room for the remedy. */
 const MAX_ERROR_CHARS = 300;
 
-/** Matches a plugin's failure in the log, except that of a file beside the plugins that is none itself. */
+/** Matches a plugin's failure in the log, except that of a helper module in a plugin directory. */
 const FAILED_PLUGIN =
   / message="failed to load plugin" (?!.*Plugin export is not a function)(?:path=\S+\/opencode\/check\.js )?(.*)/;
 
@@ -21,7 +21,7 @@ const FAILED_PLUGIN =
 const COMPANION_FILE = /\.(test|spec|d)\.\w+$|\/\.(_|%23)[^/]*$/;
 
 /** The source of a plugin that imports the files among `plugins`. The client logs a failed start, but no failed import. */
-export function importingPlugin(plugins: readonly unknown[]): string {
+export function importCheckSource(plugins: readonly unknown[]): string {
   const urls = strings
     .parse(plugins.flat())
     .filter((one) => /^file:.*\.[cm]?[jt]sx?$/.test(one) && !COMPANION_FILE.test(one));

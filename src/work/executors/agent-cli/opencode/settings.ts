@@ -19,7 +19,7 @@ export interface PermissionRule {
   readonly tool: string;
   readonly pattern: string;
   readonly action: string;
-  /** Absent if the rule applies to all agents. */
+  /** The agent to which the rule applies; absent if it applies to all. */
   readonly agent?: string;
 }
 
