@@ -32,7 +32,7 @@ export function skillTemplate({ frontmatter, text }: Record<'frontmatter' | 'tex
 
 /** The names in the key `arguments`, which is a list or a string of words. The other keys need not be valid YAML. */
 function argumentNames(frontmatter: string): readonly string[] {
-  const value = /^arguments *:(.*(?:\n(?:[ \t#\]-].*)?$)*)/m.exec(frontmatter)?.[1] ?? '';
+  const value = /^arguments *:(.*(?:\r?\n(?:[ \t#\]-].*)?$)*)/m.exec(frontmatter)?.[1] ?? '';
   return value.split(/\s#.*|[\s,[\]"']/).filter((word) => !/^(?:[|>]?-?|\d+)$/.test(word));
 }
 
