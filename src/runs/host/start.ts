@@ -126,9 +126,10 @@ export async function queueTasks(client: TaskClient, run: PlannedRun, options: Q
   if (run.tasks.length > 0 && (isIncomplete || !run.tasks.some(({ id }) => ids.has(id))))
     return submit(client, run, options);
   const completed = new Set(known.filter(({ state }) => state === 'completed').map(({ id }) => id));
+  const onlyTimeoutChanged = new Set(run.onlyTimeoutChanged);
   for (const task of run.changed) {
     if (completed.has(task.id)) {
-      warn(`${task.id} changed in the task file but is already completed`);
+      if (!onlyTimeoutChanged.has(task.id)) warn(`${task.id} changed in the task file but is already completed`);
       continue;
     }
     await client.execute({ kind: 'revise', task }, LONG_TIMEOUT);

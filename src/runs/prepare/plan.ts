@@ -74,6 +74,8 @@ export interface PlannedRun {
   readonly tasks: readonly TaskSpec[];
   /** Tasks that were edited in the task file since the run was interrupted. */
   readonly changed: readonly TaskSpec[];
+  /** The ids of the `changed` tasks that differ only in their `timeout`. */
+  readonly onlyTimeoutChanged?: readonly string[];
   /** Set if the options or the task file make the run's budget hard. */
   readonly hardBudget?: true;
   /** Where the file sends notifications. */

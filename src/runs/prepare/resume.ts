@@ -117,7 +117,8 @@ async function withOptions(
   // The file is read with the new options. Tasks that it no longer has get them directly.
   const reviewed = review === undefined ? planned : withReview(planned, review);
   const edited = await withEdits(withSandbox(reviewed, sandbox), workforce, context);
-  return { ...edited, changed: compareTasks(planned.tasks, edited.tasks).changed };
+  const { changed, onlyTimeoutChanged } = compareTasks(planned.tasks, edited.tasks);
+  return { ...edited, changed, onlyTimeoutChanged };
 }
 
 /** Replaces the sandbox of the saved tasks, and of those that are read or added later. */
@@ -270,7 +271,7 @@ async function withEdits(
   const taskFile = placedIn({ ...run, settings: { ...settings, merging } }, read);
   if (workforce !== undefined) checkWork(taskFile, workforce);
   checkVariables(taskFile, environment);
-  const { added, changed, tasks } = compareTasks(run.tasks, taskFile.tasks);
+  const { added, changed, onlyTimeoutChanged, tasks } = compareTasks(run.tasks, taskFile.tasks);
   if (repository !== undefined) for (const warning of await checkDirectories(repository, changed)) warn(warning);
   if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
   const outageLimitMs = { ...settings.outageLimitMs, inFile: read.outageLimitMs };
@@ -280,6 +281,7 @@ async function withEdits(
     ...withGoal(run, read.runGoal),
     settings: { ...settings, ...ofFile, ...pushingAfter(read, settings, warn), outageLimitMs, merging },
     changed,
+    onlyTimeoutChanged,
     tasks,
     ...(read.hardBudget && { hardBudget: true }),
   };
@@ -360,10 +362,9 @@ async function withPullRequest(
   return { ...settings, worktrees: { ...worktrees, pullRequest } };
 }
 
-interface TaskChanges {
+interface TaskChanges extends Required<Pick<PlannedRun, 'changed' | 'onlyTimeoutChanged'>> {
   /** The tasks of the run in their current form. A task that was removed from the file stays. */
   readonly tasks: readonly TaskSpec[];
-  readonly changed: readonly TaskSpec[];
   /** Ids that are only in the file. */
   readonly added: readonly string[];
 }
@@ -371,10 +372,14 @@ interface TaskChanges {
 function compareTasks(submitted: readonly TaskSpec[], inFile: readonly TaskSpec[]): TaskChanges {
   const latest = new Map(inFile.map((task) => [task.id, task]));
   const tasks = submitted.map((task) => latest.get(task.id) ?? task);
-  const known = new Set(submitted.map(({ id }) => id));
+  const known = new Map(submitted.map((task) => [task.id, task]));
+  const changed = tasks.filter((task) => !isDeepStrictEqual(task, known.get(task.id)));
+  const isOtherwiseSame = (task: TaskSpec): boolean =>
+    isDeepStrictEqual({ ...task, timeoutMs: 0 }, { ...known.get(task.id), timeoutMs: 0 });
   return {
     tasks,
-    changed: tasks.filter((task, at) => !isDeepStrictEqual(task, submitted[at])),
+    changed,
+    onlyTimeoutChanged: changed.filter(isOtherwiseSame).map(({ id }) => id),
     added: inFile.map(({ id }) => id).filter((id) => !known.has(id)),
   };
 }

@@ -124,3 +124,15 @@ test('options that need worktrees are refused for a run without them', async () 
     await expect(planResume({}, options, project.context), why).rejects.toThrow(error);
   }
 });
+
+test('a higher top-level timeout is no edit of the completed tasks', async () => {
+  const project = await HostedProject.open();
+  const tasks = [task('build'), task('deploy', 'build')];
+  project.work.set('deploy', FAILS);
+  await project.run(project.writePlan({ tasks }));
+
+  project.work.clear();
+  project.writePlan({ tasks, timeout: '2h' });
+  await project.resume();
+  expect(project.warnings).toEqual(['deploy was updated from the task file']);
+});
