@@ -34,7 +34,11 @@ export async function withPlanningCheckout<T>(request: Request, use: (checkout: 
   return withDisposablePlace({ ...request, run }, async (place) => {
     const checkout = await inTurn(() => openCheckout(place, { owner: PLANNING_OWNER, signal }));
     try {
-      if (run !== undefined) await makeClean(checkout, commit, { signal });
+      if (run !== undefined) {
+        // The planner of a killed caller may still be working in the session that is about to continue.
+        await endMarked(planningMark(place));
+        await makeClean(checkout, commit, { signal });
+      }
       const local = await findLocalInstructions(checkout.place.repository, signal);
       await Promise.all([copyLocalInstructions(checkout, local), recordMiseTrust(checkout, signal)]);
       return await use(checkout);
