@@ -34,6 +34,7 @@ test.each([
   { why: 'no large file, leaving link or log of a hook', script: 'seq 99 >a; ln -s /tmp c; echo 1 >hook.log' },
   { why: 'no ignored file', script: 'echo 1 | tee c.local e.local; git add -f c.local my.local' },
   { why: 'no included file', script: 'rm .gitignore; echo 1 >>my.local; git add .', changes: 'D .gitignore' },
+  { why: 'no copy of long output', script: 'mkdir .raft-manager-output; echo 1 >.raft-manager-output/c; git add .' },
   { why: 'no nested repository', script: 'git init c; git -C c commit --allow-empty -m x; git add c' },
   {
     why: 'no file that bypasses or fails its filter',
