@@ -124,11 +124,8 @@ async function converse<Plan>(
     await resumable.end(result);
     signal.throwIfAborted();
     if (result.outcome !== 'completed') {
-      throw new SwarmError(
-        'PLANNING_FAILED',
-        failureOf(result, conversation) + resumeAdvice(resumable),
-        present({ usage }),
-      );
+      const message = failureOf(result, conversation) + resumeAdvice(resumable);
+      throw new SwarmError('PLANNING_FAILED', message, present({ usage }));
     }
     const checked = accept(result);
     if ('plan' in checked) return checked.plan;

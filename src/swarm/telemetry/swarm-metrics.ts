@@ -133,15 +133,9 @@ export class SwarmMetrics {
     return this.#registry.metrics();
   }
 
-  #setOverview({
-    budget,
-    counts,
-    instances,
-    paused,
-    queues = [],
-    usage: total,
-  }: NonNullable<SwarmView['overview']>): void {
-    const usage = furthest(this.#highestUsage, total);
+  #setOverview(overview: NonNullable<SwarmView['overview']>): void {
+    const { budget, counts, instances, paused, queues = [] } = overview;
+    const usage = furthest(this.#highestUsage, overview.usage);
     this.#highestUsage = usage;
     for (const [state, count] of Object.entries(counts)) this.#tasks.set({ state }, count);
     for (const { busy, id } of instances) this.#busy.set({ agent: this.#nameOf(id) }, busy);

@@ -35,6 +35,7 @@ interface Agent {
   run(message: string | undefined): Promise<ExecutionResult>;
 }
 
+/** Runs an attempt to its end, beginning with the task's snapshot if that has later work than the worktree. */
 export function driveAttempt(attempt: ActiveAttempt, agent: Agent): Promise<AttemptOutcome> {
   return restoreSnapshot(attempt)
     .then((restored) => runRounds(restored.attempt, agent, restored.message))

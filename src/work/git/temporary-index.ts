@@ -70,13 +70,8 @@ export async function withIndexCopy<T>(
 ): Promise<T> {
   const folder = await makeTemporaryFolder();
   const environment = { GIT_INDEX_FILE: join(folder, 'index') };
-  const git: Git = (args, run) =>
-    gitIn(worktree, args, {
-      ...run,
-      environment,
-      settings: ['core.splitIndex=false', ...(run?.settings ?? [])],
-      signal,
-    });
+  const git: Git = (args, { settings = [], ...run } = {}) =>
+    gitIn(worktree, args, { ...run, environment, settings: ['core.splitIndex=false', ...settings], signal });
   try {
     // Git needs the time of the index to notice a file that has changed just after it was staged.
     await cp(join(gitFolderOf(worktree.path) ?? '', 'index'), environment.GIT_INDEX_FILE, { preserveTimestamps: true });

@@ -16,7 +16,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
     bug: 'the error of a model API replaces the feedback for the agent',
     file: 'work/executors/calls/model-outage.ts',
     find: 'isRepeated: true',
-    replace: 'isRepeated: true, followUp: outage.detail',
+    replace: 'isRepeated: true, followUp: result.reason',
     killedBy: SIMULATOR,
   },
   {

@@ -63,10 +63,8 @@ export class RoleCheckout {
       await fetchCommits(place, [commit], { remote, signal });
       // A server of a killed attempt would answer with other code.
       await endAbandonedDaemons(place.repository);
-      return new RoleCheckout(
-        await openCheckout(place, { owner: bareId(task.id), purpose: 'review', signal }),
-        request,
-      );
+      const worktree = await openCheckout(place, { owner: bareId(task.id), purpose: 'review', signal });
+      return new RoleCheckout(worktree, request);
     });
   }
 
@@ -138,9 +136,8 @@ export class RoleCheckout {
     if (this.#request.host.confinement !== undefined) await detachSubmodules(this.worktree);
     if ((await this.#readDigest()) !== digest) return false;
     const check = this.#setupCheck();
-    return (
-      check === undefined || ((await this.#runSetup(check)).kind === 'passed' && (await this.#readDigest()) === digest)
-    );
+    if (check === undefined) return true;
+    return (await this.#runSetup(check)).kind === 'passed' && (await this.#readDigest()) === digest;
   }
 
   async #reset(): Promise<void> {

@@ -253,12 +253,8 @@ function failureOf(answer: ReviewAnswer): NoVerdict {
     hold === undefined && outcome === 'failed' && (next === 'retry' || mayHelp('new-conversation', answer));
   const mayContinue = outcome === 'timed-out' && answer.isKept;
   const remedy = outcome === 'timed-out' ? '; the `timeout` of a task with a prompt also limits its review' : '';
-  return {
-    error: (hold?.reason ?? reason) + remedy,
-    isFinal: !mayPass && !mayContinue,
-    next,
-    ...present({ code, cause }),
-  };
+  const error = (hold?.reason ?? reason) + remedy;
+  return { error, isFinal: !mayPass && !mayContinue, next, ...present({ code, cause }) };
 }
 
 function endOf(answer: string): string {

@@ -23,7 +23,7 @@ export const UNFINISHED_NOTE =
   'An attempt ended before this task was finished. The files may contain part of its work: check what is done, then continue.';
 
 /** The run's setting `pushUnfinished`. A run of an earlier release has none: it hands work over, but takes no snapshots. */
-export function pushesUnfinished(run: RunRecord | undefined): boolean | undefined {
+export function pushUnfinishedSetting(run: RunRecord | undefined): boolean | undefined {
   const settings = run && orElse(() => parseJson(run.plan.settings, `the settings of run ${run.id}`), ifSwarmError);
   return (settings as { readonly pushUnfinished?: boolean } | null | undefined)?.pushUnfinished;
 }
@@ -36,7 +36,7 @@ export async function pushUnfinished(attempt: OpenedAttempt, run: RunRecord | un
   const { lease, task } = attempt;
   const { remote } = task.worktree;
   if (remote === undefined) return;
-  const setting = pushesUnfinished(run);
+  const setting = pushUnfinishedSetting(run);
   const obstacle = setting === false ? '`pushUnfinished` is false' : await push(attempt, remote).catch(messageOf);
   if (obstacle === undefined || lease.signal.aborted) return;
   const work = setting ? 'Unfinished work that the latest snapshot lacks' : 'The unfinished work';

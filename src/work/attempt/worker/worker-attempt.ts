@@ -33,7 +33,7 @@ import { withinHardBudget } from '../../executors/calls/hard-budget.ts';
 import { outlastingOutages } from '../../executors/calls/model-outage.ts';
 import { outlastingStalls } from '../../executors/calls/stall.ts';
 import { withTimedWaits } from '../../executors/calls/timed-waits.ts';
-import type { Execution, Executor } from '../../executors/port.ts';
+import type { Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { mayHelp } from '../../executors/results/failures.ts';
 import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
@@ -65,7 +65,7 @@ import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
 import { type CoderHints, coderHints } from './coder-hints.ts';
 import { Effort } from './effort.ts';
 import { foreignModel, whyNoClient, whyUnfitForRun } from './fitness.ts';
-import { pushesUnfinished, pushUnfinished, UNFINISHED_NOTE } from './handover.ts';
+import { pushUnfinished, pushUnfinishedSetting, UNFINISHED_NOTE } from './handover.ts';
 import { withoutHookFiles } from './hook-files.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
 import { OtherClients } from './other-clients.ts';
@@ -140,10 +140,7 @@ class WorkerAttempt {
         isBaseFailing: () => machine.queues.get(record.spec.worktree?.run ?? '')?.failure !== undefined,
         awaitedFor: (commit) => machine.awaitedMachine(record.id, commit),
       },
-      swarmBudget() {
-        const run = record.runId === undefined ? undefined : machine.runs.get(record.runId);
-        return { ...limitsOf(budgetOver(run, machine.settings)), ...budgetOwner(run) };
-      },
+      swarmBudget: () => ({ ...limitsOf(budgetOver(this.#run, machine.settings)), ...budgetOwner(this.#run) }),
     };
   }
 
@@ -346,12 +343,11 @@ class WorkerAttempt {
   }
 
   async #work(): Promise<AttemptOutcome> {
-    const { last, merge, notes, runId = '', spec } = this.#record;
+    const { last, merge, notes, spec } = this.#record;
     const hints = this.#worktree && (await coderHints(this.#worktree, spec));
     const attempt = this.#attempt && beginAttempt(this.#attempt);
     const passObstacle = whyNoPass(spec, this.#options);
-    const base = this.#options.machine.runs.get(runId)?.plan.base;
-    const pass = attempt?.spec.secondPass && new PassCalls(attempt, base ?? attempt.spec.base);
+    const pass = attempt?.spec.secondPass && new PassCalls(attempt, this.#run?.plan.base ?? attempt.spec.base);
     const rounds = new AgentRounds(this.#executorFor(attempt, pass), this.#execution(hints), {
       baseMessages: (upTo) => baseMessagesOf(this.#record, this.#options.machine, upTo),
       lease: this.#lease,
@@ -373,24 +369,21 @@ class WorkerAttempt {
 
   #executorFor(attempt: ActiveAttempt | undefined, pass: PassCalls | undefined): Pick<Executor, 'execute'> {
     const supervised = this.#supervised(pass?.wrap(this.#options.executor) ?? this.#options.executor);
-    const saved =
-      attempt && pushesUnfinished(this.#run) ? withSnapshots(supervised, attempt, this.#options.clock) : supervised;
-    const executor = this.#attempt === undefined ? saved : withoutHookFiles(saved, this.#attempt);
-    const placed: Pick<Executor, 'execute'> = {
-      execute: async (round) => {
-        // An earlier round may have deleted the directory.
-        const command = { ...round, cwd: this.#cwd };
-        const environment =
-          this.#worktree && (await executorEnvironment(this.#worktree, this.#host.confinement, command));
-        const [prompt, followUp] = [round.prompt, round.followUp].map(
-          (text) => this.#worktree && text && withOutputCopies(text, command),
-        );
-        const result = await executor.execute({ ...command, ...present({ environment, followUp, prompt }) });
-        return result.usage ? { ...result, usage: usageAt(this.#options.machine.level, result.usage) } : result;
-      },
+    if (attempt === undefined) return supervised;
+    const { clock, machine } = this.#options;
+    const { worktree } = attempt;
+    const saved = pushUnfinishedSetting(this.#run) ? withSnapshots(supervised, attempt, clock) : supervised;
+    const executor = withoutHookFiles(saved, attempt);
+    const execute = async (round: Execution): Promise<ExecutionResult> => {
+      // An earlier round may have deleted the directory.
+      const command = { ...round, cwd: this.#cwd };
+      const environment = await executorEnvironment(worktree, this.#host.confinement, command);
+      const [prompt, followUp] = [round.prompt, round.followUp].map((text) => text && withOutputCopies(text, command));
+      const result = await executor.execute({ ...command, ...present({ environment, followUp, prompt }) });
+      // The steps of a worktree log this usage before the attempt ends.
+      return result.usage ? { ...result, usage: usageAt(machine.level, result.usage) } : result;
     };
-    const [lease, record, worktree] = [this.#lease, this.#record, this.#worktree];
-    return worktree === undefined ? placed : withOvertime(placed, { ...this.#options, lease, record, worktree });
+    return withOvertime({ execute }, { ...this.#options, lease: this.#lease, record: this.#record, worktree });
   }
 
   #supervised(inner: Pick<Executor, 'execute' | 'name' | 'streams'>): Pick<Executor, 'execute'> {

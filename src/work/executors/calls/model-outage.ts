@@ -1,6 +1,5 @@
 /** Waits out outages of a model API, for every executor and for agents, reviewers and planners alike. */
 
-import type { Outage } from '#base/errors/outage.ts';
 import { OutageWait, type OutageWaitOptions } from '#base/time/outage-wait.ts';
 import { withHistoryListener } from '../history.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
@@ -12,10 +11,6 @@ import { afterSpending, joinedResult } from './further-call.ts';
  * cannot continue, and that always fails halfway, would otherwise never reach the limit.
  */
 const MAX_CONSULTATION_RECOVERIES = 2;
-
-function outageOf(result: ExecutionResult): Outage | undefined {
-  return isModelOutage(result) ? { cause: 'model API', detail: result.reason ?? result.outcome } : undefined;
-}
 
 /**
  * Wraps `executor` so that it repeats a call that an outage has ended, until the call ends in another way, its signal
@@ -42,8 +37,8 @@ export function outlastingOutages(
         ending = Promise.all([ending, wait.end()]);
       });
       let result = await callOnce(executor, execution);
-      for (let outage = outageOf(result); outage !== undefined; outage = outageOf(result)) {
-        if (!(await wait.pause(outage))) return result;
+      while (isModelOutage(result)) {
+        if (!(await wait.pause({ cause: 'model API', detail: result.reason ?? result.outcome }))) return result;
         const further = afterSpending(execution, result.usage);
         const next = await callOnce(executor, { ...further, history, onNewConversation, isRepeated: true });
         await ending;

@@ -142,9 +142,8 @@ export class HookWatch {
   async end(): Promise<readonly string[]> {
     if (this.#signs.length === 0) return [];
     const known = await readHookFiles(this.#worktree);
-    const added = (await markWriters(this.#worktree, await this.#findWriters(known))).filter(
-      (path) => !known.has(path),
-    );
+    const writers = await this.#findWriters(known);
+    const added = (await markWriters(this.#worktree, writers)).filter((path) => !known.has(path));
     exclude(this.#worktree, added);
     return added;
   }
