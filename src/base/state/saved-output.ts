@@ -14,7 +14,7 @@ import { trustFolder } from './user-folder.ts';
 
 /** What a file keeps of each end of an output. The search tools of agents skip much larger files. */
 const MAX_END_CHARS = 768 * KIB;
-/** Saving a file removes those beyond this number or age. */
+/** The number and the age of the files that are kept. Saving a file removes the others. */
 const MAX_FILES = 100;
 const MAX_AGE_MS = 7 * 24 * 60 * 60 * 1000;
 
@@ -57,7 +57,7 @@ export function relocateOutput(text: string, move: (path: string) => string): st
   return text.replaceAll(REFERENCE, (_line, name: string) => referenceTo(() => move(pathOf(name))));
 }
 
-/** `text` for a reader who cannot open the files. */
+/** Removes the reference lines from `text`, for a reader who cannot open the files. */
 export function withoutOutputReferences(text: string): string {
   return text.replaceAll(REFERENCE, '');
 }

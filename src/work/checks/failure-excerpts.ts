@@ -2,8 +2,8 @@
 import { KIB } from '#base/limits/units.ts';
 import { withoutOutputReferences } from '#base/state/saved-output.ts';
 import { shortened } from '#base/values/text.ts';
-import { failureIn, type OutputLine, OutputLineReader } from './failure-lines.ts';
-import { detached } from './test-results/lines.ts';
+import { indexOfFailure, type OutputLine, OutputLineReader } from './failure-lines.ts';
+import { copyString } from './test-results/lines.ts';
 
 /**
  * How many lines around a failure are kept. Some runners print the assertion before the error, and most print the
@@ -23,7 +23,7 @@ const TEST_HEADING =
 export const EXCERPTS_HEADING = '[failures in the whole output]';
 
 interface Excerpt {
-  /** `other` may be no more than an error that a passing test has logged, so it has its own limit and comes last. */
+  /** What has failed. `other` may be an error that a passing test has logged, so it has its own limit and comes last. */
   readonly kind: 'test' | 'other';
   readonly lines: string[];
   chars: number;
@@ -76,8 +76,8 @@ export class FailureExcerpts {
   #add(text: string): void {
     const excerpt = this.#excerpts.at(-1);
     if (excerpt === undefined || this.#remaining === 0) return void this.#preceding.push(text);
-    const start = text.length > MAX_CHARS.line ? Math.max(0, failureIn(text) - MAX_CHARS.line / 4) : 0;
-    const line = detached(text.slice(start, start + MAX_CHARS.line));
+    const start = text.length > MAX_CHARS.line ? Math.max(0, indexOfFailure(text) - MAX_CHARS.line / 4) : 0;
+    const line = copyString(text.slice(start, start + MAX_CHARS.line));
     excerpt.lines.push(line);
     excerpt.chars += line.length;
     this.#chars[excerpt.kind] += line.length;
@@ -87,7 +87,8 @@ export class FailureExcerpts {
 
 /** The text of an excerpt. If it is too long, the context before its first failure goes first, such as pytest's source code. */
 function excerptWithin(lines: readonly string[], maxChars: number): string {
-  const first = lines.join('\n').length > maxChars ? lines.findIndex((line) => failureIn(line.trimStart()) >= 0) : 0;
+  const first =
+    lines.join('\n').length > maxChars ? lines.findIndex((line) => indexOfFailure(line.trimStart()) >= 0) : 0;
   return shortened(lines.filter((line, at) => at >= first || TEST_HEADING.test(line.trimStart())).join('\n'), maxChars);
 }
 

@@ -55,7 +55,7 @@ const FAILURE: readonly RegExp[] = [
 const WRAPPER = /^npm (?:error|ERR!)|ELIFECYCLE|^error Command failed|^make(?:\[\d+\])?: \*\*\*/;
 
 /** The position at which `line` reports a failure, or -1. */
-export function failureIn(line: string): number {
+export function indexOfFailure(line: string): number {
   const pattern = WRAPPER.test(line) ? undefined : FAILURE.find((one) => one.test(line));
   return pattern === undefined ? -1 : line.search(pattern);
 }
@@ -66,5 +66,5 @@ function kindOf(line: string): OutputLine['kind'] {
   // `ok(value)` is an assertion, and `ok: true` a value.
   if (PASSED.some(matches)) return matches(/^ok\S/) ? 'noise' : 'passed';
   if (NOISE.some(matches)) return 'noise';
-  return failureIn(line) === -1 ? 'other' : 'failure';
+  return indexOfFailure(line) === -1 ? 'other' : 'failure';
 }

@@ -12,10 +12,10 @@ import { EXCERPTS_HEADING, FailureExcerpts } from './failure-excerpts.ts';
 import { type OutputLine, OutputLineReader } from './failure-lines.ts';
 import { failureCountLine, SignatureBuilder } from './failure-signature.ts';
 import { shapeOf } from './test-names.ts';
-import { detached } from './test-results/lines.ts';
+import { copyString } from './test-results/lines.ts';
 import { SEPARATOR } from './test-results/results.ts';
 
-/** Leaves a quarter of a rejection's output for the part that is quoted. */
+/** The limit of `WholeOutput.rest`. It leaves a quarter of a rejection's output for the part that is quoted. */
 const MAX_REST_CHARS = 0.75 * MAX_OUTPUT_CHARS;
 const MAX_LISTED = 10;
 const MAX_ITEM_CHARS = 200;
@@ -58,7 +58,7 @@ export class FailureReader {
     const { length, text } = this.#ends;
     const { signature } = this.#signature;
     const names = [...new Set([...this.#unloaded, ...failed])];
-    const list = listSection('[failing tests]', names);
+    const list = formatListSection('[failing tests]', names);
     const missing = length <= MAX_FEEDBACK_CHARS && endsWithNames(text, names) ? '' : list;
     if (length + missing.length <= MAX_FEEDBACK_CHARS)
       return { output: text + missing, footer: missing, whole: { signature } };
@@ -67,8 +67,8 @@ export class FailureReader {
     const excerpts = section(EXCERPTS_HEADING, this.#excerpts.within(MAX_FEEDBACK_CHARS / 2));
     const summary = `\n${failureCountLine(signature)}${excerpts}${footer}`;
     const end = lastChars(text, Math.max(1, MAX_FEEDBACK_CHARS - summary.length - discardedLine(length).length));
-    const output = detached(discardedLine(length - end.length) + end + summary);
-    const rest = detached(withoutMiddle(saved, MAX_REST_CHARS));
+    const output = copyString(discardedLine(length - end.length) + end + summary);
+    const rest = copyString(withoutMiddle(saved, MAX_REST_CHARS));
     return { output, footer, whole: { rest, signature } };
   }
 
@@ -77,7 +77,7 @@ export class FailureReader {
     this.#signature.read(line);
     const match = line.kind === 'failure' ? UNLOADED_FILE.exec(`${this.#previous}\n${line.text}`) : null;
     if (match !== null && this.#unloaded.size < MAX_UNLOADED_FILES)
-      this.#unloaded.add(detached(match.slice(1).join('')));
+      this.#unloaded.add(copyString(match.slice(1).join('')));
     this.#previous = line.text;
   }
 }
@@ -93,7 +93,7 @@ export async function shortenOutput(text: string): Promise<string> {
 }
 
 /** A heading with the first of `items`, to be appended to an output. Empty without items. */
-export function listSection(heading: string, items: readonly string[]): string {
+export function formatListSection(heading: string, items: readonly string[]): string {
   const lines = firstItems(items, MAX_LISTED).map((item) => `- ${shortened(plain(item), MAX_ITEM_CHARS)}`);
   return section(heading, lines.join('\n'));
 }

@@ -4,7 +4,7 @@ import { MIB } from '#base/limits/units.ts';
 import type { Failure, FailureSignature } from '#consensus/tasks/queue/merge-policy.ts';
 import { MERGE_DIRECTORY_PATTERN } from '../worktree/checkout/directory-names.ts';
 import { type OutputLine, OutputLineReader } from './failure-lines.ts';
-import { detached } from './test-results/lines.ts';
+import { copyString } from './test-results/lines.ts';
 
 /** A failed run. Without `whole`, only its `output` is compared. */
 type FailedRun = Pick<Failure, 'output' | 'reason' | 'whole'>;
@@ -70,7 +70,7 @@ export class SignatureBuilder {
     const line = normalize(text.trimStart());
     const count = this.#lines.get(line) ?? 0;
     if (count === 0) this.#chars += line.length;
-    this.#lines.set(count === 0 ? detached(line) : line, count + 1);
+    this.#lines.set(count === 0 ? copyString(line) : line, count + 1);
   }
 
   get signature(): FailureSignature {

@@ -11,7 +11,7 @@ import { type TestResults, totalOf } from './test-results/results.ts';
 import { type TurnOptions, takeVerifySeat } from './verify-seat.ts';
 
 /** The one line that `runVerify` adds to the output of the command. */
-export const WAITING_LINE = 'waiting for another verify command to finish\n';
+export const VERIFY_WAITING_LINE = 'waiting for another verify command to finish\n';
 
 /** The result of one run of `verify`. With exit code 0 the kind is `passed` even if no test passed: see `tests`. */
 export interface VerifyResult extends StepResult {
@@ -33,7 +33,7 @@ export async function runVerify(
   const release = await timed(timeline, 'seat', () =>
     takeVerifySeat(jobs, {
       ...step,
-      onWait: () => step.onOutput?.(WAITING_LINE),
+      onWait: () => step.onOutput?.(VERIFY_WAITING_LINE),
     }),
   );
   // One pipe keeps the order of lines: cargo names a test program on standard error, and its tests on standard output.

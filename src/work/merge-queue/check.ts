@@ -6,7 +6,7 @@ import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { outputTail } from '#prompts/blocks.ts';
 import { verifyHeading } from '#views/check-output.ts';
 import { FailureReader, type OutputReport } from '../checks/failure-reader.ts';
-import { runVerify, WAITING_LINE } from '../checks/verify.ts';
+import { runVerify, VERIFY_WAITING_LINE } from '../checks/verify.ts';
 import type { TurnOptions } from '../checks/verify-seat.ts';
 import { recordVerifyTime } from '../checks/verify-time.ts';
 import type { Worktree } from '../git/place.ts';
@@ -87,7 +87,7 @@ export async function checkVerify(
   if (missing !== undefined) return { kind: 'failed', failure: missing };
   const reader = new FailureReader();
   const onOutput = (text: string): void => {
-    if (text !== WAITING_LINE) reader.write(text);
+    if (text !== VERIFY_WAITING_LINE) reader.write(text);
     options.onOutput(text);
   };
   const result = await guardSharedState(worktree, 'command', () =>

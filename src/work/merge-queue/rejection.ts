@@ -1,10 +1,10 @@
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
-import { listSection } from '../checks/failure-reader.ts';
+import { formatListSection } from '../checks/failure-reader.ts';
 import { newFailures } from '../checks/failure-signature.ts';
 
 /**
- * A rejection as the log takes it, without `whole`. If its output was cut, it names the failures that `base` lacks, which
+ * The rejection for the log, without `whole`. If its output was cut, it names the failures that `base` lacks, which
  * those of the base could have displaced. With a `remote`, the agent may be on a machine that lacks the saved file, so
  * more of the output precedes the part that is quoted.
  */
@@ -14,6 +14,6 @@ export function loggedRejection(
 ): Rejection {
   const { whole, ...rejection } = failure;
   if (whole?.rest === undefined) return rejection;
-  const output = failure.output + listSection('[not on the base]', base ? newFailures(base, failure) : []);
+  const output = failure.output + formatListSection('[not on the base]', base ? newFailures(base, failure) : []);
   return { ...rejection, output: remote === undefined ? output : `${whole.rest}\n${output}` };
 }

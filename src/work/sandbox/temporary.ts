@@ -13,12 +13,12 @@ export async function removeTemporary(folder: string): Promise<void> {
 }
 
 /** The path of a `TMPDIR` that outlasts a process, for the checkout whose record is in the directory `record`. */
-export function checkoutTemporary(record: string): string {
+export function checkoutTmpdirPath(record: string): string {
   return join(socketRoot(), `raft-manager-kept-${sha256Of(record).slice(0, 16)}`);
 }
 
 /** Creates `folder` if it is missing, and returns whether it is a directory of this user. Anyone may have taken its name. */
-export async function claimTemporary(folder: string): Promise<boolean> {
+export async function ensureOwnDirectory(folder: string): Promise<boolean> {
   await mkdir(folder, { mode: 0o700 }).catch(ifCode('EEXIST'));
   const stats = await lstat(folder);
   return stats.isDirectory() && stats.uid === process.getuid?.();

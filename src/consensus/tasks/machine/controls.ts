@@ -5,6 +5,7 @@ import { hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import type { TaskRecord } from '../task/task.ts';
 import {
+  applyUsageUpdate,
   exhaustion,
   hardBudgetError,
   isBound,
@@ -12,7 +13,6 @@ import {
   type Usage,
   type UsageLimits,
   type UsageUpdate,
-  updatedSum,
   usageSince,
   usageUpdate,
 } from '../task/usage.ts';
@@ -140,14 +140,14 @@ export function updateTotals(change: Change, record: TaskRecord, update: UsageUp
   const { runId } = record;
   const run = runId === undefined ? undefined : state.runs.get(runId);
   const budgets = budgetsAffectedBy(state, run);
-  state.usage = updatedSum(state.usage, update);
+  state.usage = applyUsageUpdate(state.usage, update);
   if (run !== undefined) {
-    state.allRunUsage = updatedSum(state.allRunUsage, update);
-    if (run.plan.sharesBudget !== true) state.runUsage = updatedSum(state.runUsage, update);
-    putRun(change, { ...run, usage: updatedSum(run.usage, update) });
+    state.allRunUsage = applyUsageUpdate(state.allRunUsage, update);
+    if (run.plan.sharesBudget !== true) state.runUsage = applyUsageUpdate(state.runUsage, update);
+    putRun(change, { ...run, usage: applyUsageUpdate(run.usage, update) });
   }
   emitBudgetEvents(change, budgets);
-  return { ...record, usage: updatedSum(record.usage, update) };
+  return { ...record, usage: applyUsageUpdate(record.usage, update) };
 }
 
 /** Whether each budget is used up, by run id; undefined is the swarm. */

@@ -11,7 +11,7 @@ import type { CheckedTask, QueueView, RequestView } from './queue-view.ts';
 /** How a candidate failed. */
 export type Failure = Omit<Rejection, 'head' | 'isBaseRed'> & { readonly whole?: WholeOutput };
 
-/** What the process that ran a command knows beyond its shortened output. It never enters the log. */
+/** A summary of a command's output from before it was cut. It stays in the process that ran the command. */
 export interface WholeOutput {
   readonly signature: FailureSignature;
   /** More of the output, as much as a rejection has room for. Absent if nothing was cut. */

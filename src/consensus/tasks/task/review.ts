@@ -15,7 +15,7 @@ import type { Review } from './evidence.ts';
 import { renewed } from './lease.ts';
 import type { SecondPass } from './second-pass-record.ts';
 import { type TaskRecord, withoutPendingReview, withoutSecondPass } from './task.ts';
-import { NO_USAGE, type Usage, updatedSum, usageSince, usageUpdate } from './usage.ts';
+import { applyUsageUpdate, NO_USAGE, type Usage, usageSince, usageUpdate } from './usage.ts';
 import type { WorktreeSpec } from './worktree.ts';
 
 /** First level at which a revert that git has made alone needs no review. */
@@ -55,7 +55,7 @@ export function recordReview(change: Change, command: CommandOf<'record-review'>
   const update = usageUpdate(known, usage ?? known);
   const record: TaskRecord = {
     ...(usage === undefined ? held.record : updateTotals(change, held.record, update)),
-    reviewSpending: { ...spending, total: updatedSum(spending?.total, update), call, ofCall: update.after },
+    reviewSpending: { ...spending, total: applyUsageUpdate(spending?.total, update), call, ofCall: update.after },
     phase: renewed(held.record.phase, change.index),
   };
   if (review === undefined) putTask(change, record);

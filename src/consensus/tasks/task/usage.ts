@@ -107,7 +107,7 @@ export function usageUpdate(before: Usage, reported: Usage): UsageUpdate {
 }
 
 /** A sum after one of its parts has changed. */
-export function updatedSum(sum: Usage | undefined, { after, before }: UsageUpdate): Usage {
+export function applyUsageUpdate(sum: Usage | undefined, { after, before }: UsageUpdate): Usage {
   const raised = addUsage(sum ?? NO_USAGE, usageSince(before, after));
   return combined(raised, usageSince(after, before), (a, b) => Math.max(0, a - b));
 }
@@ -154,7 +154,7 @@ export function withUnpriced(usage: Usage): Usage {
   return usage.costMicros > 0 || tokens === 0 ? usage : { ...usage, unpricedTokens: tokens };
 }
 
-/** `$1.50`, `at least $1.50` or `cost unknown`. An agent that reports nothing, as with `exec:`, is not free. */
+/** Formats the cost: `$1.50`, `at least $1.50` or `cost unknown`. An agent that reports nothing, as with `exec:`, is not free. */
 export function costText(usage: Usage): string {
   const { costMicros } = usage;
   if (costMicros === 0) return 'cost unknown';
@@ -167,7 +167,7 @@ export function isCostPartial(usage: Usage): boolean {
   return partialCalls + unpricedTokens > 0;
 }
 
-/** `1200` or `at least 1200`. */
+/** Formats the number of tokens: `1200`, or `at least 1200` for a lower bound. */
 export function tokenCountText(usage: Usage): string {
   return `${usage.partialCalls === undefined ? '' : 'at least '}${tokensOf(usage)}`;
 }

@@ -74,7 +74,7 @@ export function amount(count: number): string {
   return `${value < 9.95 ? value.toFixed(1) : Math.round(value)}${unit}`;
 }
 
-/** `$0.42`, or `≥ $0.42` for a lower bound. Empty if there was no usage. */
+/** Formats a cost: `$0.42`, or `≥ $0.42` for a lower bound. Empty if there was no usage. */
 export function cost({ costIsPartial, costUsd, tokens, tokensArePartial }: Cost): string {
   if (costUsd === null) return tokens === 0 ? '' : `${tokensArePartial ? '≥ ' : ''}${amount(tokens)} tokens`;
   const isSmall = costUsd > 0 && costUsd < 0.01;

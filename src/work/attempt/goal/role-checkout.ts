@@ -12,7 +12,7 @@ import { checkSetup } from '../../merge-queue/check.ts';
 import type { CheckOutcome } from '../../merge-queue/port.ts';
 import { ruleOutOutage, type SetupCheck, setupKeyOf } from '../../merge-queue/setup-outage.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
-import { checkoutTemporary, removeTemporary } from '../../sandbox/temporary.ts';
+import { checkoutTmpdirPath, removeTemporary } from '../../sandbox/temporary.ts';
 import { whyNoDirectory } from '../../worktree/files/directory.ts';
 import { daemonMark, endAbandonedDaemons, endDaemons } from '../../worktree/isolation/daemons.ts';
 import { detachSubmodules } from '../../worktree/isolation/planted-submodules.ts';
@@ -80,7 +80,7 @@ export class RoleCheckout {
 
   /** The `TMPDIR` of sandboxed commands, which is kept together with an interrupted call. */
   get temporary(): string {
-    return checkoutTemporary(this.worktree.record);
+    return checkoutTmpdirPath(this.worktree.record);
   }
 
   /**

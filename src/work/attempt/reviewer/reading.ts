@@ -26,7 +26,7 @@ export class DiffReading {
   /** Whether the client has reported the text of a read. A later read without any has then returned none. */
   #hasShownText = false;
 
-  /** `marks` are those of an interrupted reading of the same lines, which this one continues. */
+  /** Starts tracking `lines`. With the `marks` of an interrupted reading of the same lines, it continues that one. */
   constructor(lines: readonly PartLine[], executor: Pick<Executor, 'name' | 'streams'>, marks = '') {
     this.#lines = lines;
     this.#executor = executor;

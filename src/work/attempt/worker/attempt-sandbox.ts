@@ -11,7 +11,7 @@ import { taskPolicy } from '../../executors/trust/task-confinement.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { policyProblem } from '../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
-import { claimTemporary, removeTemporary } from '../../sandbox/temporary.ts';
+import { ensureOwnDirectory, removeTemporary } from '../../sandbox/temporary.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
 export interface AttemptSandbox {
@@ -45,7 +45,8 @@ export async function openSandbox(
   const base = taskPolicy({ environment, mode, protectedFiles, root, spec, swarmRoot, unasked, workspace });
   if (mode === 'auto' && policyProblem(base) !== undefined) return undefined;
   const kept = settings.temporary;
-  const temporary = kept !== undefined && (await claimTemporary(kept)) ? kept : await makeTemporaryFolder(socketRoot());
+  const temporary =
+    kept !== undefined && (await ensureOwnDirectory(kept)) ? kept : await makeTemporaryFolder(socketRoot());
   const policy = { ...base, temporary, writable: [...base.writable, temporary] };
   return { policy, release: async () => (temporary === kept ? undefined : removeTemporary(temporary)) };
 }

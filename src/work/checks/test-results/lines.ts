@@ -5,7 +5,7 @@ const MAX_LINE_CHARS = 4096;
 const MAX_WORD_CHARS = 32;
 
 /** A copy of `text` that can be kept. A substring would keep the whole chunk of output in memory. */
-export function detached(text: string): string {
+export function copyString(text: string): string {
   return Buffer.from(text).toString();
 }
 
@@ -15,7 +15,7 @@ export class LineSplitter {
   readonly #longLines: 'cut' | 'wrap';
   #pending = '';
 
-  /** `longLines`: whether the rest of a long line is discarded, or becomes further lines. */
+  /** Creates a splitter. `longLines` says whether the rest of a long line is discarded, or becomes further lines. */
   constructor(onLine: (line: string) => void, longLines: 'cut' | 'wrap' = 'cut') {
     this.#longLines = longLines;
     this.#onLine = onLine;

@@ -1,7 +1,7 @@
 /** What a run of `verify` says about its tests. */
 
 import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
-import { detached } from './lines.ts';
+import { copyString } from './lines.ts';
 
 export type TestStatus = Exclude<keyof TestCounts, 'packages'>;
 
@@ -54,7 +54,7 @@ export class Tally {
 
   add(status: TestStatus, name: string): void {
     this.counts[status] += 1;
-    if (this.tests.length < MAX_NAMES) this.tests.push({ status, name: detached(name.slice(0, MAX_NAME_CHARS)) });
+    if (this.tests.length < MAX_NAMES) this.tests.push({ status, name: copyString(name.slice(0, MAX_NAME_CHARS)) });
   }
 
   /** Adds the counts and names of `other`, and puts `prefix` before each name. */

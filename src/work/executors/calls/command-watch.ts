@@ -6,10 +6,10 @@ import type { WorkEntry } from '../history.ts';
 export const SHELL_TOOL = /^(?:bash|shell|run_shell_command)$/i;
 
 export class CommandWatch {
-  /** `started`, `passed` or `failed`, by the id of the tool call. */
+  /** The state of each command, by the id of its tool call: `started`, `passed` or `failed`. */
   readonly #ends: Map<string, string>;
 
-  /** `earlier` has the `ends` of the interrupted call that this one continues. */
+  /** Starts watching a call. `earlier` has the `ends` of the interrupted call that this one continues. */
   constructor(earlier: readonly string[] = []) {
     this.#ends = new Map(earlier.map((end) => [`earlier ${end}`, end]));
   }

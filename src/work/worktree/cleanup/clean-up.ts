@@ -7,7 +7,7 @@ import { runProgram } from '#base/shell/program.ts';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitAt, gitFolder, headRef, idOf, refName, resultBranch, taskBranch } from '../../git/place.ts';
-import { checkoutTemporary, removeTemporary } from '../../sandbox/temporary.ts';
+import { checkoutTmpdirPath, removeTemporary } from '../../sandbox/temporary.ts';
 import { readCurrentRecord } from '../checkout/moved.ts';
 import { removeCheckout } from '../checkout/remove-checkout.ts';
 import { savePatch } from '../diff/task-work.ts';
@@ -475,7 +475,7 @@ async function removeFolder(
   const removal = hasWork ? await tryArchive({ path: known.path, record }, ignored) : {};
   if (removal.reason !== undefined) return removal;
   await discardIsolation(known);
-  await removeTemporary(checkoutTemporary(record));
+  await removeTemporary(checkoutTmpdirPath(record));
   try {
     if (state !== 'foreign') await removeCheckout(repository, { path: known.path, record }, recycle);
   } catch (error) {

@@ -60,7 +60,7 @@ export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
   readonly beforeStaging?: () => Promise<string | undefined>;
   /** Receives lines for the task's output. */
   readonly onOutput?: (text: string) => void;
-  /** Creates what shortens the output of one run of the hooks. Default: only its end is kept. */
+  /** Creates the reader that shortens the output of one run of the hooks. Default: only its end is kept. */
   createOutputReader?(): { write(text: string): void; report(): { readonly output: string } };
 }
 

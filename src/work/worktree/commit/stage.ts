@@ -65,7 +65,7 @@ export async function newFiles(worktree: Folder, signal: AbortSignal | undefined
   return own.map(({ path }) => path).filter((path) => !path.endsWith('/'));
 }
 
-/** Like `newFiles`, and with the files that the agent has staged or committed since the tree `start`. */
+/** The files that the agent has added since the tree `start`, whether untracked, staged or committed. */
 export async function filesAddedByAgent(worktree: Folder, start: string, signal?: AbortSignal): Promise<string[]> {
   const { own, staged } = await sortFiles(worktree, { start, signal });
   return [...own, ...staged].map(({ path }) => path).filter((path) => !path.endsWith('/'));

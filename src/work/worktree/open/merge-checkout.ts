@@ -11,7 +11,7 @@ export function isMergeCheckout(name: string): boolean {
 interface CheckoutOptions extends AbortOptions {
   /** What the checkout is for. Reviewers are agents, so `verify` never runs in their checkouts. Default: `merge`. */
   readonly purpose?: 'merge' | 'review';
-  /** Prefers the checkout that is kept for this owner; see `WorktreeRecord.keptFor`. */
+  /** The task or planner whose kept checkout is opened, if it has one; see `WorktreeRecord.keptFor`. */
   readonly owner?: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Keeps the snapshot of a task's unfinished work in the remote: one commit, under a ref that is no branch. */
+/** Keeps the snapshot of a task's unfinished work in the remote: one commit, under a ref that is not a branch. */
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { gitAt, privatePrefix, type RunPlace } from '../../git/place.ts';
@@ -32,6 +32,7 @@ function snapshotPrefix({ run }: RunPlace): string {
   return `${privatePrefix(run)}snapshot/`;
 }
 
+/** The full name of the ref that holds a task's snapshot in the remote. */
 export function snapshotRef({ branch, place }: Task): string {
   return snapshotPrefix(place) + branch.slice(branch.lastIndexOf('/') + 1);
 }

@@ -6,13 +6,13 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import {
   addUsage,
+  applyUsageUpdate,
   furthest,
   isNothing,
   microsOf,
   NO_USAGE,
   tokensOf,
   type Usage,
-  updatedSum,
   usageSince,
   withUnpriced,
 } from '#consensus/tasks/task/usage.ts';
@@ -121,7 +121,7 @@ export class ClaudeMeter {
     const before = this.#requests.get(messageId) ?? NO_USAGE;
     const after = furthest(before, withUnpriced({ ...tokens, turns: 0, costMicros }));
     this.#requests.set(messageId, after);
-    this.usage = updatedSum(this.usage, { before, after });
+    this.usage = applyUsageUpdate(this.usage, { before, after });
     this.isEstimate ||= !isNothing(after);
   }
 
