@@ -328,7 +328,8 @@ async function runCommit(worktree: Worktree, run: CommitRun): Promise<HookReject
     });
     if (exitCode === 0) return undefined;
     const printed = reader?.report().output ?? output;
-    const reason = withHeadline(printed.trim()) || 'A git hook rejected the commit without printing a reason.';
+    const reason =
+      withHeadline(printed.trim(), { uncut: output }) || 'A git hook rejected the commit without printing a reason.';
     return { output: reason, cause: existsSync(draft) ? 'message' : 'files' };
   } catch (error) {
     if (!hasCode(error, 'TIMEOUT')) throw error;
@@ -347,12 +348,13 @@ function identityIn(environment: CommitOptions['environment'] = {}): Readonly<Re
 }
 
 /**
- * Repeats the first error line of `output` at the top. The user sees the first line, and hook managers print their
- * progress before the error.
+ * Repeats the first error line of `output` at the top, or else the first line of `uncut`, from which it was shortened.
+ * The user sees the first line, and hook managers print their progress before the error.
  */
-function withHeadline(output: string): string {
+function withHeadline(output: string, { uncut }: { readonly uncut: string }): string {
   const error = /^.*(?:\u2716|\[FAILED\]|\berror\b).*$/im.exec(output);
-  return error === null || error.index === 0 ? output : `${error[0].trim()}\n${output}`;
+  const headline = (error ?? /\S.*/.exec(uncut))?.[0].trim() ?? '';
+  return output.startsWith(headline) ? output : `${headline}\n${output}`;
 }
 
 interface Finish {

@@ -1,8 +1,10 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { shortenOutput } from '#work/checks/failure-reader.ts';
-import { write } from '../../../support/worktree/repository.ts';
+import { FailureReader, shortenOutput } from '#work/checks/failure-reader.ts';
+import { commitTask } from '#work/worktree/commit/commit.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
+import { startedRun, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 const CHECK = `if test -e broken; then echo 'not ok 1 - the basket'; seq -f 'ok %0100g' 10000; exit 1; fi`;
@@ -44,4 +46,15 @@ test('a prompt that quotes a long log comes with its file', async () => {
   };
   const { t } = await new WorktreeSwarm().work({ t: script }, { t: { prompt: await shortenOutput(log) } });
   expect(t?.state).toBe('completed');
+});
+
+test('the refusal of a git hook begins with its own words, although they are cut from the quoted output', async () => {
+  const repository = await startedRun({ a: 'a\n' });
+  const hook = '#!/bin/sh\necho These files are not formatted; seq 5000; exit 1\n';
+  writeFileSync(join(repository.top, '.git/hooks/pre-commit'), hook, { mode: 0o755 });
+  const worktree = await openWorktree(repository.place, 't');
+  write(worktree.path, { a: 'b\n' });
+  const options = { task: { id: 't', title: 'Edit a' }, output: '', createOutputReader: () => new FailureReader() };
+  const outcome = await commitTask(worktree, options);
+  expect('refused' in outcome && outcome.refused.split('\n')[0]).toContain('These files are not formatted');
 });
