@@ -26,7 +26,14 @@ export async function readToEnd(
   };
   const history = withHistoryListener(question.history, (entry) => reading.record(entry));
   const withReading = (result: ExecutionResult) => ({ ...result, coverage: reading.coverage, unread: reading.unread });
-  const execution = call.attach({ ...question, history }, () => ({ marks: reading.marks }));
+  // A continued conversation may lack what was read after its last saved turn.
+  let { marks } = reading;
+  const { checkpoint } = call.attach(question, () => ({ marks }));
+  const save: typeof checkpoint.save = (turn) => {
+    marks = reading.marks;
+    return checkpoint.save(turn);
+  };
+  const execution = { ...question, history, checkpoint: { ...checkpoint, save } };
   const first = withReading(await executor.execute({ ...execution, onNewConversation }));
   const verdict = readVerdict(first, call.id);
   const isDecided = first.outcome === 'completed' && !('error' in verdict) && verdict.verdict !== 'escalate';

@@ -12,7 +12,7 @@ import { writeRecord } from '#work/worktree/record/record.ts';
 import { executionOf, MemoryCheckpoint } from '../../../../support/executors/execution.ts';
 
 /** What the reviewer does in one call. `restarts`: its conversation is lost after it has read. */
-type Step = Partial<ExecutionResult> & { readonly reads?: true; readonly restarts?: true };
+type Step = Partial<ExecutionResult> & { readonly reads?: true | 'after its last turn'; readonly restarts?: true };
 
 const LINES = [{ part: '/diff-1.txt', number: 7, file: 'a.js', text: '+stub' }];
 const USAGE = { ...NO_USAGE, costMicros: 5 };
@@ -43,9 +43,11 @@ async function reviewWith(
   async function execute(execution: Execution): Promise<ExecutionResult> {
     const turn = calls.push({ ...execution, resumes: (await execution.checkpoint.load())?.turn });
     const { reads, restarts, ...result } = steps[turn - 1] ?? {};
-    if (reads) execution.history?.record({ type: 'tool-result', id: 'r', text: '+stub', isError: false });
+    const read = () => execution.history?.record({ type: 'tool-result', id: 'r', text: '+stub', isError: false });
+    if (reads === true) read();
     if (restarts) execution.onNewConversation?.();
     await execution.checkpoint.save({ turn, usage: USAGE, state: new Uint8Array() });
+    if (reads === 'after its last turn') read();
     const done = { outcome: 'completed', exitCode: 0, reason: undefined, durationMs: 0, output: '' } as const;
     return { ...done, usage: USAGE, ...said(`call ${turn}`), ...result };
   }
@@ -108,4 +110,11 @@ test.each<Setting & { why: string; end?: Step; file?: string; continues?: true }
   if (file !== undefined) writeFileSync(join(checkout.record, 'call.json'), file);
   const { answer, calls } = await reviewWith([], { checkout, ...setting });
   expect([calls[0]?.resumes, answer.coverage]).toEqual(continues ? [1, undefined] : [undefined, 'partial']);
+});
+
+test('a continued review has not read what its saved conversation lacks', async () => {
+  const checkout = await emptyCheckout();
+  await reviewWith([{ reads: 'after its last turn', outcome: 'timed-out' }], { checkout });
+  const { answer, calls } = await reviewWith([{}, {}], { checkout });
+  expect([calls[0].resumes, answer.coverage]).toEqual([1, 'partial']);
 });
