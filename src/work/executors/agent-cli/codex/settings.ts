@@ -27,8 +27,8 @@ export interface CodexSettings {
   readonly trust: string | undefined;
   /** Whether the user has reviewed a hook in some project, or the system has one. */
   readonly mayHaveHooks: boolean;
-  /** Whether the user has reviewed a hook for the start or end of a subagent, in any project. */
-  readonly hasSubagentHooks: boolean;
+  /** The hooks that the user has reviewed, in any project, each as `FILE:EVENT:GROUP:POSITION`. */
+  readonly reviewedHooks: readonly string[];
   /** Every command needs approval: the project or the approval policy is `untrusted`. */
   readonly isUntrusted: boolean;
   /** Patterns of variables that are hidden from commands. */
@@ -99,9 +99,7 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
     sandbox: sandboxes.findLast((one) => one !== 'unrestricted') ?? 'unrestricted',
     trust,
     mayHaveHooks: own.some(({ hooks }) => Object.keys(hooks).length > 0) || isFile('/etc/codex/hooks.json'),
-    hasSubagentHooks: own.some(({ hooks }) =>
-      Object.keys(table.parse(hooks.state)).some((key) => key.includes(':subagent_')),
-    ),
+    reviewedHooks: own.flatMap(({ hooks }) => Object.keys(table.parse(hooks.state))),
     isUntrusted: trust === 'untrusted' || layers.some((layer) => layer.approval_policy === 'untrusted'),
     excluded: [
       ...policies.flatMap(({ exclude }) => exclude),

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { AgentClient, ClientCall } from '#work/executors/agent-cli/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
+import { codexSetup } from '#work/executors/agent-cli/codex/user-setup.ts';
 import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { type Files, writeFiles } from '../../../../support/executors/agent-cli/files.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
@@ -81,6 +82,22 @@ describe('Codex', () => {
   test("runs the user's global guard that is an installed program", async () => {
     const hook = { command: 'cksum --check', source: 'user' };
     expect((await commandOf(codex, {}, listing([hook], [hook]))).args).toContain('--config=features.hooks=true');
+  });
+
+  test.each([
+    { trust: 'trusted', reviewed: 0, notices: 0 },
+    { trust: 'trusted', reviewed: 1, notices: 1 },
+    { trust: 'untrusted', reviewed: 0, notices: 1 },
+  ])('names a guard that it skips for the user too: %j', async ({ notices, reviewed, trust }) => {
+    const home = ownFolder();
+    const directory = join(home, 'main');
+    const state = { [`${directory}/.codex/hooks.json:pre_tool_use:0:${reviewed}`]: { trusted_hash: 'h' } };
+    writeFiles(home, {
+      '.codex/config.toml': { hooks: { state }, projects: { [directory]: { trust_level: trust } } },
+      'main/.git/HEAD': '',
+      'main/.codex/hooks.json': { hooks: { PreToolUse: [{ hooks: [{ type: 'command', command: 'true' }] }] } },
+    });
+    expect(await codexSetup.worktreeNotices({ directory, environment: { HOME: home } })).toHaveLength(notices);
   });
 
   test('gets the directory without which it ignores untracked hooks', async () => {
