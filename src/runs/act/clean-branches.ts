@@ -28,8 +28,8 @@ export interface CleanedRuns extends Cleaned {
 /**
  * Removes worktrees and branches with `cleanWorktrees`, but spares the branches of everything that is unfinished
  * according to the project's logs. For a shared run that has landed, it also removes the branches in the remote.
- * The snapshots of a run go with its branches, here or there.
- * `force` also removes the run's archives. `run` may also be the key of a run, or the start of its id, except with
+ * It removes the snapshots of the completed tasks of a run that has ended.
+ * `force` also removes the run's archives and other snapshots. `run` may also be the key of a run, or the start of its id, except with
  * `force`.
  *
  * @throws SwarmError UNKNOWN_RUN with the candidates; and as `cleanWorktrees`.
@@ -55,8 +55,7 @@ export async function cleanRuns(
     if (remote === undefined) return;
     const isLanded = head !== undefined && (await commitOf(place, head)) && (await hasLanded(place, head, targets));
     if (isLanded) await removeRemoteBranches(place, { head, remote });
-    const keepsBranches = cleaned.keptRuns.some((kept) => kept.run === record.id);
-    if (!keepsBranches || (isLanded && head !== record.base)) await removeSnapshots(place, remote);
+    await removeSnapshots(place, remote, force && run !== undefined ? 'all' : spared.superseded);
   };
   const ended = runs.filter(({ id, sharing, state }) => sharing && hasEnded(state) && before.includes(id));
   for (const record of ended) await cleanRemote(record);

@@ -55,7 +55,7 @@ export async function cleanUpAfter(
     lines.push(...(await removeRemoteBranches(worktrees, { head, remote }).then(() => [], cleanUpWarning)));
   }
   if (remote !== undefined && !isNeeded)
-    lines.push(...(await removeSnapshots(worktrees, remote, resumable).then(() => [], cleanUpWarning)));
+    lines.push(...(await removeSnapshots(worktrees, remote, superseded).then(() => [], cleanUpWarning)));
   // The log has the archives of other machines. It lacks one whose worker stopped before it could report.
   const logged = tasks.flatMap((task) => (task.archived === undefined ? [] : [{ task: task.id, ...task.archived }]));
   const all = [...logged, ...(await listArchives(repository, run))];

@@ -120,11 +120,11 @@ export class SharedRunCleaner implements InstancePlugin {
     if (!(await runsWithLeftovers(place.repository)).includes(runId)) return true;
     await adoptResult(place, { base, head, remote, signal: this.#stopping.signal });
     const landed = hasLanded(run, machine.runs) ? head : undefined;
+    const superseded = supersededBranches(tasks.map(toJson));
     if (landed !== undefined) {
       await removeRemoteBranches(place, { head, remote });
-      await removeSnapshots(place, remote);
+      await removeSnapshots(place, remote, superseded);
     }
-    const superseded = supersededBranches(tasks.map(toJson));
     const { kept } = await cleanWorktrees(place.repository, { run: runId, superseded, ...present({ landed }) });
     return kept.every(({ usedBy }) => usedBy === null);
   }

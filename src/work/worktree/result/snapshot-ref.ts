@@ -2,6 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { gitAt, privatePrefix, type RunPlace } from '../../git/place.ts';
+import { branchPrefix } from '../../git/refs.ts';
 import { fetchObjects, hasObjects, listRemote, pushRefs, type RemoteOptions } from '../../git/remote-refs.ts';
 import { FALLBACK_IDENTITY } from '../../git/signing.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
@@ -77,14 +78,24 @@ export async function pushSnapshot(task: Task, snapshot: WorkSnapshot, options: 
   throw new SwarmError('STALE_FENCE', `another attempt has written ${ref} in remote ${options.remote}`);
 }
 
-/** Deletes the snapshots of a run, except for the tasks whose branches are `resumable`. @throws SwarmError as `pushRefs` */
+/**
+ * Deletes the run's snapshots of the tasks with these `branches`. Those of unfinished tasks may be the only copy of their work.
+ *
+ * @throws SwarmError as `pushRefs`
+ */
 export async function removeSnapshots(
   place: RunPlace,
   remote: string,
-  resumable: Iterable<string> = [],
+  branches: ReadonlySet<string> | 'all',
 ): Promise<void> {
-  const kept = new Set(Array.from(resumable, (branch) => snapshotRef({ branch, place })));
+  const ofRun =
+    branches === 'all'
+      ? []
+      : [...branches].filter((branch) => `refs/heads/${branch}`.startsWith(branchPrefix(place.run)));
+  const refs = new Set(ofRun.map((branch) => snapshotRef({ branch, place })));
   const listed = await listRemote(place, `${snapshotPrefix(place)}*`, { remote });
-  const updates = [...listed].flatMap(([ref, from]) => (kept.has(ref) ? [] : { ref, from, to: undefined }));
+  const updates = [...listed].flatMap(([ref, from]) =>
+    branches === 'all' || refs.has(ref) ? { ref, from, to: undefined } : [],
+  );
   await pushRefs(place, updates, { remote });
 }

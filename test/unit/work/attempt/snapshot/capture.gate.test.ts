@@ -82,8 +82,11 @@ test('a task has one snapshot, which a stale lease cannot replace', async () => 
   await push(10);
   await expect(push(9)).rejects.toMatchObject({ code: 'STALE_FENCE' });
   expect((await fetchSnapshot(worktree, { remote: 'origin' })).snapshot).toEqual({ ...snapshot, fence: 10 });
-  await removeSnapshots(repository.place, 'origin', [worktree.branch]);
+  await removeSnapshots(repository.place, 'origin', new Set(['raft/r1/task/other', 'raft/r2/task/t']));
   expect(refs()).toBe('refs/raft-manager/r1/snapshot/t');
-  await removeSnapshots(repository.place, 'origin');
+  await removeSnapshots(repository.place, 'origin', new Set([worktree.branch]));
+  expect(refs()).toBe('');
+  await push(11);
+  await removeSnapshots(repository.place, 'origin', 'all');
   expect(refs()).toBe('');
 });
