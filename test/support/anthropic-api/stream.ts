@@ -50,7 +50,7 @@ function begin(response: ServerResponse, { model }: MessagesBody, usage: TokenCo
       stop_details: null,
       container: null,
       diagnostics: null,
-      usage: { ...usage, output_tokens: 1 },
+      usage: { ...usage, output_tokens: Math.min(1, usage.output_tokens ?? 1) },
     },
   });
   event(response, 'ping', {});
