@@ -28,11 +28,13 @@ export async function readKeys(url: string): Promise<readonly RecordedKey[]> {
  * numbers of segments. An unrelated key uses up the revisions in between.
  */
 export async function writeKeys(url: string, keys: readonly RecordedKey[]): Promise<void> {
-  for (const ID of new Set(keys.flatMap(({ lease }) => lease ?? [])))
-    await request(url, 'lease/grant', { ID, TTL: LEASE_TTL });
+  const leases = new Set(keys.flatMap(({ lease }) => lease ?? []));
+  for (const ID of leases) await request(url, 'lease/grant', { ID, TTL: LEASE_TTL });
   const last = Math.max(...keys.map(({ mod_revision }) => Number(mod_revision)));
   // An empty etcd is at revision 1.
   for (let revision = 2; revision <= last; revision += 1) {
+    // On a slow machine a lease would expire, which takes a revision.
+    if (revision % 20 === 0) for (const ID of leases) await request(url, 'lease/keepalive', { ID });
     const written = keys.filter(({ mod_revision }) => Number(mod_revision) === revision);
     const puts = [{ key: base64('unrelated') }, ...written.map(({ key, lease, value }) => ({ key, lease, value }))];
     const success = puts.map((request_put) => ({ request_put }));
