@@ -49,7 +49,9 @@ function commandStep(text: string): Step {
 
 /** Removes what differs between runs: ids, amounts, durations, times, the chosen instance, and the width of columns. */
 function normalized(line: string): string {
+  // The cost of a running run becomes a lower bound with the first report of a call, which may not have arrived yet.
   return line
+    .replace(/(?<= running .*)at least /, '')
     .replaceAll(/-\d{4}-\d{4}(?:-\d+)?\b/g, '-DATE')
     .replaceAll(/\b[0-9a-f]{8,40}\b/g, 'HASH')
     .replaceAll(/\$\d+\.\d+/g, 'COST')
