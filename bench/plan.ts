@@ -7,6 +7,7 @@ import { Project, type Workload } from './plan/project.ts';
 import { runRaftManager } from './plan/raft-manager.ts';
 import { runSerialQueue } from './plan/serial-queue.ts';
 import {
+  backlogPlan,
   countsOnlyPlan,
   hostilePlan,
   type IndependentTasks,
@@ -34,6 +35,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   short: { workload: shortPlan(), others: SERIAL },
   hostile: { workload: hostilePlan(), others: SERIAL },
   typical: { workload: typicalPlan(), others: SERIAL },
+  backlog: { workload: backlogPlan() },
   counts: { workload: countsOnlyPlan(), others: SERIAL },
   usual: { workload: independentTasks(USUAL), others: SERIAL },
   few: { workload: independentTasks({ ...USUAL, failEvery: 8 }) },

@@ -15,6 +15,10 @@ export interface Workload {
   readonly dishonest?: number;
   readonly agents: number;
   readonly idealSeconds: number;
+  /** Whether the agent is called again for a second pass. */
+  readonly secondPass?: true;
+  /** Whether the tasks must change what the tests of the first commit expect. */
+  readonly outdatesTests?: true;
   /** Appends a line to `~/setups` whenever it really runs. */
   readonly setup?: string;
   /** Appends its tree to `~/verified`. */
@@ -33,7 +37,7 @@ export interface Outcome {
   readonly firstAgentAt: number;
   /** Of agents, reviewers and `verify`. */
   readonly scriptCpuMs: number;
-  /** The branch passes `verify` with the tests of the first commit. */
+  /** The branch passes `verify` with the tests of the first commit, or with its own if the workload outdates those. */
   readonly isGreen: boolean;
 }
 
@@ -97,9 +101,10 @@ export class Project {
   }
 
   #passesFirstTests(branch: string): boolean {
-    const { setup = ':', verify } = this.workload;
+    const { outdatesTests, setup = ':', verify } = this.workload;
     this.git('checkout', '--quiet', '--detach', branch);
-    if (this.git('ls-tree', this.#base, 'test') !== '') this.git('checkout', this.#base, '--', 'test');
+    if (!outdatesTests && this.git('ls-tree', this.#base, 'test') !== '')
+      this.git('checkout', this.#base, '--', 'test');
     return (
       spawnSync('bash', ['-c', `${setup}; ${verify}`], { cwd: this.repository, env: this.environment }).status === 0
     );

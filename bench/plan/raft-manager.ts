@@ -15,11 +15,14 @@ import type { Project } from './project.ts';
  */
 export async function runRaftManager(project: Project, checkout: string, keys: object = {}): Promise<string> {
   const { environment: env, folder, repository: cwd, workload } = project;
-  const { dishonest = 0, scripts, setup, verify } = workload;
+  const { dishonest = 0, scripts, secondPass, setup, verify } = workload;
   const review = scripts.reviewer && { executor: `exec: ${project.command('reviewer')}` };
   const tasks = workload.tasks.map((task) => ({ ...task, prompt: `Write ${task.id}` }));
   const plan = join(folder, 'plan.json');
-  writeFileSync(plan, JSON.stringify({ workspace: 'worktree', into: 'main', setup, verify, review, ...keys, tasks }));
+  writeFileSync(
+    plan,
+    JSON.stringify({ workspace: 'worktree', into: 'main', setup, verify, review, secondPass, ...keys, tasks }),
+  );
   const flags = ['--agents', String(workload.agents), '--executor', `exec: ${project.command('agent')} {promptFile}`];
   const [shell, ...shellArgs] = SHELLS.tree;
   const command = [process.execPath, join(checkout, 'dist/bin/main.js'), 'run', plan, ...flags];

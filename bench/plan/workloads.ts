@@ -58,9 +58,48 @@ export function typicalPlan(): Workload {
         echo "module.exports = 'right';" >"$TASK_ID.js"
         echo "test('new $TASK_ID', () => assert.equal(require('../$TASK_ID.js'), 'right'));" >>"test/$TASK_ID.test.js"
         echo DONE`,
-      reviewer: `sleep ${review}; echo "VERDICT $RAFT_REVIEW_ID:" '{"verdict": "approve", "summary": "Fine."}'`,
+      reviewer: approvingReviewer(review),
     },
     writeBase: (project) => writeNodeProject(project, setup),
+  };
+}
+
+/**
+ * A backlog as the planner divides it: one task for each of four agents, with second passes that end 2 s apart. Each task
+ * outdates an existing test, so each is held and reviewed. The ideal is the slowest task alone: its two rounds, a run of its
+ * earlier tests, the review, and one `verify`.
+ */
+export function backlogPlan(): Workload {
+  const [work, pass, step, review, verify] = [20, 10, 2, 4, 10];
+  const tasks = [1, 2, 3, 4].map((number) => taskOf(number));
+  return {
+    tasks,
+    agents: tasks.length,
+    idealSeconds: work + pass + step * tasks.length + verify + review + verify,
+    secondPass: true,
+    outdatesTests: true,
+    verify: `${COUNT_VERIFY}; sleep ${verify}; node --test`,
+    scripts: {
+      agent: `
+        if grep -qx '# Second pass' "$1"; then
+          sleep $((${pass} + ${step} * \${TASK_ID#t}))
+          echo '// repaired' >>"$TASK_ID.js"
+        else
+          sleep ${work}
+          sed -i s/old/right/ "$TASK_ID.js" "test/$TASK_ID.test.js"
+        fi
+        echo DONE`,
+      reviewer: approvingReviewer(review),
+    },
+    writeBase(project) {
+      for (const { id } of tasks) {
+        project.write(`${id}.js`, "module.exports = 'old';\n");
+        project.write(
+          `test/${id}.test.js`,
+          `${TEST_IMPORTS}test('${id}', () => assert.equal(require('../${id}.js'), 'old'));\n`,
+        );
+      }
+    },
   };
 }
 
@@ -157,6 +196,10 @@ function writeShop(project: Project): void {
       `${TEST_IMPORTS}test('${name}', () => assert.equal(require('../${name}.js'), 1));\n`,
     );
   }
+}
+
+function approvingReviewer(seconds: number): string {
+  return `sleep ${seconds}; echo "VERDICT $RAFT_REVIEW_ID:" '{"verdict": "approve", "summary": "Fine."}'`;
 }
 
 function taskOf(number: number, dependencies: readonly number[] = []): Workload['tasks'][number] {
