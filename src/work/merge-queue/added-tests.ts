@@ -4,29 +4,30 @@
  */
 
 import { type Batch, hasAddedTests } from '#consensus/tasks/queue/merge-policy.ts';
-import {
-  commitTree,
-  findEditsBetween,
-  type TestEdits,
-  writeEarlierTree,
-} from '../checks/earlier-tests/earlier-tree.ts';
+import { commitTree, findEditsBetween, writeEarlierTree } from '../checks/earlier-tests/earlier-tree.ts';
 import { foundNoTests } from '../checks/earlier-tests/judge.ts';
-import { isTestFile } from '../checks/earlier-tests/test-files.ts';
 import { treeOf, type Worktree } from '../git/place.ts';
-import { changesBetween } from '../git/versions.ts';
 import type { CheckOutcome, TestHistory, VerifyRun } from './port.ts';
 import { mayDependOnTasks } from './test-references.ts';
 
 interface AddedTestsOrder {
   /** The batch, without the requests that could not be stacked. */
   readonly batch: Batch;
-  /** The candidate without the work of the batch. */
+  /** The parent of the candidate with the `judgedWork` of the batch. Its tests are the earlier ones. */
   readonly baseline: string;
   /** The commit of the candidate. */
   readonly commit: string;
   readonly history: Pick<TestHistory, 'read'>;
   /** Runs `setup` and `verify` in a clean checkout of a commit. */
   verify(commit: string): Promise<CheckOutcome>;
+}
+
+/**
+ * The part of a batch whose changes to tests its own gates have judged. The versions before these changes may be obsolete,
+ * so the other work is checked as if this part had been merged first.
+ */
+export function judgedWork(batch: Batch): Batch {
+  return { ...batch, requests: batch.requests.filter((one) => !hasAddedTests(one) && one.work.tests !== undefined) };
 }
 
 /** Whether the candidate's source passes the tests of the baseline. @throws the errors of git and of `verify`. */
@@ -37,34 +38,10 @@ export async function passesEarlierTests(checkout: Worktree, order: AddedTestsOr
   const edits = await findEditsBetween(checkout, { baseline, commit });
   // Merged work may have moved a file, or added the same lines, so that the baseline lacks its earlier version.
   if (edits === undefined || ![...extended].every((path) => edits.files.includes(path))) return false;
-  const unjudged = await withoutJudgedEdits(checkout, edits, { batch, extended });
-  const tree = await writeEarlierTree(checkout, unjudged, `${setup}\n${verify}`);
+  const tree = await writeEarlierTree(checkout, edits, `${setup}\n${verify}`);
   if (tree === (await treeOf(checkout.place, baseline)) && (await hasBaselinePassed(order))) return true;
   const outcome = await order.verify(await commitTree(checkout, tree, commit));
   return outcome.kind === 'passed' && !isEmptyRun(outcome);
-}
-
-/**
- * Drops the edits of tests that the gate of another task has judged. Those tests stay as that task has left them,
- * because their earlier versions may be obsolete.
- */
-async function withoutJudgedEdits(
-  checkout: Worktree,
-  edits: TestEdits,
-  { batch, extended }: { readonly batch: Batch; readonly extended: ReadonlySet<string> },
-): Promise<TestEdits> {
-  const judged = new Set<string>();
-  for (const { work } of batch.requests.filter((one) => !hasAddedTests(one) && one.work.tests !== undefined)) {
-    const changed = await changesBetween(checkout, work.start, work.commit);
-    for (const { after, from, to } of edits.changes) {
-      if (changed.has(to) && changed.get(to)?.to === after && !extended.has(from)) judged.add(to);
-    }
-  }
-  return {
-    ...edits,
-    changes: edits.changes.filter(({ from, to }) => !(judged.has(to) && [from, to].some(isTestFile))),
-    sources: new Map([...edits.sources].filter(([path]) => !judged.has(path))),
-  };
 }
 
 async function hasBaselinePassed({ baseline, batch: { task }, history }: AddedTestsOrder): Promise<boolean> {

@@ -22,7 +22,7 @@ import { openCheckout } from '../worktree/open/merge-checkout.ts';
 import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../worktree/result/result-branch.ts';
 import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
-import { passesEarlierTests } from './added-tests.ts';
+import { judgedWork, passesEarlierTests } from './added-tests.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { commitWithoutSuite, countDeclaredTests } from './suite-files.ts';
@@ -95,10 +95,10 @@ export class GitWorkspace implements MergeWorkspace {
     const taskIds = candidate.stacked.map(({ taskId }) => taskId);
     const requests = batch.requests.filter(({ taskId }) => taskIds.includes(taskId));
     if (!requests.some(hasAddedTests)) return this.#verify(checkout, { ...candidate, isFresh, task }, options);
-    const base = await stack(checkout, { ...batch, requests: [] }, { parent, signal: options.signal });
+    const base = await stack(checkout, judgedWork({ ...batch, requests }), { parent, signal: options.signal });
     const verify = (commit: string): Promise<CheckOutcome> => {
       options.onOutput(ANNOUNCEMENTS.earlier);
-      return this.#verify(checkout, { ...base, commit, task }, { ...options, taskIds });
+      return this.#verify(checkout, { ...base, commit, stacked: [], task }, { ...options, taskIds });
     };
     const commits = { baseline: base.commit, commit: candidate.commit };
     const order = { ...commits, batch: { ...batch, requests }, history: this.tests, verify };

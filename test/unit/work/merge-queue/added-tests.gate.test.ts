@@ -70,9 +70,10 @@ async function inOneBatch(
   return { splits, tasks, returned, runs: runsOf(swarm), calls: swarm.calls.length };
 }
 
-test('a batch runs its earlier tests once, and keeps the tests that another task may change', async () => {
+test('a batch runs its earlier tests once, and keeps the tests that another task may change, even in a shared file', async () => {
+  const b = writes({ b: 'good new\n', 'c_test.sh': `grep -q new b || exit\n${testOf('c')}` });
   const c = writes({ c: 'other\n', 'c_test.sh': testOf('c', 'other') });
-  expect(await inOneBatch({ a: honest('a'), b: honest('b'), c }, { waived: 'c' })).toMatchObject({
+  expect(await inOneBatch({ a: honest('a'), b, c }, { waived: 'c' })).toMatchObject({
     tasks: { a: PASSED, b: PASSED, c: { state: 'completed', evidence: { earlierTests: { outcome: 'waived' } } } },
     runs: 3,
   });
