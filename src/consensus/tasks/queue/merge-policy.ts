@@ -75,6 +75,11 @@ const FIRST_WINDOW = 32;
 const GROWTH = 1.5;
 /** The share of the duration of `verify` for which a batch may wait for more work. */
 const WAIT_SHARE = 0.5;
+/**
+ * The multiple of that duration for which a batch may wait in the last stage of a run, for each task but its first. An early
+ * batch gains nothing there: it delays the earlier tests of the remaining tasks, and these tasks then need another batch.
+ */
+const LAST_STAGE_WAIT_FACTOR = 2;
 /** The size of the largest set of requests that is tried again on a failing base with each request left out once. */
 const MAX_LEFT_OUT = 8;
 
@@ -160,15 +165,19 @@ export class MergePolicy {
     return verify(requests);
   }
 
-  #longestWait({ checking = [], timed, verifyTime, waitsFor }: QueueView, requests: readonly RequestView[]): Millis {
+  /** How long a batch of `requests` may wait for the tasks that are in their checks. */
+  #longestWait(queue: QueueView, requests: readonly RequestView[]): Millis {
+    const { checking = [], isLastStage, timed, verifyTime, waitsFor } = queue;
     const [first] = requests;
     if (first === undefined || verifyTime === undefined || timed === undefined) return 0;
     const isFull = requests.length >= Math.min(this.#window, first.worktree.batch ?? MAX_MERGE_BATCH);
     // A repair defers other work, and an outage ends only with a try.
     const isUrgent = waitsFor !== undefined || requests.some(({ repair }) => repair !== undefined);
     if (first.index <= this.#lastBatched || isFull || isUrgent || checkKey(timed) !== checkKey(first)) return 0;
-    const mayGrow = checking.some((task) => groupOf({ ...task, work: first.work }) === groupOf(first));
-    return mayGrow ? Math.floor(verifyTime.durationMs * WAIT_SHARE) : 0;
+    const expected = checking.filter((task) => groupOf({ ...task, work: first.work }) === groupOf(first)).length;
+    if (expected === 0) return 0;
+    const factor = isLastStage ? LAST_STAGE_WAIT_FACTOR * (requests.length - 1 + expected) : WAIT_SHARE;
+    return Math.floor(verifyTime.durationMs * factor);
   }
 
   /**

@@ -41,8 +41,10 @@ export interface QueueView extends QueueRecord, MachinesView {
   readonly reservedBy?: string;
   /** The log level. Absent in the answer of a release that does not know level 7, as are the following. */
   readonly level?: number;
-  /** Tasks whose agents have finished, and whose checks are under way. */
+  /** Tasks whose agents have finished, and whose checks are under way. In the last stage, a second pass counts too. */
   readonly checking?: readonly CheckedTask[];
+  /** Whether all tasks of the run have started, so that none needs the next head. Absent in the answer of release 0.7.0 too. */
+  readonly isLastStage?: boolean;
   /** Ids of the tasks whose attempts wait for capacity. */
   readonly awaitingAgent?: readonly string[];
   /** The task of `verifyTime`. */
@@ -93,20 +95,25 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
     .sort((a, b) => a.order - b.order);
   const awaitsAgent = ({ id }: TaskRecord): boolean => state.index.merges.awaitingAgent.has(id);
   const awaitingAgent = leased.filter(awaitsAgent).map(({ id }) => id);
-  const checking = leased.filter((record) => isChecking(record) && !awaitsAgent(record)).flatMap(checkedTask);
+  const runId = leased[0]?.runId;
+  const isLastStage = runId === undefined ? undefined : state.index.ofRun(runId).counts.queued === 0;
+  const checking = leased
+    .filter((record) => !awaitsAgent(record) && !isOutageReason(record.reason))
+    .filter((record) => isChecking(record) || (isLastStage && record.secondPass?.state === 'due'))
+    .flatMap(checkedTask);
   const [timed] = checkedTask(state.tasks.get(queue.verifyTime?.taskId ?? ''));
   const lock = [...state.reservations.values()].find(({ paths }) => paths.includes(MERGE))?.holder;
   const isOwn = !state.instances.get(lock ?? '')?.capacity && requests.some(({ lease }) => lease?.holder === lock);
   const [active] = checkedTask(leased[0]);
   const { outage, recheckFor = '', ...machines } = viewOfMachines(state, queue);
   const [recheck] = checkedTask(state.tasks.get(recheckFor)).map((task) => ({ task, ...present({ outage }) }));
-  const optional = present({ active, recheck, timed, reservedBy: isOwn ? undefined : lock });
+  const optional = present({ active, isLastStage, recheck, timed, reservedBy: isOwn ? undefined : lock });
   return { ...queue, level: state.level, awaitingAgent, checking, requests, ...machines, ...optional };
 }
 
-/** A claimant reports only its review. */
-function isChecking({ capacity, reason, stage }: TaskRecord): boolean {
-  return (capacity === undefined ? stage === 'review' : capacity.use !== 'round') && !isOutageReason(reason);
+/** Whether the work of a task is being committed, inspected or reviewed. A claimant reports only its review. */
+function isChecking({ capacity, stage }: TaskRecord): boolean {
+  return capacity === undefined ? stage === 'review' : capacity.use !== 'round';
 }
 
 function checkedTask(record: TaskRecord | undefined): readonly CheckedTask[] {

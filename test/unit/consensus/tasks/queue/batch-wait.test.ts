@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MergePolicy } from '#consensus/tasks/queue/merge-policy.ts';
-import { MergeLog } from '../../../../support/tasks/merge-log.ts';
+import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 /** `a` waits, and an earlier holder has measured 10 s for the `verify` of `timed`. */
 function queueWith({ checking = ['b', 'c'], timed = ['a'], waiting = ['a'], worktree = {} } = {}) {
@@ -27,6 +27,47 @@ test('a batch waits for half the duration of verify, which arrivals do not exten
   log.enqueue('b');
   expect(stepAt(4_000)).toEqual({ kind: 'wait', forMs: 1_000 });
   expect(stepAt(5_000)).toEqual(['r/a', 'r/b']);
+});
+
+test('in the last stage, a batch waits for two runs of verify for each task that may join', () => {
+  const { log, stepAt } = queueWith();
+  log.held('other');
+  expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 40_000 });
+  log.enqueue('b');
+  expect(stepAt(15_000)).toEqual({ kind: 'wait', forMs: 25_000 });
+  expect(stepAt(40_000)).toEqual(['r/a', 'r/b']);
+});
+
+test.each([
+  { why: 'a new task needs its work', change: (log: MergeLog) => log.add('late', {}, { dependsOn: ['r/a'] }) },
+  { why: 'the other task is cancelled', change: (log: MergeLog) => log.ok({ kind: 'cancel', taskId: 'r/b' }) },
+  {
+    why: 'the other task returns to its agent',
+    change: (log: MergeLog) => log.ok({ kind: 'report-capacity', ...log.held('b'), use: 'round' }),
+  },
+])('the wait of the last stage ends when $why', ({ change }) => {
+  const { log, stepAt } = queueWith({ checking: ['b'] });
+  for (const name of ['c', 'other']) log.held(name);
+  expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 20_000 });
+  change(log);
+  expect(stepAt(5_000)).toEqual(['r/a']);
+});
+
+test.each([
+  { stage: 'the last stage', started: ['c', 'other'], step: { kind: 'wait', forMs: 20_000 } },
+  { stage: 'an earlier stage', started: ['c'], step: ['r/a'] },
+])('in $stage, a batch beside a second pass and an author has the step $step', ({ started, step }) => {
+  const { log, stepAt } = queueWith({ checking: [] });
+  log.ok({ kind: 'raise-level', level: 11 });
+  log.add('searched', { secondPass: true });
+  for (const name of ['b', ...started]) log.held(name);
+  log.ok({
+    kind: 'record-pass',
+    ...log.held('searched'),
+    pass: { state: 'due', authorCommit: commitId(1) },
+    author: { start: BASE, result: { status: 'done', summary: '' }, commentsUpTo: 0 },
+  });
+  expect(stepAt(0)).toEqual(step);
 });
 
 test('a batch waits from the time when it could start', () => {
