@@ -69,7 +69,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   );
   const opening = {
     criteria:
-      'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair any defects, with tests. Older faults and the other concerns are only reported to the user: plan nothing for one unless the goal asks for that very use. The tester then checks all criteria again.',
+      'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair the findings in the block "defects", with tests. Those in the block "concerns" are only reported to the user: plan nothing for one unless it keeps a criterion from being met. The tester then checks all criteria again.',
     defects:
       'A tester has run the merged result. It meets all criteria, but has defects. Find their causes in the code, and add the fewest tasks that repair them, with tests. Change nothing else, and leave older faults alone. If a task fails, or the repair breaks something for good, the result lands without any of these tasks.',
     task: `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, and keeps its changes so far. Tasks that you add run first, unless they depend on it.`,
@@ -96,7 +96,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
       ...new Set(messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : []))),
     ]),
     ...block('command that must pass after each task', [planner.spec.worktree?.verify ?? '']),
-    'Plan the least change that removes each cause, and do not enlarge the goal. Where an earlier repair has broken something, undoing it may be the least change. One fault has one owner: never split it between tasks. Faults in the same code go to one task, and so do several small ones. Plan no rewrite, and no task that unifies code which the tasks of this run have written twice; name such code in your summary.',
+    'Plan the least change that removes each cause where it lies, not a workaround elsewhere, and do not enlarge the goal. Where an earlier repair has broken something, undoing it may be the least change. One fault has one owner: never split it between tasks. Every task starts cold and has its own checks, so give all faults to one task, unless several are large and lie in separate code. Plan no rewrite, and no task that unifies code which the tasks of this run have written twice; name such code in your summary.',
     OUTDATED_TESTS,
     `The merged work is checked out in ${asPath(checkout)}. Use no absolute paths: this checkout will be gone. A coder receives the goal, the criteria and its own prompt, but not the findings above.`,
     'Return only new tasks, and under the same id those marked as replaceable that need another prompt. Keep the restrictions in the prompts unless they make the goal impossible, and name in your summary any that you lift. Return none if only the user can help, as when a criterion is wrong or access is missing, or if the user has dropped the work that is needed.',

@@ -203,6 +203,6 @@ function blockOf(finding: Finding): keyof typeof FINDING_BLOCKS | undefined {
 const FIELDS = `Your answer has three fields. The user does not know the ids of findings, so keep them out of texts.
 - "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a use that it covers and that the goal asks for fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it.
 ${FINDINGS_FIELD}
-  - Regressions, and defects that are not low, are sent for repair. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
+  - All regressions are sent for repair, and so are defects of high or medium severity. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
   - A further kind is "unbuilt": the goal explicitly asks for a part that no criterion covers, and the result lacks it altogether. The plan may have missed some, so go through the goal item by item, unless another tester does. The summary names the part. It counts as an unmet criterion. What the user has taken out, or calls optional or future work, is no finding.
 ${ANSWERS_FIELD}`;
