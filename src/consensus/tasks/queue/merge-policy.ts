@@ -76,10 +76,10 @@ const GROWTH = 1.5;
 /** The share of the duration of `verify` for which a batch may wait for more work. */
 const WAIT_SHARE = 0.5;
 /**
- * The multiple of that duration for which a batch may wait in the last stage of a run, for each task but its first. An early
- * batch gains nothing there: it delays the earlier tests of the remaining tasks, and these tasks then need another batch.
+ * The multiples of that duration for which a batch in the last stage of a run waits for a task in its checks, and in its second
+ * pass. An early batch would delay the earlier tests of these tasks, which would then need another batch.
  */
-const LAST_STAGE_WAIT_FACTOR = 2;
+const LAST_STAGE_WAIT = { checks: 2, secondPass: 1 } as const;
 /** The size of the largest set of requests that is tried again on a failing base with each request left out once. */
 const MAX_LEFT_OUT = 8;
 
@@ -104,8 +104,8 @@ export class MergePolicy {
   #hasCheckedBase = false;
   /** The highest index of a request that was part of a batch. Older ones have had their wait. */
   #lastBatched = 0;
-  /** The first request of the next batch, and when that batch could have started. */
-  #ready: { readonly index: number; readonly since: Millis } | undefined;
+  /** The `waitKey` of the next batch, and when that wait began. */
+  #ready: { readonly key: string; readonly since: Millis } | undefined;
   /** The groups whose base was verified since their work last failed. Rejecting that work needs no new run of the base. */
   readonly #recentBases = new Set<string>();
   /** The head that the next three fields are about. */
@@ -146,13 +146,13 @@ export class MergePolicy {
     // No work is tried on a base that may fail only on this machine.
     if (isRed && base.count < 2 && queue.hasOtherMachine) return withFreshSetup(verifyBaseOf(first));
     if (isRed) return withFreshSetup(this.#onRedBase(queue, { base, first }));
-    if (!hasFailed) return this.#gather(queue, waiting, this.#readyFor(first, now));
+    if (!hasFailed) return this.#gather(queue, waiting, this.#readyFor(waitKey(queue, waiting), now));
     return base === undefined ? verifyBaseOf(first) : this.#split(queue, first);
   }
 
   /** Time behind another batch does not count: a task that misses this one by a moment costs a whole run. */
-  #readyFor({ index }: RequestView, now: Millis): Millis {
-    if (this.#ready?.index !== index) this.#ready = { index, since: now };
+  #readyFor(key: string, now: Millis): Millis {
+    if (this.#ready?.key !== key) this.#ready = { key, since: now };
     return now - this.#ready.since;
   }
 
@@ -165,19 +165,19 @@ export class MergePolicy {
     return verify(requests);
   }
 
-  /** How long a batch of `requests` may wait for the tasks that are in their checks. */
+  /** How long a batch of `requests` may wait for tasks that could join it. */
   #longestWait(queue: QueueView, requests: readonly RequestView[]): Millis {
-    const { checking = [], isLastStage, timed, verifyTime, waitsFor } = queue;
+    const { checking = [], lastStage, timed, verifyTime, waitsFor } = queue;
     const [first] = requests;
     if (first === undefined || verifyTime === undefined || timed === undefined) return 0;
     const isFull = requests.length >= Math.min(this.#window, first.worktree.batch ?? MAX_MERGE_BATCH);
     // A repair defers other work, and an outage ends only with a try.
     const isUrgent = waitsFor !== undefined || requests.some(({ repair }) => repair !== undefined);
     if (first.index <= this.#lastBatched || isFull || isUrgent || checkKey(timed) !== checkKey(first)) return 0;
-    const expected = checking.filter((task) => groupOf({ ...task, work: first.work }) === groupOf(first)).length;
-    if (expected === 0) return 0;
-    const factor = isLastStage ? LAST_STAGE_WAIT_FACTOR * (requests.length - 1 + expected) : WAIT_SHARE;
-    return Math.floor(verifyTime.durationMs * factor);
+    const mayJoin = (task: CheckedTask): boolean => groupOf({ ...task, work: first.work }) === groupOf(first);
+    const { durationMs } = verifyTime;
+    if (checking.some(mayJoin)) return Math.floor(durationMs * (lastStage ? LAST_STAGE_WAIT.checks : WAIT_SHARE));
+    return lastStage?.secondPasses.some(mayJoin) ? durationMs * LAST_STAGE_WAIT.secondPass : 0;
   }
 
   /**
@@ -340,6 +340,14 @@ export function hasAddedTests({ work }: RequestView): boolean {
 function waitingIn({ requests }: QueueView): readonly RequestView[] {
   const waiting = requests.filter(isWaiting);
   return [...waiting.filter(({ rejection }) => !rejection), ...waiting.filter(({ rejection }) => rejection)];
+}
+
+/**
+ * Identifies one wait of a batch. In the last stage, a new wait begins whenever a task enters or leaves its checks. Before that
+ * stage, new tasks could prolong the wait without end, so only the first request counts.
+ */
+function waitKey({ checking = [], lastStage }: QueueView, waiting: readonly RequestView[]): string {
+  return [waiting[0]?.index, ...(lastStage ? checking.map(({ taskId }) => taskId) : [])].join();
 }
 
 function isLoss({ failure }: Trial): boolean {

@@ -41,10 +41,13 @@ export interface QueueView extends QueueRecord, MachinesView {
   readonly reservedBy?: string;
   /** The log level. Absent in the answer of a release that does not know level 7, as are the following. */
   readonly level?: number;
-  /** Tasks whose agents have finished, and whose checks are under way. In the last stage, a second pass counts too. */
+  /** Tasks whose agents have finished, and whose checks are under way. */
   readonly checking?: readonly CheckedTask[];
-  /** Whether all tasks of the run have started, so that none needs the next head. Absent in the answer of release 0.7.0 too. */
-  readonly isLastStage?: boolean;
+  /**
+   * Present if all tasks of the run have started, so that none needs the next head. Release 0.7.0 never reports it.
+   * `secondPasses`: the tasks whose second pass is under way.
+   */
+  readonly lastStage?: { readonly secondPasses: readonly CheckedTask[] };
   /** Ids of the tasks whose attempts wait for capacity. */
   readonly awaitingAgent?: readonly string[];
   /** The task of `verifyTime`. */
@@ -95,19 +98,18 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
     .sort((a, b) => a.order - b.order);
   const awaitsAgent = ({ id }: TaskRecord): boolean => state.index.merges.awaitingAgent.has(id);
   const awaitingAgent = leased.filter(awaitsAgent).map(({ id }) => id);
+  const progressing = leased.filter((record) => !awaitsAgent(record) && !isOutageReason(record.reason));
+  const checking = progressing.filter(isChecking).flatMap(checkedTask);
+  const secondPasses = progressing.filter(({ secondPass }) => secondPass?.state === 'due').flatMap(checkedTask);
   const runId = leased[0]?.runId;
-  const isLastStage = runId === undefined ? undefined : state.index.ofRun(runId).counts.queued === 0;
-  const checking = leased
-    .filter((record) => !awaitsAgent(record) && !isOutageReason(record.reason))
-    .filter((record) => isChecking(record) || (isLastStage && record.secondPass?.state === 'due'))
-    .flatMap(checkedTask);
+  const lastStage = runId !== undefined && state.index.ofRun(runId).counts.queued === 0 ? { secondPasses } : undefined;
   const [timed] = checkedTask(state.tasks.get(queue.verifyTime?.taskId ?? ''));
   const lock = [...state.reservations.values()].find(({ paths }) => paths.includes(MERGE))?.holder;
   const isOwn = !state.instances.get(lock ?? '')?.capacity && requests.some(({ lease }) => lease?.holder === lock);
   const [active] = checkedTask(leased[0]);
   const { outage, recheckFor = '', ...machines } = viewOfMachines(state, queue);
   const [recheck] = checkedTask(state.tasks.get(recheckFor)).map((task) => ({ task, ...present({ outage }) }));
-  const optional = present({ active, isLastStage, recheck, timed, reservedBy: isOwn ? undefined : lock });
+  const optional = present({ active, lastStage, recheck, timed, reservedBy: isOwn ? undefined : lock });
   return { ...queue, level: state.level, awaitingAgent, checking, requests, ...machines, ...optional };
 }
 

@@ -29,13 +29,14 @@ test('a batch waits for half the duration of verify, which arrivals do not exten
   expect(stepAt(5_000)).toEqual(['r/a', 'r/b']);
 });
 
-test('in the last stage, a batch waits for two runs of verify for each task that may join', () => {
+test('in the last stage, a batch waits for two runs of verify since a task last entered or left its checks', () => {
   const { log, stepAt } = queueWith();
   log.held('other');
-  expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 40_000 });
+  expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 20_000 });
   log.enqueue('b');
-  expect(stepAt(15_000)).toEqual({ kind: 'wait', forMs: 25_000 });
-  expect(stepAt(40_000)).toEqual(['r/a', 'r/b']);
+  expect(stepAt(15_000)).toEqual({ kind: 'wait', forMs: 20_000 });
+  expect(stepAt(34_000)).toEqual({ kind: 'wait', forMs: 1_000 });
+  expect(stepAt(35_000)).toEqual(['r/a', 'r/b']);
 });
 
 test.each([
@@ -50,11 +51,12 @@ test.each([
   for (const name of ['c', 'other']) log.held(name);
   expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 20_000 });
   change(log);
+  stepAt(0);
   expect(stepAt(5_000)).toEqual(['r/a']);
 });
 
 test.each([
-  { stage: 'the last stage', started: ['c', 'other'], step: { kind: 'wait', forMs: 20_000 } },
+  { stage: 'the last stage', started: ['c', 'other'], step: { kind: 'wait', forMs: 10_000 } },
   { stage: 'an earlier stage', started: ['c'], step: ['r/a'] },
 ])('in $stage, a batch beside a second pass and an author has the step $step', ({ started, step }) => {
   const { log, stepAt } = queueWith({ checking: [] });
