@@ -51,7 +51,7 @@ function withSetting(settings: Settings, key: string, value?: unknown): Settings
   return present({ ...settings, [name]: inner });
 }
 
-/** Those of `keys` that `file` turns on, or sets to a string or list that is not empty. */
+/** The keys that a settings file turns on, or sets to a string or list that is not empty. */
 export function keysInUse({ content }: SettingsFile, keys: readonly string[]): readonly string[] {
   return keys.filter((key) => [settingAt(content, key)].flat().some(Boolean));
 }
