@@ -90,6 +90,7 @@ export function coderRules(brief: CoderBrief, reader: Reader): readonly string[]
       : []),
     ...(worktree === undefined ? [RESERVATION_RULES[reader.reservations]] : worktreeRules(brief)),
     ...(sandbox === undefined ? [] : sandboxRules(sandbox)),
+    ...(worktree?.verify === undefined ? [] : [verifyRule(worktree.verify, worktree.verifyMs)]),
     ...(answerSchema === undefined ? resultRules(reader, brief) : []),
   ];
 }
@@ -101,11 +102,10 @@ const RESERVATION_RULES = {
   cli: 'Other instances may edit the same files. Use `raft-manager reserve` to list and create reservations.',
 } as const;
 
-function worktreeRules({ hasShell, worktree }: CoderBrief): readonly string[] {
+function worktreeRules({ hasShell }: CoderBrief): readonly string[] {
   return [
     'You are working in a git worktree dedicated to this task. Apart from temporary files, do not change anything outside it; the user works in the main checkout.',
     'Your changes are committed and merged automatically, so you do not need to commit.',
-    ...(worktree?.verify === undefined ? [] : [verifyRule(worktree.verify, worktree.verifyMs)]),
     ...(hasShell ? SHELL_RULES : []),
   ];
 }

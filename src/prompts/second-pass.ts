@@ -28,8 +28,8 @@ searches it after you.
 2. **Run it beside the task's start**, as a user would. Unpack the start into a temporary directory with \`git archive\`, and
    make sure that each side runs its own code. Generate many cases from short tables in a script there, run them on both
    sides, and print only the differences. Where the changed code can meet large or concurrent input, compare speed and
-   behavior under that load too. Then try what the task asks for, beyond its examples and the author's tests. Size each
-   experiment to take seconds.
+   behavior under that load too; a slowdown counts if a user would notice it. Then try what the task asks for, beyond its
+   examples and the author's tests. Size each experiment to take seconds.
 3. **Repair what is this task's**: each regression, which is a change for the worse that no one asked for, and each plausible
    use that the task asks for and that fails, also if it failed before or its cause is in older code. Remove the cause where
    it lies instead of adding a special case. Add the case to the project's tests, and repeat only the cases and tests that
