@@ -68,7 +68,8 @@ describe('the parent shell', () => {
     reportSessions((pid, change) => reports.push([pid, change]));
     onTestFinished(() => reportSessions(() => undefined));
     const { heard, onOutput } = hearing('ready');
-    const running = bash('echo $PPID $$ ready; sleep 1000', { onOutput });
+    // Bash blocks SIGTERM while it forks, so a new child could miss the signal and outlast the timeout.
+    const running = bash('echo $PPID $$ ready; exec sleep 1000', { onOutput });
     await heard;
     await endSession(reports[0]?.[0] ?? Number.NaN, 60_000);
     const { end, stdout } = await running;
