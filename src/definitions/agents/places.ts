@@ -94,7 +94,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '8af6e87d89a59af75de9f3613f085799778b8981c8eac7b50e8a2cbeb1d88837',
     'b742cec5bc9f3d2a2285a09d5309437acc922d50cbc800e8ec8866866a51963a',
     '019ced62ac7b4e35b3209d647a2fa21e272730f52b796575da13ec23cd859144',
-    'f8be891085b96a59d3aab1f15d7a97d5fc3b71482a52bcc7c7fa375d247540c1',
+    'f000e40914df665f6b6a664d65d2766aef0627ae332b687cceec86d7d0414f0d',
   ],
   'crdt-synchronizer.md': [
     '28a594b7077f969997fab34fefe5cd821de10d51a5ee4f814c7da2097adb9a0c',
