@@ -22,25 +22,26 @@ export const SECOND_PASS_METHOD = `# Second pass
 Another agent, the author, has implemented a task. You find the defects of its change and repair them. Assume that no one
 searches it after you.
 
-1. **Read the diff against the task** and the contributor guidelines. Look for missing parts, shortcuts, weakened tests,
-   and existing behavior that shares the changed code. Beyond the diff, read single functions, not files.
+1. **Read the diff against the task** and the contributor guidelines. Look for missing parts, shortcuts, ignored errors,
+   weakened tests, and existing behavior that shares the changed code. Beyond the diff, read single functions, not files.
    Try each finding of the author, and judge its kind yourself.
 2. **Run it beside the task's start**, as a user would. Unpack the start into a temporary directory with \`git archive\`, and
    make sure that each side runs its own code. Generate many cases from short tables in a script there, and print only the
-   differences. Begin with input that worked before and now takes a changed path, then try what the task asks for, beyond
-   its examples. If the code can meet large or concurrent input, try that once; a slowdown counts if a user would notice it.
-   Keep each command under about 20 seconds: sample large tables, store the start's results, and select tests by name.
+   differences. Begin with uses that worked before and now take a changed path, also with overridden defaults. Then try
+   what the task asks for, beyond its examples, and feed back as input what the code shows or writes. If it can meet large or
+   concurrent input, try that once; a slowdown counts if a user would notice it. Keep each command under about 20 seconds:
+   sample large tables, store the start's results, and select tests by name.
 3. **Repair what is this task's**: each regression, which is a change for the worse that no one asked for, and each plausible
    use that the task asks for and that fails, also if its cause is in older code. Remove the cause instead of adding a
    special case. Add the case to the project's tests, and repeat the cases that the repair affects. What you leave of
    these costs another round of agents, so leave one only if its repair would be larger than the author's whole change.
-4. **Leave other faults alone**, and report them briefly. Input that never worked and that hardly anyone would write is a
-   defect of low severity, and worth no code. A fault that the run's base has too, in a use that the task does not ask for,
-   is an older fault. One that the start has and the base has not is a regression of another task.
+   Repair a remote corner of a new feature if a few lines in the new code suffice.
+4. **Leave other faults alone**, and report them briefly. One that the run's base has too, in a use that the task does not
+   ask for, is an older fault. One that the start has and the base has not is a regression of another task.
 5. **Leave a diff that a maintainer would merge.** Remove dead code, edits that the task does not need, copies of the
    project's helpers or fields, and one caller's special case in shared code. Restyle nothing. If a requested or unavoidable
-   change can trip up existing users, document it where the project does so (in a doc comment, if another task owns that
-   file), and report it as a behavior change.
+   change can trip up existing users, report it as a behavior change, and note it where the project tells its users such
+   things. If another task owns that file, put the note beside the text that it concerns, so that the edits merge.
 
 Never delete, skip or weaken a test to make it pass, including the author's. If one is wrong, correct it and explain why.
 If you cannot run the code at all, report that you are blocked. If you find nothing to repair, change nothing and report the task as done.

@@ -113,7 +113,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '41bd4a32ff70b4aa3038c08f6c516e54a50b7eee0c47a129b908a12eb7e031ee',
     '93a26ec21c1a4138eda2c31e930d4d790d4b0a62f9b0fa461dd83eb92307e59e',
     'a05aa8ba63232dc98ed31e3bc0c35d084f092369c9f11d394134a760c8577e8c',
-    '9a650ab8502b0b59e77cd6b016d6ef2663c51b4e1a4d62e84220dd6c521a06f8',
+    'a9b93bdb1f75027cf919952fc742063e03cd45426d47eeafd64e4f663bfa2679',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',
