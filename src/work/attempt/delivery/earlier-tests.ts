@@ -253,7 +253,7 @@ async function runChecks(
 function describe(judgement: Judged, files: readonly string[]): Omit<Stored, 'key'> {
   if (judgement.kind === 'no-tests') return {};
   if (judgement.kind === 'passed') return { outcome: 'passed' };
-  const [versions, fail] = files.length === 1 ? ['version', 'fails'] : ['versions', 'fail'];
+  const [versions, fail] = files.length === 1 ? ['version', 'fails'] : ['versions', 'do not all pass'];
   const held = (text: string): Omit<Stored, 'key'> => ({
     outcome: 'failed',
     finding: evidenceLine(`the earlier ${versions} of ${quotedNames(files, '')} ${text}`),
