@@ -11,7 +11,7 @@ const MAX_LIST_CHARS = 32 * 1024;
 export function searchParagraphs(tasks: readonly TaskJson[], searched: GoalCheck | undefined): readonly string[] {
   if (searched !== undefined) {
     return [
-      `An earlier check has covered commit ${searched.commit}, so do not search again. Read what has changed since that commit, and try what those changes should repair or may have broken. For a criterion that was met and that they do not reach, one short case is enough. Give a new finding "fromRepair": true if a repair has caused it, so that it does not occur in that commit. Test in depth only what that check could not try, because it was blocked or not yet built.`,
+      `An earlier check has covered commit ${searched.commit}, so do not search again. Read what has changed since that commit, and try what those changes should repair or may have broken. For a criterion that was met and that they do not reach, one short case is enough. If something worked in that commit and fails now, report it as a new finding with "fromRepair": true, even if the base has the fault too or it is listed as an older fault. Test in depth only what that check could not try, because it was blocked or not yet built.`,
     ];
   }
   const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined);

@@ -81,7 +81,7 @@ export function readFindings(fields: z.output<typeof findingFieldsSchema>, conte
   }
   const isReleasedFormat = fields.answers === undefined && fields.findings.every(({ status }) => status !== undefined);
   const converted = convertReleasedFindings(withStatus, given);
-  const raised = [...drafts, ...converted.filter(({ id }) => id === undefined)];
+  const raised = [...drafts.map(withCorrectedKind), ...converted.filter(({ id }) => id === undefined)];
   const reports = [
     ...(isReleasedFormat ? reportOmissions(context.findings, context) : []),
     ...converted.filter(({ id }) => id !== undefined).map(toReport),
@@ -89,4 +89,9 @@ export function readFindings(fields: z.output<typeof findingFieldsSchema>, conte
     ...reportNewFindings(isProven ? raised : raised.map((one) => ({ ...one, is: 'suspected' }))),
   ];
   return { reports, unbuilt: withStatus.filter(({ status }) => status === 'unbuilt'), isReleasedFormat };
+}
+
+/** What a repair has broken worked before it, so it is a regression even if the run's base has the same fault. */
+function withCorrectedKind(draft: DraftReport): DraftReport {
+  return draft.isFromRepair && draft.kind === 'older-fault' ? { ...draft, kind: 'regression' } : draft;
 }

@@ -118,3 +118,12 @@ test('whatever follows a check that has met the criteria, a checked result witho
     { numRuns: 40 },
   );
 });
+
+test('a fault of the base that a repair has brought back is a regression', () => {
+  const findings = [found('Back', { kind: 'older-fault', fromRepair: true }), found('Old', { kind: 'older-fault' })];
+  const { log } = afterRepairs([{ ...repaired('check#1'), findings }]);
+  expect(log.findings.slice(1)).toMatchObject([
+    { summary: 'Back', kind: 'regression', isFromRepair: true },
+    { summary: 'Old', kind: 'older-fault' },
+  ]);
+});
