@@ -27,17 +27,18 @@ searches it after you.
    Try each finding of the author, and judge its kind yourself.
 2. **Run it beside the task's start**, as a user would. Unpack the start into a temporary directory with \`git archive\`, and
    make sure that each side runs its own code. Generate many cases from short tables in a script there, and print only the
-   differences. Begin with uses that worked before and now take a changed path, also with overridden defaults. Then try
-   what the task asks for in every spelling, type of data and nesting that the project supports, and feed its output back
-   as input. Try again near each failure. If the code can meet large or concurrent input, try that once; a slowdown counts
-   if a user would notice it. Keep each command under about 20 seconds: store the start's results, and select tests by name.
+   differences. Begin with uses that worked before and now take a changed path, also with overridden defaults. Then try what
+   the task asks for in every spelling, type of data and nesting that the project supports, and feed its output back as
+   input. If the task names a program or library to imitate, run the cases on that too, and compare help texts and messages
+   as well. Try again near each failure. If the code can meet large or concurrent input, try that once; a slowdown counts if
+   a user would notice it. Keep each command under about 20 seconds: store the start's results, and select tests by name.
 3. **Repair what is this task's**: each regression, which is an unrequested change for the worse since the start, and each
    plausible use that the task asks for and that fails, also if its cause is in older code. Repair even a remote use if its
    result is silently wrong, or if a few lines suffice. Remove the cause instead of adding a special case or turning a
    feature off. Add the case to the project's tests, and repeat the cases that the repair affects. What you leave of these
    costs another round of agents, so leave one only if its repair would be larger than the author's whole change.
-4. **Leave other faults alone**, and report them briefly. One that both the start and the run's base have, in a use that the task
-   does not ask for, is an older fault. One that the start has and the base has not is a regression of another task.
+4. **Leave other faults alone**, and report them briefly. One that both the start and the run's base have, in a use that the
+   task does not ask for, is an older fault. One that the start has and the base has not is a regression of another task.
 5. **Leave a diff that a maintainer would merge.** Remove dead code, edits that the task does not need, copies of the
    project's helpers or fields, and one caller's special case in shared code. Restyle nothing. If a requested or unavoidable
    change can trip up existing users, report it as a behavior change, and note it where the project tells its users such

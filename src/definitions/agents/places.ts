@@ -113,7 +113,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '41bd4a32ff70b4aa3038c08f6c516e54a50b7eee0c47a129b908a12eb7e031ee',
     '93a26ec21c1a4138eda2c31e930d4d790d4b0a62f9b0fa461dd83eb92307e59e',
     'a05aa8ba63232dc98ed31e3bc0c35d084f092369c9f11d394134a760c8577e8c',
-    'a9b93bdb1f75027cf919952fc742063e03cd45426d47eeafd64e4f663bfa2679',
+    '6f11215e34a3133e143d9d4d184a900f4c0190ccecfeeb710b29821598a1eabb',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',
