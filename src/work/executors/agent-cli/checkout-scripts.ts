@@ -6,15 +6,15 @@
 import { isAbsolute, join } from 'node:path';
 import type { Word } from 'unbash';
 import { gitFolderOf } from '#base/shell/git.ts';
+import { nodesOf, wordsOf } from '#base/shell/script-syntax.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import { quoted } from '#base/values/words.ts';
 import type { ClientLaunch } from '#definitions/agents/client-keys.ts';
 import { CLIENTS } from '../../clients/catalog.ts';
-import { nodesOf, wordsOf } from '../permissions/script-syntax.ts';
+import { type Operand, operandOf } from '../../clients/command-operand.ts';
 import { checkoutOf } from '../trust/sandbox-trust.ts';
 import type { ClientCall, Environment } from './client.ts';
-import { type Operand, operandOf } from './command-operand.ts';
 import { directoriesUpTo, homeOf, isFile, realPathOf } from './settings-files.ts';
 
 /** The directories in which the paths in a command of a hook or server are resolved. */

@@ -2,9 +2,9 @@
 
 import { basename } from 'node:path';
 import type { Word } from 'unbash';
+import { nodesOf, wordsOf } from '#base/shell/script-syntax.ts';
 import { matchesWords } from '#base/values/wildcard.ts';
 import { canonicalCommand } from '#definitions/agents/tool-rule.ts';
-import { nodesOf, wordsOf } from './script-syntax.ts';
 
 /**
  * Whether the command may match a deny rule, that is, contains the pattern's words as a subsequence: `git -C . push` is

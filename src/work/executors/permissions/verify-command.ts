@@ -1,6 +1,7 @@
 /** Expresses the permission to run a task's `verify` command for rules that are patterns, or that see one command at a time. */
+
+import { nodesOf, wordsOf } from '#base/shell/script-syntax.ts';
 import type { Execution } from '../port.ts';
-import { nodesOf, wordsOf } from './script-syntax.ts';
 
 type Task = Pick<Execution, 'worktree'>;
 
