@@ -296,7 +296,7 @@ describe('surfaces', () => {
     ]);
   });
 
-  test.each(['runs/host/lifecycle', 'integrations/import/a', 'work/worktree/cleanup/clean-up'])(
+  test.each(['runs/host/lifecycle', 'integrations/import/a', 'work/worktree/cleanup/inventory'])(
     'may call the service %s',
     (name) => {
       expect(violations(importing('src/surfaces/board/a.ts', `src/${name}.ts`))).toEqual([]);

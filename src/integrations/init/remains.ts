@@ -66,7 +66,7 @@ function processesOf(top: string, environment: NodeJS.ProcessEnv): readonly Rema
 }
 
 async function workOf(top: string): Promise<readonly Remainder[]> {
-  const { listWorktrees } = await import('#work/worktree/cleanup/clean-up.ts');
+  const { listWorktrees } = await import('#work/worktree/cleanup/inventory.ts');
   // There is no repository, or no git.
   const entries = (await listWorktrees(top).catch(ifSwarmError)) ?? [];
   const worktrees = entries.filter(({ path }) => path !== null).length;

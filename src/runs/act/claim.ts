@@ -27,7 +27,7 @@ import {
   failCommand,
 } from '#work/attempt/outcome.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
-import { closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { enterDirectory } from '#work/worktree/files/directory.ts';
 import { type ClaimContext, type ClaimSwarm, type WorktreeClaim, withClaimAttempt } from './claim-worktree.ts';
 

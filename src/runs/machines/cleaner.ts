@@ -11,7 +11,8 @@ import { clearRun, closeRun, readRunOrder } from '#swarm/data-dir/run-folder.ts'
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';
 import { resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
-import { cleanWorktrees, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { runsWithLeftovers } from '#work/worktree/cleanup/inventory.ts';
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { adoptResult } from '#work/worktree/result/local-result.ts';
 import { removeSnapshots } from '#work/worktree/result/snapshot-ref.ts';

@@ -3,7 +3,8 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { asPath, counted, megabytes } from '#base/values/text.ts';
-import { type Cleaned, isAtRisk, type KeptRun, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
+import type { Cleaned, KeptRun } from '#work/worktree/cleanup/clean-up.ts';
+import { isAtRisk, runsWithLeftovers } from '#work/worktree/cleanup/inventory.ts';
 import { type RunArchives, totalArchives } from '#work/worktree/files/archive.ts';
 
 export interface KeptArchives extends RunArchives {

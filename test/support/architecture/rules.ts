@@ -120,7 +120,7 @@ const FRONT_DOOR = /^src\/surfaces\/(mcp|board|claude-code)\/main\.ts$/;
 /** What domain logic is made of. A surface that needs it calls a service instead. */
 const RUNS_PROGRAMS = /^src\/base\/shell\/(bash|git|parent-shell|program)\.ts$/;
 const WORKS_ON_REPOSITORY = ['work/git', 'work/worktree', 'work/checks', 'work/merge-queue'];
-const WORKTREE_SERVICES = /^src\/work\/worktree\/(checkout\/check|cleanup\/clean-up|diff\/task-(diff|work))\.ts$/;
+const WORKTREE_SERVICES = /^src\/work\/worktree\/(checkout\/check|cleanup\/inventory|diff\/task-(diff|work))\.ts$/;
 
 /** Packages that parse a request or render a response. Only surfaces import them. */
 const SURFACE_PACKAGES =

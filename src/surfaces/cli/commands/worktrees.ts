@@ -13,7 +13,7 @@ import {
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { archiveText } from '#views/archived-files.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
-import { listWorktrees, sizesOf, type WorktreeEntry } from '#work/worktree/cleanup/clean-up.ts';
+import { listWorktrees, sizesOf, type WorktreeEntry } from '#work/worktree/cleanup/inventory.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
 import { contextOf } from '../run-context.ts';

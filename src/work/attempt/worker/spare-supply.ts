@@ -6,7 +6,7 @@ import type { Millis } from '#base/values/ids.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { Worktree } from '../../git/place.ts';
-import { closeWorktree } from '../../worktree/cleanup/clean-up.ts';
+import { closeWorktree } from '../../worktree/cleanup/remove-worktree.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { trimSetAside } from '../../worktree/setup/store.ts';
 import { prepareSpare } from '../../worktree/spares/create.ts';

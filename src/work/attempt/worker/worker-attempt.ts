@@ -37,7 +37,7 @@ import type { Execution, ExecutionResult, Executor } from '../../executors/port.
 import { mayHelp } from '../../executors/results/failures.ts';
 import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
-import { closeWorktree } from '../../worktree/cleanup/clean-up.ts';
+import { closeWorktree } from '../../worktree/cleanup/remove-worktree.ts';
 import { enterDirectory } from '../../worktree/files/directory.ts';
 import { executorEnvironment } from '../../worktree/isolation/environment.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';

@@ -1,5 +1,5 @@
 /** Reads and deletes the refs of runs, with a number of git processes that does not depend on the number of tasks. */
-import { gitAt, idOf, type RunPlace } from '../../git/place.ts';
+import { gitAt, headRef, idOf, type RunPlace, resultBranch } from '../../git/place.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
@@ -47,4 +47,14 @@ export async function deleteRefs(
   const { stdout } = await gitAt(place, ['for-each-ref', '--format=%(refname:lstrip=2)', 'refs/heads/raft']);
   const left = new Set(stdout.split('\n'));
   return existing.filter((branch) => !left.has(branch));
+}
+
+/** The refs that may hold a run's result. The pinned head comes first, because the branch may lag behind it. */
+export function resultRefs(run: string): readonly string[] {
+  return [headRef(run), `refs/heads/${resultBranch(run)}`];
+}
+
+/** The given commits or branches, each once and without the missing ones. */
+export function distinctNames(names: readonly (string | undefined)[]): readonly string[] {
+  return [...new Set(names)].filter((name) => name !== undefined);
 }

@@ -1,7 +1,9 @@
 import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { cleanWorktrees, closeWorktree, listWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { listWorktrees } from '#work/worktree/cleanup/inventory.ts';
+import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { commitIn, HISTORIES, land, restack } from '../../../../support/worktree/landing.ts';

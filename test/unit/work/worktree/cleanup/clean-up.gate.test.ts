@@ -1,7 +1,9 @@
 import { chmodSync, cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { cleanWorktrees, closeWorktree, listWorktrees, sizesOf } from '#work/worktree/cleanup/clean-up.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { listWorktrees, sizesOf } from '#work/worktree/cleanup/inventory.ts';
+import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { preparedOnce, preparedTask } from '../../../../support/worktree/prepared.ts';
 import { committed, finish, startedRun, type TestRepository, write } from '../../../../support/worktree/repository.ts';

@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync, readlinkSync, rmSync, statSync, symlinkSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { cleanWorktrees, closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { archiveWork, listArchives, pruneArchives, removeArchives } from '#work/worktree/files/archive.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { recordFile } from '#work/worktree/record/record.ts';

@@ -1,7 +1,8 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { cleanWorktrees, closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { existsElsewhere } from '#work/worktree/files/local-commits.ts';
 import { attributeRepositories, nestedWork } from '#work/worktree/files/nested-repositories.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';

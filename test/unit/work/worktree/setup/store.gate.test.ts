@@ -1,7 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { cleanWorktrees, closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { uncommittedWork, writtenBy } from '#work/worktree/files/provenance.ts';
 import { endDaemons } from '#work/worktree/isolation/daemons.ts';
 import { setAsideOutput } from '#work/worktree/setup/store.ts';

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import {
   guardCommit,
   guardSharedState,
