@@ -53,6 +53,11 @@ export interface CheckFailure extends Pick<FailCommand, 'cause'> {
   readonly work?: WorktreeResult;
 }
 
+/** The outcome of a failed attempt, which is retried unless `details` has another `next`. */
+export function failed(reason: string, details: Partial<FailedAttempt> = {}): FailedAttempt {
+  return { kind: 'failed', reason, next: 'retry', ...details };
+}
+
 /** The outcome that leaves the decision to a user. */
 export function parked({ cause, code, reason, work }: CheckFailure): FailedAttempt & CheckFailure {
   return { kind: 'failed', next: 'park', code, reason, ...present({ cause, work }) };

@@ -9,7 +9,6 @@ import type { TaskRole } from '#consensus/tasks/goal/goal.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { isUndelivered } from '#consensus/tasks/task/note.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
@@ -42,19 +41,16 @@ import { chooseAgent } from '../reviewer/choice.ts';
 import { type ConsultedAgent, consultationOf } from '../reviewer/consultation.ts';
 import { ResumableCall } from '../reviewer/resumable-call.ts';
 import { AgentRounds } from './agent-rounds.ts';
+import type { AttemptContext } from './attempt-context.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { type AttemptSandbox, hasOwnLoopback, openSandbox } from './attempt-sandbox.ts';
-import type { LocalLease } from './local-lease.ts';
 import { whyNotConfined } from './strict-attempt.ts';
 import { prepareInTurn } from './tester-turns.ts';
 
 /** How often the agent may answer: once, and then with two corrections. */
 const MAX_ANSWERS = 3;
 
-interface RoleAttempt extends Pick<OpenedAttempt, 'host' | 'task'> {
-  readonly options: AttemptOptions;
-  readonly lease: LocalLease;
-  readonly record: TaskRecord;
+interface RoleAttempt extends AttemptContext, Pick<OpenedAttempt, 'task'> {
   readonly role: TaskRole;
   /** The execution that an ordinary task would get, which supplies the identity and the limits. */
   readonly execution: Execution;

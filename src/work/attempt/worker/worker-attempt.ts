@@ -1,81 +1,55 @@
 import { hasCode, ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { outageOfError } from '#base/errors/outage.ts';
-import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { fullDiskError } from '#base/shell/full-disk.ts';
-import { timelineIn } from '#base/state/timeline.ts';
 import { present } from '#base/values/present.ts';
-import { clip } from '#base/values/text.ts';
 import type { HookRecord } from '#consensus/tasks/commands/command.ts';
 import { usageAt } from '#consensus/tasks/commands/level.ts';
-import { baseMessagesOf, planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { baseMessagesOf } from '#consensus/tasks/machine/plan-context.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
-import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
-import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { allowedAttempts } from '#consensus/tasks/task/lease.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
-import { spentBeforeRetry, spentByAgent } from '#consensus/tasks/task/review.ts';
 import { isPrompt, type TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { limitsOf, type Usage } from '#consensus/tasks/task/usage.ts';
-import {
-  type HookContext,
-  hookEnvironment,
-  inheritedEnvironment,
-  lackingVariable,
-} from '#definitions/hooks/environment.ts';
-import { type HookPhase, type HookReport, type HookRun, runHook } from '#definitions/hooks/runner.ts';
-import { searchFor } from '../../executors/agent-files/named-agents.ts';
-import { withinHardBudget } from '../../executors/calls/hard-budget.ts';
-import { outlastingOutages } from '../../executors/calls/model-outage.ts';
-import { outlastingStalls } from '../../executors/calls/stall.ts';
-import { withTimedWaits } from '../../executors/calls/timed-waits.ts';
+import type { HookPhase, HookReport } from '#definitions/hooks/runner.ts';
 import type { Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { mayHelp } from '../../executors/results/failures.ts';
-import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
 import { closeWorktree } from '../../worktree/cleanup/remove-worktree.ts';
 import { enterDirectory } from '../../worktree/files/directory.ts';
 import { executorEnvironment } from '../../worktree/isolation/environment.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
-import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { withOutputCopies } from '../../worktree/steps/output-copies.ts';
 import { driveAttempt } from '../driver.ts';
 import { parkIfStopped } from '../endings/stops.ts';
-import { timeoutReason } from '../endings/timeouts.ts';
-import { untrackedFollowUpOf } from '../lease/comments.ts';
-import {
-  type ActiveAttempt,
-  attemptEnvironment,
-  beginAttempt,
-  type OpenedAttempt,
-  openAttempt,
-} from '../open-attempt.ts';
-import type { AttemptOutcome, FailedAttempt } from '../outcome.ts';
+import { type ActiveAttempt, beginAttempt, type OpenedAttempt, openAttempt } from '../open-attempt.ts';
+import { type AttemptOutcome, failed } from '../outcome.ts';
 import type { AttemptHost } from '../port.ts';
 import { ReviewerUnavailable } from '../reviewer/task-reviewer.ts';
-import { showDelay } from '../show-delay.ts';
 import { withSnapshots } from '../snapshot/pusher.ts';
 import { AgentRounds } from './agent-rounds.ts';
+import type { AttemptContext } from './attempt-context.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
 import { type CoderHints, coderHints } from './coder-hints.ts';
 import { Effort } from './effort.ts';
-import { foreignModel, whyNoClient, whyUnfitForRun } from './fitness.ts';
+import { createExecution } from './execution.ts';
 import { pushUnfinished, pushUnfinishedSetting, UNFINISHED_NOTE } from './handover.ts';
 import { withoutHookFiles } from './hook-files.ts';
+import { runHookPhase, toHookRecord } from './hook-phase.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
 import { OtherClients } from './other-clients.ts';
 import { withOvertime } from './overtime.ts';
 import { PassCalls, whyNoPass } from './pass-calls.ts';
 import { instanceVariables } from './queue-workspace.ts';
+import { refuseAttempt } from './refusal.ts';
 import { runRole } from './role-attempt.ts';
-import { confinementOfAttempt, hookLauncher, whyNotConfined } from './strict-attempt.ts';
+import { confinementOfAttempt } from './strict-attempt.ts';
+import { superviseExecutor } from './supervise.ts';
 import { agentOfTask } from './task-agent.ts';
-import { TaskCheckpoint } from './task-checkpoint.ts';
 
 /** Runs one attempt from pre hook to post hook. Never throws. */
 export type AttemptRunner = (assigned: AssignedTask) => Promise<AttemptOutcome & AttemptCleanup>;
@@ -157,6 +131,10 @@ class WorkerAttempt {
     return this.#options.machine.runs.get(this.#record.runId ?? '');
   }
 
+  get #context(): AttemptContext {
+    return { options: this.#options, host: this.#host, lease: this.#lease, record: this.#record };
+  }
+
   get #mayHandOver(): boolean {
     return this.#options.machine.level >= HANDOVER_LEVEL;
   }
@@ -200,22 +178,13 @@ class WorkerAttempt {
 
   async #runWithHooks(): Promise<AttemptOutcome> {
     const { hooks } = this.#options;
-    const refused = (await this.#refusalOfHelper()) ?? (await this.#refusal());
+    const refused = await refuseAttempt(this.#context, this.#others);
     if (refused !== undefined) return refused;
     const { env, envFrom, role, worktree } = this.#record.spec;
     const task = worktree && { ...toDetail(this.#record), env, worktree, ...present({ envFrom }) };
     if (role !== undefined && task !== undefined) {
-      const attempt = {
-        options: this.#options,
-        host: this.#host,
-        lease: this.#lease,
-        record: this.#record,
-        role,
-        task,
-      };
-      return this.#finish(
-        runRole({ ...attempt, execution: this.#execution(), supervise: (one) => this.#supervised(one) }),
-      );
+      const attempt = { ...this.#context, role, task, execution: this.#execution() };
+      return this.#finish(runRole({ ...attempt, supervise: (one) => this.#supervised(one) }));
     }
     this.#attempt = task && (await openAttempt(this.#lease, this.#host, task));
     this.#sandbox = await openSandbox(this.#options, this.#record.spec, this.#worktree?.path);
@@ -265,44 +234,6 @@ class WorkerAttempt {
     if (this.#attempt !== undefined) await pushUnfinished(this.#attempt, this.#run);
   }
 
-  /**
-   * Why a helper cannot start the task, as a failure. Only a helper checks this, because a host has checked its own
-   * machine before the run.
-   */
-  async #refusalOfHelper(): Promise<FailedAttempt | undefined> {
-    const { environment, instanceId, machine } = this.#options;
-    const { runId = '', spec } = this.#record;
-    const instance = machine.instances.get(instanceId);
-    if (instance === undefined || !machine.runs.has(runId) || instance.runKey !== undefined) return undefined;
-    const forRun = await whyUnfitForRun(spec, this.#options, this.#lease.signal);
-    const cause = forRun ?? (await whyNoClient(spec, this.#options));
-    if (forRun === undefined && this.#mayHandOver) return cause === undefined ? undefined : failed(cause);
-    // Below `HANDOVER_LEVEL`, a helper cannot decline a single task.
-    const lacking = cause ?? lackingVariable(environment, spec.envFrom ?? []);
-    return lacking === undefined
-      ? undefined
-      : failed(clip(lacking, MAX_LINE_CHARS), { code: UNFIT_FOR_RUN, next: 'park' });
-  }
-
-  /** The end of an attempt that this worker cannot start. */
-  async #refusal(): Promise<AttemptOutcome | undefined> {
-    const { environment, executor, instanceId, machine } = this.#options;
-    const { id, spec } = this.#record;
-    const impossible = executor.refuse({ id: bareId(id), run: spec.run, prompt: spec.prompt });
-    // A role may have another executor.
-    if (impossible !== undefined && spec.role === undefined) return failed(impossible, { next: 'final' });
-    const model = this.#mayHandOver ? foreignModel(spec, executor.name) : undefined;
-    const own = machine.instances.get(instanceId)?.executor;
-    const hasOther = () => machine.takersElsewhere(instanceId, this.#record).some((one) => one.executor !== own);
-    if (model !== undefined && (hasOther() || this.#others.cause !== undefined))
-      return failed(`its executor does not run the model ${model}`, { next: 'park' });
-    const lacking = lackingVariable(environment, spec.envFrom ?? []);
-    // The task is retried, because another machine may have the variable.
-    if (lacking !== undefined) return failed(lacking, { code: 'MISSING_VARIABLE' });
-    const unconfined = await whyNotConfined(spec, this.#options);
-    return unconfined === undefined ? undefined : failed(unconfined, { code: 'SANDBOX_UNAVAILABLE' });
-  }
-
   /** Where the task and its hooks work. */
   get #cwd(): string {
     if (this.#worktree === undefined) return this.#options.workspace;
@@ -318,27 +249,12 @@ class WorkerAttempt {
   }
 
   async #runPhase(phase: HookPhase, success?: 'true' | 'false'): Promise<HookReport | undefined> {
-    const { definition, environment, hooks } = this.#options;
+    const { definition, hooks } = this.#options;
     const scripts = definition.hooks[phase];
     if (hooks.kind === 'denied' || scripts.length === 0 || this.#record.spec.role !== undefined) return undefined;
-    const context = success === undefined ? this.#context() : { ...this.#context(), SUCCESS: success };
-    const worktree = this.#worktree;
-    const inherited = inheritedEnvironment(environment);
-    const hook: HookRun = {
-      phase,
-      scripts,
-      environment: hookEnvironment(context, worktree === undefined ? inherited : withGitWrapper(inherited, worktree)),
-      cwd: this.#cwd,
-      launch: hookLauncher(this.#host.confinement, { workspace: this.#options.workspace, worktree }),
-      // A post hook cleans up, so it runs whatever happened, also when the task was cancelled or its lease was lost.
-      signal: phase === 'pre' ? this.#lease.signal : new AbortController().signal,
-    };
-    const report = await this.#measure(
-      phase,
-      () => (worktree === undefined ? runHook(hook) : guardSharedState(worktree, 'command', () => runHook(hook))),
-      ({ reason }) => ({ error: reason }),
-    );
-    this.#hooks.push(recordOf(report));
+    const attempt = { ...this.#context, worktree: this.#worktree, cwd: this.#cwd, measure: this.#measure };
+    const report = await runHookPhase(attempt, phase, success);
+    this.#hooks.push(toHookRecord(report));
     return report;
   }
 
@@ -387,88 +303,12 @@ class WorkerAttempt {
   }
 
   #supervised(inner: Pick<Executor, 'execute' | 'name' | 'streams'>): Pick<Executor, 'execute'> {
-    const { clock, random, session } = this.#options;
-    const timeline = timelineIn(this.#host.swarmRoot, this.#host.variables(), bareId(this.#record.id));
-    const onStall = (): void => timeline?.('stall')();
-    const watched = outlastingStalls(inner, { clock, onStall, stallMs: this.#record.spec.stallMs });
-    const patient = outlastingOutages(withTimedWaits(watched, timeline), {
-      clock,
-      random,
-      show: (reason) => showDelay(this.#lease, session, { phase: 'working', reason }),
-    });
-    const { hardBudget, transcript } = this.#host;
-    const executor = withinHardBudget(patient, hardBudget);
-    const record = (one: Execution) =>
-      this.#effort.observe(
-        one.run === undefined ? 'agent' : 'command',
-        () => transcript?.execute(executor, one) ?? executor.execute(one),
-      );
-    return {
-      execute: async (execution) => {
-        const end = await this.#measure(
-          'work',
-          () => this.#lease.denials.execute(execution, record),
-          ({ reason: error, usage }) => ({ error, usage }),
-        );
-        if (end.outcome !== 'timed-out') return end;
-        return { ...end, reason: timeoutReason(this.#record, execution.timeoutMs, this.#options.machine) };
-      },
-    };
+    return superviseExecutor(inner, { ...this.#context, effort: this.#effort, measure: this.#measure });
   }
 
   #execution(hints?: CoderHints): Execution {
-    const { agentModel, definition, instanceId, maxTurns, machine, model, status } = this.#options;
-    const [lease, record] = [this.#lease, this.#record];
-    const { attempts, spec } = record;
-    const root = spec.worktree?.directory === undefined ? undefined : this.#worktree?.path;
-    return {
-      taskId: bareId(record.id),
-      title: spec.title,
-      run: spec.run,
-      prompt: withRunAttachments(spec.prompt, record, machine.runs),
-      ...planContextOf(record, machine),
-      agent: definition,
-      instanceId,
-      fence: lease.claim.fence,
-      attempt: attempts,
-      notes: record.notes,
-      coordinator: status().leaderId,
-      model: spec.model ?? agentModel ?? model,
-      maxTurns: spec.maxTurns ?? maxTurns,
-      budget: {
-        maxTokens: spec.maxTokens ?? null,
-        maxCostMicros: spec.maxCostMicros ?? null,
-        spent: spentByAgent(record),
-      },
-      spentBeforeRetry: spentBeforeRetry(record),
-      swarmBudget: this.#host.swarmBudget(),
-      checkpoint: new TaskCheckpoint(this.#options, lease.claim),
-      swarm: lease.tools,
-      environment: attemptEnvironment(lease, this.#host, { ...spec, attempts }, this.#worktree),
-      cwd: this.#cwd,
-      userDirectory: searchFor(spec, this.#options).directory,
-      ...(spec.worktree === undefined
-        ? {}
-        : { worktree: { verify: spec.worktree.verify, ...hints, ...present({ root }) } }),
-      ...present({ sandbox: this.#sandbox?.policy }),
-      ...untrackedFollowUpOf(record),
-      ...(record.last?.result && record.last.fence === record.progress?.fence && { answeredFence: record.last.fence }),
-      timeoutMs: spec.timeoutMs ?? DEFAULT_TASK_TIMEOUT_MS,
-      signal: lease.signal,
-      onOutput: (text) => lease.showProgress(text),
-      onUsage: (usage) => lease.reportUsage(usage),
-    };
-  }
-
-  #context(): HookContext {
-    const record = this.#record;
-    return {
-      TASK: record.spec.prompt ?? record.spec.title,
-      TASK_ID: bareId(record.id),
-      FENCE: String(this.#lease.claim.fence),
-      ...instanceVariables(this.#options, record.runId),
-      ...present({ TRACEPARENT: this.#host.trace?.traceparent }),
-    };
+    const place = { worktree: this.#worktree, sandbox: this.#sandbox, cwd: this.#cwd };
+    return createExecution({ ...this.#context, ...place }, hints);
   }
 
   /**
@@ -489,23 +329,8 @@ class WorkerAttempt {
   }
 }
 
-function failed(reason: string, details: Partial<FailedAttempt> = {}): FailedAttempt {
-  return { kind: 'failed', reason, next: 'retry', ...details };
-}
-
 function outcomeOfError(error: unknown): AttemptOutcome {
   // The log has ended the lease, and the executor noticed it first.
   if (hasCode(error, 'STALE_FENCE', 'BUDGET_EXHAUSTED')) return { kind: 'lost' };
   return error instanceof ReviewerUnavailable ? error.outcome : failed(messageOf(error));
-}
-
-function recordOf({ phase, outcome, exitCode, durationMs, stdout, stderr }: HookReport): HookRecord {
-  return {
-    hook: phase,
-    outcome: outcome === 'cancelled' ? 'failed' : outcome,
-    durationMs,
-    stdout,
-    stderr,
-    ...(exitCode === undefined ? {} : { exitCode }),
-  };
 }

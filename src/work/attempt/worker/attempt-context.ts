@@ -1,0 +1,12 @@
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { AttemptHost } from '../port.ts';
+import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
+import type { LocalLease } from './local-lease.ts';
+
+/** The worker, the task and the lease of one attempt, which stay the same from its start to its end. */
+export interface AttemptContext {
+  readonly options: AttemptOptions & InstanceServices;
+  readonly host: AttemptHost;
+  readonly lease: LocalLease;
+  readonly record: TaskRecord;
+}
