@@ -93,7 +93,7 @@ export const FILE_ONLY = {
   },
   pushUnfinished: {
     type: types.BOOLEAN,
-    default: '`true`',
+    default: '`true`; `false` with a `pre-commit` hook',
     description:
       "Whether a run with a `remote` pushes its agents' unfinished work, so that another machine can continue it.",
     page: 'operations/unfinished-work.md',

@@ -19,7 +19,7 @@ import { fetchBase } from '../result/landing-base.ts';
 import { fetchPullBranch, firstWithWork } from '../result/pull-branch.ts';
 import { continuedRuns, readResultMessages } from '../result/result-work.ts';
 import { fetchRunResult } from '../result/shared-result.ts';
-import { checkFurtherWorkers } from '../submit/sharing.ts';
+import { checkFurtherWorkers, choosePushUnfinished } from '../submit/sharing.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { runName } from '../submit/worktree-plan.ts';
 import type { PlannedRun } from './plan.ts';
@@ -83,7 +83,11 @@ export async function planLaterRun(
   const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: new Date().toISOString() };
   const messagesFrom = [...new Set([...(rest.messagesFrom ?? []), ...(await continuedRuns(context, run)), run.id])];
   const [attachments] = resultComments(await readResultMessages(context, messagesFrom), EARLIER_MESSAGES);
-  return { key, ...present({ attachments }), changed: [], settings: { ...rest, messagesFrom, roster } };
+  // Pushing that was only the default of `run` stops if the repository has a pre-commit hook by now.
+  const given = rest.pushUnfinished === false ? false : rest.isPushRequested;
+  const { pushUnfinished } = await choosePushUnfinished(given, settings, context.warn);
+  const later = { ...rest, ...(pushUnfinished === false && { pushUnfinished }), messagesFrom, roster };
+  return { key, ...present({ attachments }), changed: [], settings: later };
 }
 
 type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;

@@ -135,7 +135,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     defaults: parsed.defaults,
     outageLimitMs,
     ...pickFields(['keepAwake'], parsed),
-    ...present({ pushUnfinished: choosePushUnfinished(parsed, present({ isEmbedded, worktrees })) }),
+    ...(await choosePushUnfinished(parsed.pushUnfinished, present({ isEmbedded, worktrees }), warn)),
     startKeys: pickFields(FIXED_KEYS, parsed),
     ...present({ fileSha256: file && parsed.origin.sha256 }),
     ...present({ isEmbedded, merging, planning: planning?.usage, usesMembers, worktrees }),

@@ -94,6 +94,8 @@ const schema = z.object({
   keepAwake: z.optional(z.boolean()),
   /** Whether unfinished work is pushed to the remote. Only a shared run that was started after release 0.7.0 has `true`. */
   pushUnfinished: z.exactOptional(z.boolean()),
+  /** Set if a file or option has `pushUnfinished: true`, which later runs then keep despite a pre-commit hook. */
+  isPushRequested: z.exactOptional(z.literal(true)),
   /** What the task file had when the run started, to report edits that do not apply. */
   startKeys: z.exactOptional(startKeys),
   /** The hash of the task file when it was last accepted. Absent in runs of releases before 0.6.0. */

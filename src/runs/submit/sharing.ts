@@ -3,6 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
@@ -16,6 +17,7 @@ import type { BootstrapOptions } from '#swarm/hosting/bootstrap.ts';
 import type { Overview } from '#swarm/port.ts';
 import { agentsByMachine } from '#views/machines.ts';
 import { checkExecutor, createWorkforce, type Workforce } from '#work/executors/registry.ts';
+import { hasPreCommitHook } from '#work/git/git-hooks.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunSettings } from '../record/settings.ts';
 import { settledLevel } from '../record/unattended-keys.ts';
@@ -32,9 +34,23 @@ export function isShared({ isEmbedded, worktrees }: Staffing): boolean {
   return worktrees?.remote !== undefined && !isEmbedded;
 }
 
-/** The setting `pushUnfinished` of a new run. Only a shared run has a use for snapshots. */
-export function choosePushUnfinished({ pushUnfinished = true }: TaskFile, settings: Staffing): boolean | undefined {
-  return pushUnfinished && !isShared(settings) ? undefined : pushUnfinished;
+/**
+ * The setting `pushUnfinished` of a new run; `given` is the user's value. Only a shared run has a use for snapshots.
+ * Unfinished work is pushed without git hooks, so the default is false if a pre-commit hook may scan for secrets.
+ */
+export async function choosePushUnfinished(
+  given: boolean | undefined,
+  settings: Staffing,
+  warn: RunContext['warn'],
+): Promise<Pick<RunSettings, 'isPushRequested' | 'pushUnfinished'>> {
+  const { remote, repository } = settings.worktrees ?? {};
+  if (given === undefined && repository !== undefined && (await hasPreCommitHook(repository))) {
+    const what = `agents' unfinished work is not pushed to ${remote}, because your pre-commit hook has not seen it`;
+    if (remote !== undefined) warn(`${what}; to push it anyway, start a run with \`pushUnfinished: true\``);
+    return { pushUnfinished: false };
+  }
+  if (given === false) return { pushUnfinished: false };
+  return present({ isPushRequested: given, pushUnfinished: isShared(settings) || undefined });
 }
 
 /** What decides whether a host on this machine starts workers. */

@@ -115,7 +115,10 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly outageLimit?: number | string;
   /** The git remote through which members on other machines work for the run. Its branches are pushed there. */
   readonly remote?: string;
-  /** Whether a run with a `remote` pushes its agents' unfinished work, so that another machine can continue it. Default: true. */
+  /**
+   * Whether a run with a `remote` pushes its agents' unfinished work, so that another machine can continue it.
+   * Default: true, unless the repository has a `pre-commit` hook.
+   */
   readonly pushUnfinished?: boolean;
   /** Opens a pull request against `into` instead of updating that branch. */
   readonly pr?: boolean;

@@ -27,15 +27,23 @@ export async function hooksDirectory(repository: string, signal?: AbortSignal): 
 }
 
 /** Whether the user has installed a hook that checks the staged changes. */
-export async function hasPreCommitHook(repository: string, signal?: AbortSignal): Promise<boolean> {
-  return existsSync(join((await hooksDirectory(repository, signal)).path, 'pre-commit'));
+export function hasPreCommitHook(repository: string, signal?: AbortSignal): Promise<boolean> {
+  return hasHookFor('pre-commit', repository, signal);
 }
 
-/** Whether the user has a pre-push hook: as a file or, since git 2.54, in the configuration. */
-export async function hasPrePushHook(repository: string): Promise<boolean> {
-  if (existsSync(join((await hooksDirectory(repository)).path, 'pre-push'))) return true;
+export function hasPrePushHook(repository: string): Promise<boolean> {
+  return hasHookFor('pre-push', repository);
+}
+
+/** Whether the user has a hook for `event`: as a file or, since git 2.54, in the configuration. */
+async function hasHookFor(
+  event: 'pre-commit' | 'pre-push',
+  repository: string,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  if (existsSync(join((await hooksDirectory(repository, signal)).path, event))) return true;
   const settings = await settingsAt({ repository });
-  return settings.some(({ name, value }) => /^hook\..*\.event$/.test(name) && value === 'pre-push');
+  return settings.some(({ name, value }) => /^hook\..*\.event$/.test(name) && value === event);
 }
 
 /** Whether the user has installed any of `COMMIT_HOOKS`. */

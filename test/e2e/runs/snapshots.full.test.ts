@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ok, openProject } from '../../support/process/harness.ts';
 import { addRemote } from '../../support/worktree/queue.ts';
@@ -14,7 +16,7 @@ function sharedRun(answer: string) {
   const start = (keys = {}) =>
     inside.run(['run', writePlan(keys), '--agents', '1', '--executor', 'exec: bash agent.sh']);
   const snapshots = () => repository.in(remote, 'for-each-ref', 'refs/raft-manager');
-  return { inside, snapshots, start, writePlan };
+  return { inside, repository, snapshots, start, writePlan };
 }
 
 test('a shared run announces its snapshots, and removes them when it lands', async () => {
@@ -25,9 +27,14 @@ test('a shared run announces its snapshots, and removes them when it lands', asy
   expect(snapshots()).toBe('');
 });
 
-test('`pushUnfinished: false` turns them off', async () => {
-  const { snapshots, start } = sharedRun('BLOCKED: no key');
-  const { stderr, stdout } = await start({ pushUnfinished: false });
+test.each([
+  { why: '`pushUnfinished: false`', keys: { pushUnfinished: false }, hook: 'post-merge' },
+  { why: 'a pre-commit hook', keys: {}, hook: 'pre-commit' },
+])('$why turns them off', async ({ hook, keys }) => {
+  const { repository, snapshots, start } = sharedRun('BLOCKED: no key');
+  writeFileSync(join(repository.top, '.git/hooks', hook), '#!/bin/sh\n', { mode: 0o755 });
+  const { stderr, stdout } = await start(keys);
+  expect(stderr.includes('your pre-commit hook has not seen it')).toBe(hook === 'pre-commit');
   expect(stdout).toContain('no key');
   expect(stderr).not.toContain('uncommitted changes are pushed');
   expect(snapshots()).toBe('');

@@ -9,6 +9,7 @@ import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
+import { hasPreCommitHook } from '../../git/git-hooks.ts';
 import { commitUnfinished } from '../../worktree/commit/commit.ts';
 import { setCheckpoint } from '../../worktree/commit/reflog.ts';
 import { ownStart } from '../../worktree/record/task-start.ts';
@@ -33,11 +34,14 @@ export function pushUnfinishedSetting(run: RunRecord | undefined): boolean | und
  * held back, stays in the worktree, and a note says why. The attempt does not wait out an outage, so that the task can move.
  */
 export async function pushUnfinished(attempt: OpenedAttempt, run: RunRecord | undefined): Promise<void> {
-  const { lease, task } = attempt;
+  const { lease, task, worktree } = attempt;
   const { remote } = task.worktree;
   if (remote === undefined) return;
-  const setting = pushUnfinishedSetting(run);
-  const obstacle = setting === false ? '`pushUnfinished` is false' : await push(attempt, remote).catch(messageOf);
+  // The default run has no settings, so its tasks get the default of a new run.
+  const isScanned = run === undefined && (await hasPreCommitHook(worktree.place.repository));
+  const setting = isScanned ? false : pushUnfinishedSetting(run);
+  const whyOff = isScanned ? 'the pre-commit hook has not seen it' : '`pushUnfinished` is false';
+  const obstacle = setting === false ? whyOff : await push(attempt, remote).catch(messageOf);
   if (obstacle === undefined || lease.signal.aborted) return;
   const work = setting ? 'Unfinished work that the latest snapshot lacks' : 'The unfinished work';
   const text = `${work} was not pushed, and exists only on ${machineName()}: ${obstacle}`;

@@ -1,11 +1,13 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { planLaterRun } from '#runs/prepare/continuation.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import { planResume } from '#runs/prepare/resume.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { closeRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { FAILS, HostedProject, task } from '../../../support/runs/hosted-project.ts';
+import { addRemote } from '../../../support/worktree/queue.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
 test('a resumed run keeps its options, base and history, takes an edit of batch, and cannot become strict', async () => {
@@ -40,6 +42,33 @@ test('a clone without the plan of a shared run refuses a review that no task wou
   });
   closeRun(runFolderOf(project.context.project, run.key));
   await expect(project.resume({ review: true })).rejects.toThrow('only the clone that started it has its plan');
+});
+
+test.each([
+  { why: 'stops pushing unfinished work by default', keys: {}, pushes: false },
+  { why: 'keeps an explicit `pushUnfinished`', keys: { pushUnfinished: true }, pushes: true },
+])('after a pre-commit hook is installed, a new or later run $why, and a resumed one is unchanged', async (row) => {
+  const repository = TestRepository.withFiles({ '.husky/_/pre-commit': '' });
+  addRemote(repository);
+  const project = await HostedProject.open(repository);
+  project.work.set('a', FAILS);
+  const path = project.writePlan({ workspace: 'worktree', remote: 'origin', ...row.keys, tasks: [task('a')] });
+  const planned = await project.plan(path);
+  // The workers of this project are functions, whose runs are not shared.
+  const { run } = await (await project.host({ ...planned, settings: { ...planned.settings, pushUnfinished: true } }))
+    .report;
+
+  repository.git('config', 'core.hooksPath', '.husky/_');
+  const { embedWorkers: _functions, ...context } = project.context;
+  const fresh = await planRun({ path }, { ...BOOTSTRAP_DEFAULTS, executor: 'exec: true' }, context);
+  const later = await planLaterRun(project.context, run, []);
+  const resumed = await planResume({}, {}, project.context);
+  expect([fresh, later, resumed].map(({ settings }) => settings.pushUnfinished)).toEqual([
+    row.pushes,
+    row.pushes,
+    true,
+  ]);
+  expect(project.warnings.filter((text) => text.includes('pre-commit hook'))).toHaveLength(row.pushes ? 0 : 2);
 });
 
 /** Plans a run as a command does in the linked worktree `session`. */

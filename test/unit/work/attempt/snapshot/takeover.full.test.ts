@@ -1,5 +1,6 @@
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Script } from '../worktree-swarm.ts';
+import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 import { relay, sh } from './relay.ts';
 
 const DONE = { state: 'completed', failures: 0 };
@@ -19,6 +20,16 @@ test.each([
   });
   expect(seen).toEqual(['', found]);
   expect(sh(remote, 'git for-each-ref refs/raft-manager')).toBe('');
+});
+
+test('a task of the default run hands over nothing that the pre-commit hook has not seen', async () => {
+  const swarm = new WorktreeSwarm({ agents: 2, machines: 'several', level: 10, files: { 'hooks/pre-commit': '' } });
+  const clones = [swarm.repository.top, join(swarm.repository.folder, 'clone-2')];
+  for (const cwd of clones) sh({ cwd }, 'git config core.hooksPath hooks');
+  const { one } = await swarm.work({
+    one: (call, round) => (round === 1 ? sh(call, 'echo 1 >b') || LIMIT : sh(call, 'echo 1 >c; ls; echo DONE')),
+  });
+  expect(one?.output).toBe('c\nhooks\nDONE');
 });
 
 test('a branch that was pushed after the snapshot counts, also against older work in the worktree', async () => {
