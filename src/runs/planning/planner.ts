@@ -178,8 +178,9 @@ function executionOf(
   const { agent, checkout, confinement, cwd, onEvent, rules, schema, signal, textFormat } = call;
   const env = { ...planningMark(checkout.place), RAFT_PLAN_ATTEMPT: String(attempt) };
   const variables = taskEnvironment({ env, envFrom }, environment, checkout);
+  const question = { rules, message, schema, ...present({ textFormat }) };
   return {
-    ...consultationOf(agent, { checkout, cwd, variables, rules, message, schema, ...present({ textFormat }) }),
+    ...consultationOf(agent, { ...question, checkout, base: checkout.place.head, cwd, variables }),
     ...present({ followUp, sandbox: confinement?.policyIn(checkout.path) }),
     taskId: 'plan',
     title: 'Plan',

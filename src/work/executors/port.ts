@@ -10,6 +10,7 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import type { FinalMessage } from '#definitions/agents/final-message.ts';
 import type { TaskFacts } from '#prompts/coder.ts';
+import type { Worktree } from '../git/place.ts';
 import type { SandboxPolicy } from '../sandbox/policy.ts';
 import type { HookWatch } from '../worktree/commit/hook-files.ts';
 import type { TaskHistory } from './history.ts';
@@ -145,6 +146,8 @@ export interface Execution extends TaskFacts {
   readonly environment: Readonly<Record<string, string>>;
   /** The directory that corresponds to `cwd` in the user's checkout. Default: that in the main checkout. */
   readonly userDirectory?: string;
+  /** The worktree that contains `cwd`, and the commit at which its run began. Absent without a worktree. */
+  readonly checkout?: { readonly worktree: Pick<Worktree, 'path' | 'place' | 'record'>; readonly base: string };
   /**
    * The policy that confines the task's commands. Absent if the mode is `off`, or if it is `auto` on a machine without
    * a sandbox or for work that `auto` does not confine.

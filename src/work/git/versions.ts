@@ -117,7 +117,7 @@ export async function emptyTree(worktree: Worktree): Promise<string> {
 }
 
 /** The `lstat` of a path in a worktree. Undefined if the path does not exist, or leads through a symbolic link. */
-export function statIn({ path: top }: Worktree, path: string): Stats | undefined {
+export function statIn({ path: top }: Pick<Worktree, 'path'>, path: string): Stats | undefined {
   if (isBeyondLink(top, path)) return undefined;
   try {
     return lstatSync(join(top, path), { throwIfNoEntry: false });

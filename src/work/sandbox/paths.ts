@@ -50,6 +50,17 @@ export function pathsBelow(path: string): readonly string[] {
   return paths;
 }
 
+/** Whether `path` leads to a regular file. False if it cannot be examined. */
+export function isFile(path: string): boolean {
+  return orElse(() => statSync(path).isFile(), ifInaccessible) === true;
+}
+
+/** The content and the mode of the regular file to which `path` leads; undefined if there is none that can be read. */
+export function readFileVersion(path: string): { readonly bytes: Buffer; readonly isExecutable: boolean } | undefined {
+  const read = () => ({ bytes: readFileSync(path), isExecutable: (statSync(path).mode & 0o100) !== 0 });
+  return isFile(path) ? orElse(read, ifInaccessible) : undefined;
+}
+
 /** The bytes of a settings file. Undefined unless it is a readable regular file of a plausible size. */
 export function readSettings(path: string): Buffer | undefined {
   return orElse(() => {

@@ -102,7 +102,15 @@ async function executionOf(
   const variables = { ...environment, ...(await cargoVariables(checkout, { cwd, environment })), RAFT_REVIEW_ID: id };
   const format = { schema: VERDICT_SCHEMA, textFormat: verdictFormat(id) };
   return {
-    ...consultationOf(agent, { checkout, cwd, variables, rules: REVIEW_RULES, message, ...format }),
+    ...consultationOf(agent, {
+      checkout,
+      base: task.worktree?.base,
+      cwd,
+      variables,
+      rules: REVIEW_RULES,
+      message,
+      ...format,
+    }),
     userDirectory: join(checkout.place.repository, task.worktree?.directory ?? ''),
     taskId: bareId(task.id),
     title: task.title,

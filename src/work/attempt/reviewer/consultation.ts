@@ -18,7 +18,9 @@ export type Consultation = Execution & Required<Pick<Execution, 'consultation'>>
 interface Question extends NonNullable<Execution['consultation']> {
   readonly schema: JsonSchema;
   /** The disposable checkout in which the agent works. */
-  readonly checkout: Pick<Worktree, 'path'>;
+  readonly checkout: Worktree;
+  /** The commit at which the run began, or from which it is planned. */
+  readonly base: string | undefined;
   readonly cwd: string;
   readonly variables: Execution['environment'];
 }
@@ -26,7 +28,7 @@ interface Question extends NonNullable<Execution['consultation']> {
 /** The fields of an execution that do not depend on a task. */
 export function consultationOf(
   { definition, model }: ConsultedAgent,
-  { checkout, cwd, message, rules, schema, textFormat, variables }: Question,
+  { base, checkout, cwd, message, rules, schema, textFormat, variables }: Question,
 ) {
   return {
     run: undefined,
@@ -41,6 +43,7 @@ export function consultationOf(
     swarm: NO_SWARM,
     environment: { ...variables, AGENT_NAME: definition.name },
     cwd,
+    ...(base !== undefined && { checkout: { worktree: checkout, base } }),
     worktree: { verify: undefined, ...present({ root: cwd === checkout.path ? undefined : checkout.path }) },
   } satisfies Partial<Execution>;
 }

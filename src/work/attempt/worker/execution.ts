@@ -55,7 +55,10 @@ export function createExecution(facts: ExecutionFacts, hints?: CoderHints): Exec
     ...(spec.worktree === undefined
       ? {}
       : { worktree: { verify: spec.worktree.verify, ...hints, ...present({ root }) } }),
-    ...present({ sandbox: sandbox?.policy }),
+    ...present({
+      sandbox: sandbox?.policy,
+      checkout: worktree && spec.worktree && { worktree, base: spec.worktree.base },
+    }),
     ...untrackedFollowUpOf(record),
     ...(record.last?.result && record.last.fence === record.progress?.fence && { answeredFence: record.last.fence }),
     timeoutMs: spec.timeoutMs ?? DEFAULT_TASK_TIMEOUT_MS,

@@ -187,7 +187,13 @@ function executionOf(
 ): Execution {
   const cwd = enterDirectory(checkout.worktree, task.worktree.directory);
   const variables = { ...checkout.environment, ...question.variables };
-  const consultation = consultationOf(agent, { ...question, checkout: checkout.worktree, cwd, variables });
+  const consultation = consultationOf(agent, {
+    ...question,
+    checkout: checkout.worktree,
+    base: task.worktree.base,
+    cwd,
+    variables,
+  });
   const own: Execution = {
     ...execution,
     ...consultation,

@@ -13,9 +13,10 @@ import { quoted } from '#base/values/words.ts';
 import type { ClientLaunch } from '#definitions/agents/client-keys.ts';
 import { CLIENTS } from '../../clients/catalog.ts';
 import { type Operand, operandOf } from '../../clients/command-operand.ts';
+import { isFile } from '../../sandbox/paths.ts';
 import { checkoutOf } from '../trust/sandbox-trust.ts';
 import type { ClientCall, Environment } from './client.ts';
-import { directoriesUpTo, homeOf, isFile, realPathOf } from './settings-files.ts';
+import { directoriesUpTo, homeOf, realPathOf } from './settings-files.ts';
 
 /** The directories in which the paths in a command of a hook or server are resolved. */
 export interface ScriptPlace {

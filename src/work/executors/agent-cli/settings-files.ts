@@ -1,11 +1,11 @@
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { parse as parseJsonc } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import * as z from 'zod';
-import { ifMissing, isCode, messageOf, orElse } from '#base/errors/errors.ts';
+import { ifMissing, isCode, messageOf } from '#base/errors/errors.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { Execution } from '../port.ts';
 import { settingsError } from '../results/causes.ts';
@@ -89,16 +89,6 @@ export async function filesIn(directory: string, suffix = ''): Promise<readonly 
 function unreadable(path: string, error: unknown): Error {
   const [cause] = messageOf(error).split('\n');
   return settingsError({ problem: `cannot read the restrictions in ${path}: ${cause}`, remedy: 'fix it' });
-}
-
-/** Whether `path` leads to a regular file. False if it cannot be examined. */
-export function isFile(path: string): boolean {
-  return (
-    orElse(
-      () => statSync(path).isFile(),
-      () => undefined,
-    ) === true
-  );
 }
 
 /** `path` without symbolic links, if it exists. */

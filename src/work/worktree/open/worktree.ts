@@ -39,6 +39,7 @@ import { grantWorktreeAccess } from '../files/access.ts';
 import { DEPENDENCY_PATTERNS } from '../files/dependency-folders.ts';
 import { attributeRepositories } from '../files/nested-repositories.ts';
 import { recoverProvenance, startProvenance } from '../files/provenance.ts';
+import { restoreOwnFiles } from '../files/substitutes.ts';
 import { refreshUnchanged } from '../files/unchanged-files.ts';
 import { discardIsolation } from '../isolation/directory.ts';
 import { unshareFiles } from '../isolation/shared-files.ts';
@@ -127,6 +128,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     if (!isReady) return await checkOutNew(worktree, target, state);
     await removeStaleLocks(place, path, target.branch);
     await linkFilterKeys(place.repository, path);
+    await restoreOwnFiles(worktree);
     if (isMerging) await undoMerge(worktree, target);
     // A checkout of the merge queue is cleaned before each use.
     if (target.branch !== undefined) {
@@ -145,7 +147,10 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
 async function checkOutNew(worktree: Worktree, { branch, signal }: Target, state: FolderState): Promise<Opened> {
   // An agent may have worked in a spare, so `verify` never runs in one.
   if (state === 'missing' && branch !== undefined) await takeSpare(worktree);
-  return { ...worktree, isNew: true, missing: await populate(worktree, signal, branch) };
+  const missing = await populate(worktree, signal, branch);
+  // The record has outlived the directory.
+  await restoreOwnFiles(worktree);
+  return { ...worktree, isNew: true, missing };
 }
 
 /**

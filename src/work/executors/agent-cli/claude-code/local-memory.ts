@@ -7,8 +7,9 @@ import { dirname, join, relative } from 'node:path';
 import { sha256Of } from '#base/shell/digest.ts';
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 import { clientValue } from '#definitions/agents/client-keys.ts';
+import { isFile } from '../../../sandbox/paths.ts';
 import type { Execution } from '../../port.ts';
-import { isFile, realPathOf } from '../settings-files.ts';
+import { realPathOf } from '../settings-files.ts';
 
 /**
  * The file that marks a directory as a copy, and keeps git from listing the copy if the worker is killed before

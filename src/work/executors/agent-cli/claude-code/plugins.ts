@@ -5,8 +5,9 @@ import * as z from 'zod';
 import { ifBadInput } from '#base/errors/errors.ts';
 import { isWithin } from '#base/shell/files.ts';
 import type { AgentPlace } from '#definitions/agents/places.ts';
+import { isFile } from '../../../sandbox/paths.ts';
 import type { Environment } from '../client.ts';
-import { filesIn, homeOf, isFile, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
+import { filesIn, homeOf, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
 import { directoryOf } from './descriptor.ts';
 import { readSettingsLayers, type SettingsLayer } from './settings.ts';
 

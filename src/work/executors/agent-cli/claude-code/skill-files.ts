@@ -5,9 +5,8 @@ import { runGit } from '#base/shell/git.ts';
 import { splitFrontmatter } from '#definitions/agents/frontmatter.ts';
 import { withoutCrLineEnds } from '#definitions/agents/line-ends.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
-import { entriesIn, pathsBelow, readSettings } from '../../../sandbox/paths.ts';
+import { entriesIn, isFile, pathsBelow, readSettings } from '../../../sandbox/paths.ts';
 import type { Environment } from '../client.ts';
-import { isFile } from '../settings-files.ts';
 import { configOf, enabledPlugins, type Plugin, pluginPaths, syncedDirectory } from './plugins.ts';
 
 export interface Skill {

@@ -1,9 +1,10 @@
 /** Gives a coder the instructions of the user's checkout. Source: https://developers.openai.com/codex/guides/agents-md */
 import { dirname, join, resolve } from 'node:path';
+import { isFile } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
 import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
-import { directoriesUpTo, isFile, readSettingsFile, readSettingsText, strings } from '../settings-files.ts';
+import { directoriesUpTo, readSettingsFile, readSettingsText, strings } from '../settings-files.ts';
 import { inlineToml } from './inline-toml.ts';
 import { type CodexSettings, globalConfigFiles } from './settings.ts';
 

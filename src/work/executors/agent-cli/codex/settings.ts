@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import * as z from 'zod';
+import { isFile } from '../../../sandbox/paths.ts';
 import type { Environment } from '../client.ts';
 import {
   directoriesUpTo,
   homeOf,
-  isFile,
   projectDirectories,
   readSettingsFile,
   realPathOf,

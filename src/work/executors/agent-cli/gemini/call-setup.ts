@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { isFile } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
 import type { ClientCall } from '../client.ts';
 import {
-  isFile,
   mergeSettings,
   readSettingsFile,
   readSettingsText,

@@ -5,11 +5,11 @@
  */
 import { dirname, join, relative } from 'node:path';
 import { mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
-import { pathsBelow } from '../../../sandbox/paths.ts';
+import { isFile, pathsBelow } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
 import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
-import { directoriesUpTo, isFile, realPathOf, type Settings, strings, table } from '../settings-files.ts';
+import { directoriesUpTo, realPathOf, type Settings, strings, table } from '../settings-files.ts';
 import { configSources, directoriesOfKind, discoverPlugins, readConfigFiles } from './config-files.ts';
 import { importCheckSource } from './plugin-check.ts';
 

@@ -7,10 +7,11 @@ import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { isWithin } from '#base/shell/files.ts';
 import { ifGitRefuses, runGit } from '#base/shell/git.ts';
+import { isFile } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
 import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
-import { directoriesUpTo, isFile, readSettingsFile, readSettingsText, realPathOf, strings } from '../settings-files.ts';
+import { directoriesUpTo, readSettingsFile, readSettingsText, realPathOf, strings } from '../settings-files.ts';
 import { configFilesIn, discoverPlugins, readConfigFiles } from './config-files.ts';
 
 /** Matches a relative import, and captures its path without `.js`, which may stand for `.ts`. */
