@@ -7,6 +7,8 @@
 # with TASK_ID, TASK_ATTEMPT, FENCE, AGENT_ID and SWARM_ID set.
 
 retries: 0
+env:
+  npm_config_update_notifier: 'false'
 tasks:
   - id: preflight
     title: Check the tools and the working tree
@@ -143,9 +145,10 @@ tasks:
     requires: [log_replication]
     run: |
       notes=".raft-manager/work/$SWARM_ID/release-notes.md"
+      version=$(node -p 'require("./package.json").version')
+      grep -m 1 '^## \[' CHANGELOG.md | grep -F "$version" || { echo "CHANGELOG.md does not begin with $version"; exit 1; }
       awk '/^## \[/ { if (inside) exit; inside = 1; next } inside' CHANGELOG.md >"$notes"
-      changes=$(grep -c '^- ' "$notes")
-      echo "$changes changes in the release notes"
+      echo "$(awk '/^- /' "$notes" | wc -l) changes in the release notes"
 
   - id: sbom
     title: Generate the SBOM (CycloneDX)
