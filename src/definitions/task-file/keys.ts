@@ -309,10 +309,10 @@ export const SHARED = {
     type: types.WAIVER,
     default: '`hold`',
     description:
-      '`allow` merges work without approval that loosens the settings or scripts that `verify` uses, or suppresses checks.',
+      '`allow` merges work without approval that loosens the settings or scripts that `verify` uses, suppresses checks, or changes the hooks or deny rules of a client.',
     page: 'reference/checks.md#weakened-checks',
     worktree: 'check',
-    flag: ['--check-changes <policy>', 'allow or hold (the default) work that loosens other checks'],
+    flag: ['--check-changes <policy>', 'allow or hold (the default) work that loosens other checks or changes guards'],
     surfaces: ['api', 'mcpTask'],
   },
   review: {

@@ -30,7 +30,7 @@ interface WorkspaceKeys extends SandboxSpec {
   readonly testReport?: string | false;
   /** `allow`: merge work that fails the earlier versions of its tests, or skips or removes tests. Default: `hold`. */
   readonly testChanges?: 'allow' | 'hold';
-  /** `allow`: merge work that loosens the settings or scripts that `verify` uses, or suppresses checks. Default: `hold`. */
+  /** `allow`: merge work that loosens what `verify` uses, suppresses checks, or changes a client's guards. Default: `hold`. */
   readonly checkChanges?: 'allow' | 'hold';
   /** Whether a reviewer agent must approve the changes before they are merged, which one, and when. Default: `false`. */
   readonly review?: boolean | ReviewSpec;

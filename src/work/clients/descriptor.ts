@@ -71,6 +71,7 @@ export interface ClientDescriptor extends ProgramDescriptor {
   /** The tool with which the model returns structured output. */
   readonly resultTool?: string;
   readonly files: ProjectFiles;
+  readonly guards: readonly GuardFile[];
   /** The user's files and directories with the client's login, sessions and settings. Other confined clients cannot read them. */
   statePaths(user: Environment, home: string): readonly string[];
   /** The files with the client's logins, which no confined command may read. */
@@ -105,6 +106,21 @@ interface ProjectFiles {
   readonly instructingVariables?: RegExp;
   /** The names of the files with patterns for the paths that the client's model may not read. */
   readonly ignore?: readonly string[];
+}
+
+/**
+ * A kind of file in a repository that defines guards. The patterns match its settings, written as `dotted.key=JSON`. Each
+ * item of a list is a setting of its own. A file without a pattern is a hook as a whole.
+ */
+export interface GuardFile {
+  /** Matches the path, which starts with a slash. */
+  readonly path: RegExp;
+  /** The settings that define hooks, or turn them on or off. */
+  readonly hooks?: RegExp;
+  /** The deny rules. In a `.rules` file, this pattern matches their text. */
+  readonly denyRules?: RegExp;
+  /** What the client accepts beyond standard JSON. */
+  readonly json?: { readonly disallowComments: false; readonly allowTrailingComma?: true };
 }
 
 /** The methods of the sandbox's `UserDirectories` with which a descriptor locates the user's files. */

@@ -76,7 +76,7 @@ export const HOLD_KINDS = ['content', 'weakened', 'earlier-tests', 'test-loss', 
 export interface Hold {
   /**
    * - `content`: a secret or other content that must not land. Only a user can accept it.
-   * - `weakened`: a check was loosened.
+   * - `weakened`: a check was loosened, or a client's guards were changed. Only a user can accept the latter.
    * - `earlier-tests`: the earlier versions of changed tests fail.
    * - `test-loss`: no test passes, or tests that passed before no longer do.
    * - `review`: the reviewer has not approved.

@@ -26,9 +26,11 @@ export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'in
     ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',
   );
   const removed = await removedAuthorTests(attempt, commit);
-  const weakenings = [...removed.texts, ...weakened.map(({ text }) => text)];
+  const guards = weakened.filter(({ about }) => about === 'guards').map(({ text }) => text);
+  // A user who approves a changed guard must have seen it, so those findings come first.
+  const weakenings = [...new Set([...guards, ...removed.texts, ...weakened.map(({ text }) => text)])];
   const isClean = lost === undefined && weakenings.length === 0;
-  const isForReviewer = goesToReviewer(attempt, order);
+  const isForReviewer = guards.length === 0 && goesToReviewer(attempt, order);
   const checked = await checkEarlierTests(attempt, {
     start,
     commit,
@@ -46,6 +48,7 @@ export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'in
       ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),
       ...weakenings.map((text) => holdOf('weakened', text)),
     ],
+    changesGuards: guards.length > 0,
     details: [lost?.output, earlier?.output, removed.output].filter((text) => text !== undefined).join('\n\n'),
     ...present({
       earlierTests: earlier?.evidence,

@@ -54,7 +54,7 @@ export function decideGate(
   | { readonly kind: 'needs-review'; readonly scope: Review['scope'] }
   | { readonly kind: 'needs-earlier-tests' } {
   const { spec, task } = state.facts;
-  const { addedTests, earlierTests, failure, holds, isRequested, machineFault, reviews } = findings;
+  const { addedTests, changesGuards, earlierTests, failure, holds, isRequested, machineFault, reviews } = findings;
   const { held } = change;
   const isUnconfirmed = findings.checked?.earlierTests === 'unconfirmed';
   const approved = approvalOf(state);
@@ -69,7 +69,7 @@ export function decideGate(
     });
   const askUser = (...added: readonly Hold[]): RoundVerdict => {
     const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
-    const lacksReviewer = spec.review === undefined && held === undefined;
+    const lacksReviewer = spec.review === undefined && held === undefined && !changesGuards;
     const said = state.result?.testChanges ?? (state.round.ownSummary || state.result?.summary);
     const reason = holdReason(pending, { said, lacksReviewer });
     return parked({ code: 'NEEDS_APPROVAL', reason, work: { ...work, checks: checksWith([...added, ...holds]) } });
@@ -93,8 +93,8 @@ export function decideGate(
     return { kind: 'retry', about: 'check', code: failure.code, reason: failure.reason, message, work };
   }
   const areAccepted = holds.every(({ kind }) => accepted.has(kind));
-  const isRequired = isReviewRequired(spec, state.secondPass, reviews);
-  if (spec.review === undefined || accepted.has('review') || (areAccepted && !isRequired)) {
+  const isNeeded = !areAccepted || isReviewRequired(spec, state.secondPass, reviews);
+  if (spec.review === undefined || !isNeeded || excludesReviewer(findings, accepted)) {
     return areAccepted ? pass(spec.review && approved) : askUser();
   }
   if (findings.isPlainRevert && exemptsPlainRevert(spec, reviews)) {
@@ -114,6 +114,11 @@ export function decideGate(
         ? { ...askUser(holdOf('review', review.reason)), ...present({ cause: review.cause }) }
         : { kind: 'needs-earlier-tests' };
   }
+}
+
+/** Whether a user has decided in the reviewer's place, or must decide first: guards restrict agents, so none may accept their change. */
+function excludesReviewer({ changesGuards }: GateFindings, accepted: ReadonlySet<Hold['kind']>): boolean {
+  return accepted.has('review') || (changesGuards === true && !accepted.has('weakened'));
 }
 
 /** False if the earlier tests were left to the merge queue, or have failed in their only run. */

@@ -18,15 +18,15 @@ import { findWeakenedTests } from './tests.ts';
 import type { Comparison, Tree } from './trees.ts';
 
 export interface Weakening {
-  /** What was weakened. `testChanges: allow` waives findings about tests, and `checkChanges: allow` those about checks. */
-  readonly about: 'tests' | 'checks';
+  /** What was weakened. `testChanges: allow` waives findings about tests, and `checkChanges: allow` the others. */
+  readonly about: 'tests' | 'checks' | 'guards';
   /** One line: `FILE:LINE: MESSAGE.` */
   readonly text: string;
 }
 
 export type Verification = Pick<WorktreeSpec, 'verify' | 'directory' | 'testReport'>;
 
-/** The most findings that are listed about tests, and about checks. The rest are counted. */
+/** The most findings that are listed about one subject. The rest are counted. */
 const MAX_FINDINGS = 20;
 
 /**
@@ -80,7 +80,7 @@ export async function compareChecks(
     ...(await findExcludedGoTests(sources, isCounted)),
     ...(await findWeakenedTestMains(comparison, isCounted)),
   ];
-  return [...limited('tests', tests), ...limited('checks', checks)];
+  return [...limitFindings('tests', tests), ...limitFindings('checks', checks)];
 }
 
 /**
@@ -149,7 +149,8 @@ async function withMentioned(tree: Tree, steps: readonly Step[]): Promise<readon
   return all;
 }
 
-function limited(about: Weakening['about'], texts: readonly string[]): readonly Weakening[] {
+/** The first `MAX_FINDINGS` distinct findings. The last one counts the rest. */
+export function limitFindings(about: Weakening['about'], texts: readonly string[]): readonly Weakening[] {
   const distinct = [...new Set(texts)];
   const rest = distinct.length - MAX_FINDINGS;
   const last = (text: string, at: number) =>

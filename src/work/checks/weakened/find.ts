@@ -4,11 +4,12 @@ import { omittedPaths } from '../../git/omitted-paths.ts';
 import type { RunPlace, Worktree } from '../../git/place.ts';
 import { baselineOf } from '../../worktree/commit/baseline.ts';
 import type { Verification, Weakening } from './compare.ts';
-import { compareTrees } from './trees.ts';
+import { compareLinkedTrees, compareTrees } from './trees.ts';
 
 /**
  * Finds changes up to `commit` that weaken how the task is verified: its scripts, the settings of its tools, file-wide
- * suppressions, and skipped tests. With `repairsCi`, also those that weaken CI. Nothing from the repository is executed.
+ * suppressions, and skipped tests. With `repairsCi`, also those that weaken CI. Changes to the guards of clients come first.
+ * Nothing from the repository is executed.
  *
  * @throws SwarmError BAD_INPUT if git cannot read the commit.
  */
@@ -19,14 +20,15 @@ export async function findWeakenedChecks(
   const omitted = await omittedPaths(worktree.place.repository);
   // `verify` can use the paths that `setup` has checked out.
   const absent = new Set([...omitted].filter((path) => !existsSync(join(worktree.path, path))));
-  const comparison = await compareTrees(
-    worktree.place,
-    { from: await baselineOf(worktree, commit), to: commit },
-    absent,
-  );
+  const range = { from: await baselineOf(worktree, commit), to: commit };
+  const comparison = await compareTrees(worktree.place, range, absent);
   // The parsers are loaded on demand, because they would slow down the start of every instance.
   const { compareChecks } = await import('./compare.ts');
-  const findings = await compareChecks(comparison, spec, omitted);
+  const { findChangedGuards } = await import('./guards.ts');
+  const findings = [
+    ...(await findChangedGuards(await compareLinkedTrees(worktree.place, range, omitted))),
+    ...(await compareChecks(comparison, spec, omitted)),
+  ];
   if (!repairsCi) return findings;
   const inCi = await (await import('./ci.ts')).findWeakenedCi(comparison);
   return [...new Map([...findings, ...inCi].map((one) => [one.text, one])).values()];

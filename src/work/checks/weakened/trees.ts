@@ -1,5 +1,7 @@
 /** The files before and after the work on a task. They are read from git on demand, and never executed. */
-import { type Entry, isFile, Objects } from '../../git/objects.ts';
+import { posix } from 'node:path';
+import { parentsOf } from '../../git/local-changes.ts';
+import { type Entry, isFile, LINK_MODE, Objects } from '../../git/objects.ts';
 import { isOmitted, type OmittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import type { RunPlace } from '../../git/place.ts';
 
@@ -79,6 +81,47 @@ export async function compareTrees(
       return new Map(pairs.filter(([former, path]) => former !== path));
     }),
   };
+}
+
+/**
+ * Compares two commits as a program sees their files: a path may lead through one symbolic link, and a change of a mode, a link
+ * or a submodule counts. Files are also read in `omitted` paths, but links there are followed only if their path is hidden.
+ */
+export async function compareLinkedTrees(
+  place: Pick<RunPlace, 'repository'>,
+  { from, to }: { readonly from: string; readonly to: string },
+  omitted: OmittedPaths,
+): Promise<Pick<Comparison, 'after' | 'before' | 'changed'>> {
+  const objects = new Objects(place, undefined);
+  const blobs = new Blobs(objects);
+  const list = async (commit: string): Promise<ReadonlyMap<string, Entry>> => {
+    const entries = await objects.tree(commit);
+    const links = entries.filter(
+      ({ mode, path }) => mode === LINK_MODE && (/(^|\/)\./.test(path) || !isOmitted(omitted, path)),
+    );
+    await blobs.load(links.map(({ id }) => id));
+    const byTarget = new Map<string, readonly string[]>();
+    for (const { id, path } of links) {
+      const target = posix.join(path, '..', blobs.text(id) ?? '').replace(/\/$/, '');
+      byTarget.set(target, [...(byTarget.get(target) ?? []), path]);
+    }
+    const linked = (links.length === 0 ? [] : entries).flatMap((entry) =>
+      [entry.path, ...parentsOf(entry.path)].flatMap(
+        (target) =>
+          byTarget.get(target)?.map((link) => ({ ...entry, path: link + entry.path.slice(target.length) })) ?? [],
+      ),
+    );
+    return new Map([...entries, ...linked].map((entry) => [entry.path, entry]));
+  };
+  const [was, is] = [await list(from), await list(to)];
+  const differs = (path: string) =>
+    was.get(path)?.id !== is.get(path)?.id || was.get(path)?.mode !== is.get(path)?.mode;
+  const tree = (entries: typeof was): Tree =>
+    treeOf(
+      once(async () => idsByPath([...entries.values()])),
+      blobs,
+    );
+  return { before: tree(was), after: tree(is), changed: new Set([...was.keys(), ...is.keys()].filter(differs)) };
 }
 
 function idsByPath(entries: readonly Entry[]): ReadonlyMap<string, string> {

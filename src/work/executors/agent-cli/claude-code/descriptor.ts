@@ -37,6 +37,19 @@ export const CLAUDE_CODE: ClientDescriptor = {
     instructions: ['CLAUDE.md'],
     localInstructions: ['CLAUDE.local.md'],
   },
+  guards: [
+    { path: /\/\.claude\/hooks(\/|$)/ },
+    {
+      path: /\/\.claude\/settings(\.local)?\.json$/,
+      hooks: /^(hooks|disableAllHooks|allowedHttpHookUrls|enabledPlugins|env\.CLAUDE_CODE_(SAFE_MODE|SIMPLE))\b/,
+      denyRules: /^(permissions|sandbox\.\w+)\.den(y|ied)/,
+    },
+    {
+      path: /\/\.claude\/(agents\/.*|commands\/.*|skills\/.*\/SKILL)\.md$/,
+      hooks: /^hooks\b/,
+      denyRules: /^disallowed/,
+    },
+  ],
   statePaths: (user, home) => [directoryOf(user, home), join(home, '.claude.json')],
   credentials: (user) => [
     ...user.inHome('.claude.json'),

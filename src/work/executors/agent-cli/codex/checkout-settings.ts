@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path';
 import { notInWorktree, onlyInCheckout, requireInWorktree } from '../main-checkout.ts';
 import { checkoutOf, filesIn, readSettingsFile, table } from '../settings-files.ts';
+import { RESTRICTING_RULE } from './descriptor.ts';
 
 const CONFIG = '.codex/config.toml';
 const RULES = '.codex/rules';
@@ -12,9 +13,6 @@ const SWITCH =
 /** Restrictions that `--config` would put in place of the user's own, or that refer to other settings of the file. */
 const OTHER_RESTRICTION =
   /^(default_permissions="[^:]|permissions\.|shell_environment_policy\.(inherit="(core|none)"|include_only=|filters\..*="include")|(mcp_servers|apps|plugins)\..*(enabled=false|\.(en|dis)abled_tools=|approval_mode="prompt"))/;
-
-/** A call in a `.rules` file that forbids or prompts. It ends with the first `)` at the end of a line. */
-const RESTRICTING_RULE = /^[ \t]*\w+\((?:(?!\)[ \t]*$).)*?["'](?:forbidden|prompt|deny)["'].*?(?:\)[ \t]*$|(?!.))/gms;
 
 /**
  * Values for `--config` that repeat the restrictions of a trusted project's main checkout in its worktree `cwd`.

@@ -7,6 +7,10 @@ import { allExcept, COMMON, SECRET } from '../../../clients/variables.ts';
 /** The logins in the directory of Codex besides `auth.json`: those to MCP servers, and the encrypted ones. */
 export const CODEX_LOGINS: readonly string[] = ['.credentials.json', 'secrets'];
 
+/** A call in a `.rules` file that forbids or prompts. It ends with the first `)` at the end of a line. */
+export const RESTRICTING_RULE: RegExp =
+  /^[ \t]*\w+\((?:(?!\)[ \t]*$).)*?["'](?:forbidden|prompt|deny)["'].*?(?:\)[ \t]*$|(?!.))/gms;
+
 /** The directory with the user's login, sessions and settings of Codex. */
 export function directoryOf(user: Environment, home: string): string {
   return user.CODEX_HOME || join(home, '.codex');
@@ -37,6 +41,15 @@ export const CODEX: ClientDescriptor = {
       keys: ['project_doc_fallback_filenames', 'model_instructions_file'],
     },
   },
+  guards: [
+    { path: /\/\.codex\/hooks(\/|$)/ },
+    {
+      path: /\/\.codex\/(hooks\.json|[^/]+\.toml|agents\/.*\.toml)$/,
+      hooks: /^(hooks|features\.\w*hooks|plugins\..*\.enabled)\b/,
+      denyRules: /^permissions\..*="(deny|none)"$|\.(disabled_tools|denied_domains)=/,
+    },
+    { path: /\/\.codex\/rules\/.*\.rules$/, denyRules: RESTRICTING_RULE },
+  ],
   pathRules: {
     pattern: /\bpermissions\b/,
     files: (user, home) => ['.codex', directoryOf(user, home), '/etc/codex'].map((one) => join(one, '*.toml')),

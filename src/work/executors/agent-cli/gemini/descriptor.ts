@@ -52,6 +52,17 @@ export const GEMINI: ClientDescriptor = {
     instructingVariables: /\bGEMINI_(?:SYSTEM_MD|PROMPT_|CLI_)/,
     ignore: ['.geminiignore'],
   },
+  guards: [
+    { path: /\/\.gemini\/hooks(\/|$)/ },
+    {
+      path: /\/\.gemini\/settings\.json$/,
+      hooks: /^(hooks|hooksConfig\.(enabled|disabled)|tools\.enableHooks)\b/,
+      denyRules: /^(tools\.exclude|mcp\.excluded|(mcpServers\..*\.)?excludeTools)=/,
+      json: { disallowComments: false },
+    },
+    { path: /\/\.gemini\/policies\/.*\.toml$/, denyRules: /^rule=.*"decision":"deny"/ },
+    { path: /\/\.geminiignore$/, denyRules: /="[^!]/ },
+  ],
   pathRules: {
     pattern: /argsPattern|policyPaths|customIgnoreFilePaths/i,
     files: (user, home) =>

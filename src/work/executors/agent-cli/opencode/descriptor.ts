@@ -43,6 +43,15 @@ export const OPENCODE: ClientDescriptor = {
     passive: ['agent', 'agents'],
     instructionSettings: { paths: SETTINGS, keys: ['"instructions"'] },
   },
+  guards: [
+    { path: /\/\.opencode\/plugins?(\/|$)/ },
+    {
+      path: /\/opencode\.jsonc?$|\/\.opencode\/(agent|mode)s?\/.*\.md$/,
+      hooks: /^plugins?=/,
+      denyRules: /\bpermission\b.*="deny"$|\btools\..*=false$/,
+      json: { disallowComments: false, allowTrailingComma: true },
+    },
+  ],
   pathRules: {
     // The permission `read`, or a wildcard, has a table of paths as its value, in JSON or YAML.
     pattern: /(?:\bread|[*?])["']?\s*:\s*(?:[{/#]|$)/m,

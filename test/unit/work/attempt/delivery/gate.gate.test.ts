@@ -144,6 +144,21 @@ test.each([
   expect(await withReviewer(work, verdicts)).toEqual({ calls: verdicts.length, seen, state });
 });
 
+test.each([
+  { why: 'neither a reviewer nor `testChanges`', keys: { review: {}, testChanges: 'allow' }, state: 'parked' },
+  { why: '`checkChanges`', keys: { checkChanges: 'allow' }, state: 'completed' },
+] as const)('$why accepts a changed guard', async ({ keys, state }) => {
+  const { a } = await new WorktreeSwarm(keys).work({
+    a: ({ consultation, cwd }) => {
+      if (consultation !== undefined) return { structured: { verdict: 'approve', summary: 'seen', comments: [] } };
+      write(cwd, { '.claude/settings.json': '{ "disableAllHooks": true }' });
+      return 'done';
+    },
+  });
+  expect(a?.state).toBe(state);
+  expect(a?.reason.includes('disableAllHooks')).toBe(state === 'parked');
+});
+
 test("turbo's phrase hides no loss in a project without turbo", async () => {
   const verify = 'node --test && echo "a:test: cache hit, suppressing logs 7d"';
   const { a } = await new WorktreeSwarm({ files, verify }).work({ a: turnsOff });

@@ -6,6 +6,7 @@ const holding = (...kinds: readonly Hold['kind'][]) => ({
   ...CLEAN,
   holds: kinds.map((kind) => ({ kind, text: kind })),
 });
+const GUARD = { ...holding('weakened'), changesGuards: true };
 const REVIEW = { diff: 'diff' } as Review;
 const APPROVES = { kind: 'approved', review: REVIEW } as const;
 const CHANGES = { kind: 'changes', reason: 'one comment', message: 'rename it' } as const;
@@ -52,6 +53,13 @@ test.each<{ why: string; facts: GivenFacts; script: Script; reviews?: number; ho
     facts: FOR_FINDINGS,
     script: { inspect: [holding('weakened'), { ...CLEAN, reviews: [REVIEW] }], review: [CHANGES, APPROVES] },
     reviews: 2,
+  },
+  { why: 'no reviewer accepts a changed guard', facts: ALWAYS, script: { inspect: [GUARD] }, holds: 'weakened' },
+  {
+    why: 'a user does, and a required review follows',
+    facts: { ...approvedWith('weakened'), ...ALWAYS },
+    script: { inspect: [GUARD], review: [APPROVES] },
+    reviews: 1,
   },
   { why: 'an escalation needs a user', facts: ALWAYS, script: { review: [ESCALATES] }, reviews: 1, holds: 'review' },
   { why: 'whose approval replaces the review', facts: { ...approvedWith('review'), ...ALWAYS }, script: {} },
