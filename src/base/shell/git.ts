@@ -3,6 +3,7 @@ import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
 import { externalError, hasKind, ifSwarmError, isCode, isSystemError, SwarmError } from '../errors/errors.ts';
 import type { Millis } from '../values/ids.ts';
+import { withoutSequences } from '../values/terminal-sequences.ts';
 import { fullDiskError, NO_SPACE } from './full-disk.ts';
 import { basicVariables, connectionVariables, UNTRANSLATED, UNTRANSLATED_TRANSFER } from './git-environment.ts';
 import { gitFailureKind, REMOTE_COMMANDS } from './git-errors.ts';
@@ -275,7 +276,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
   if (end.kind === 'exited' && (end.exitCode === 0 || (exitCodes.includes(end.exitCode) && !isOutOfSpace))) {
     return { exitCode: end.exitCode, stdout: printed.join(''), output };
   }
-  throw failureOf(end, { subcommand, cwd, said: stderr.trim() || output.trim(), timeoutMs });
+  throw failureOf(end, { subcommand, cwd, said: withoutSequences(stderr.trim() || output.trim()), timeoutMs });
 }
 
 function failureOf(

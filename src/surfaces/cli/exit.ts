@@ -28,22 +28,25 @@ export function reportError(error: unknown): void {
   process.exitCode = exitCodeOf(error);
   // Commander has printed its own message already.
   if (isCommanderError(error)) return;
-  process.stderr.write(`raft-manager: ${printable(wordsFor(error).replaceAll('\r\n', '\n'))}\n`);
+  warn(wordsFor(error));
 }
 
-/** Prints a warning to stderr. */
+/** Prints a warning to stderr, as `printable` text. */
 export function warn(message: string): void {
-  process.stderr.write(`raft-manager: ${message}\n`);
+  process.stderr.write(`raft-manager: ${printable(message.replaceAll('\r\n', '\n'))}\n`);
 }
 
 /** Matches control and format characters and line separators, except the joiners inside emoji and non-Latin words. */
 const UNPRINTABLE = /(?!(?<=[^\p{ASCII}\p{Cf}])(?:\u200C|\u200D))[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 
-/** A message in which no argument can drive the terminal, turn text around, or look like another line. */
+/**
+ * A message in which no argument can drive the terminal, turn text around, or look like another line. Its own line
+ * breaks and tabs stay, because it may quote git.
+ */
 export function printable(message: string, args: readonly string[] = process.argv.slice(2)): string {
-  const given = args.filter((arg) => arg.includes('\n'));
+  const given = args.filter((arg) => /[\n\t]/.test(arg));
   const safe = given.reduce((text, arg) => text.replaceAll(arg, arg.replace(UNPRINTABLE, escaped)), message);
-  return safe.replace(UNPRINTABLE, (character) => (character === '\n' ? character : escaped(character)));
+  return safe.replace(UNPRINTABLE, (character) => ('\n\t'.includes(character) ? character : escaped(character)));
 }
 
 function escaped(character: string): string {

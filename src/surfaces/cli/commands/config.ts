@@ -52,7 +52,7 @@ export function defineConfig(command: Command): void {
 async function showConfig(file: string | undefined, options: PlaceOptions): Promise<void> {
   const config = await effectiveConfig({ cwd: process.cwd(), environment: process.env }, file);
   printResult(options, config, () => configLines(config, file).map((line) => printable(line)));
-  for (const warning of config.warnings) warn(printable(warning));
+  for (const warning of config.warnings) warn(warning);
 }
 
 /** Not a table, which would shorten the commands. */

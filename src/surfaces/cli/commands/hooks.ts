@@ -5,7 +5,7 @@ import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { openTrustStore, runHooks } from '#work/executors/trust/hook-policy.ts';
-import { EXIT, printable, warn } from '../exit.ts';
+import { EXIT, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printJson, printLine, printLines, printResult, tableLines } from '../reach.ts';
 import { loadTrustSubject, type TrustSubject } from '../trust-subject.ts';
@@ -77,7 +77,7 @@ async function allowHooks(files: readonly string[], options: PlaceOptions): Prom
 /** Says if the project's running swarm needs a restart to use these files. */
 async function warnOfRestart(paths: readonly string[]): Promise<void> {
   const { restartNotices } = await import('#swarm/hosting/agent-notices.ts');
-  for (const notice of await restartNotices(standingSwarm(openProject()), paths, process.env)) warn(printable(notice));
+  for (const notice of await restartNotices(standingSwarm(openProject()), paths, process.env)) warn(notice);
 }
 
 async function denyHooks(files: readonly string[], options: PlaceOptions): Promise<void> {

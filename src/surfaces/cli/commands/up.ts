@@ -18,7 +18,7 @@ import { isImplicit } from '#swarm/hosting/reshape.ts';
 import { takeOverProject } from '#swarm/hosting/take-over.ts';
 import { WORK_VARIABLE } from '#work/executors/port.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
-import { printable, warn } from '../exit.ts';
+import { warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { askToTrustProject } from '../project-trust.ts';
@@ -158,7 +158,7 @@ async function confirmOwner(doubt: SwarmError, { adopt }: UpOptions): Promise<vo
     const message = `${doubt.message}. To confirm without a terminal, run "raft-manager up --adopt"`;
     throw reworded(doubt, message);
   }
-  warn(printable(doubt.message));
+  warn(doubt.message);
   if (!(await confirm('Trust this state directory and run its pending tasks?'))) throw doubt;
 }
 

@@ -25,7 +25,7 @@ import { planRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { checkHardBudget } from '#swarm/hosting/bootstrap.ts';
-import { EXIT, Interrupts, printable, reportError, warn } from '../exit.ts';
+import { EXIT, Interrupts, reportError, warn } from '../exit.ts';
 import { ownCommand } from '../own-package.ts';
 import { askToTrustProject } from '../project-trust.ts';
 import { askText, confirm } from '../prompt.ts';
@@ -299,7 +299,7 @@ async function runPlan(drafted: GoalPlan, invocation: Invocation): Promise<void>
         save(revised, now === before, invocation);
         plan = revised;
       },
-      report: ({ message }) => warn(printable(message)),
+      report: ({ message }) => warn(message),
     },
   );
   if (confirmed !== undefined) return startShownRun(confirmed.run, invocation);

@@ -235,7 +235,7 @@ async function unlessInterrupted<T>(step: (signal: AbortSignal) => Promise<T>): 
 
 function warnOfError(error: unknown): undefined {
   if (!(error instanceof SwarmError)) throw error;
-  warn(printable(error.message));
+  warn(error.message);
 }
 
 function printProse(lines: readonly string[]): void {

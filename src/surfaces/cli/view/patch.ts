@@ -7,8 +7,7 @@ const STYLES: Readonly<Record<string, Style>> = { '+': 'green', '-': 'red', '@':
 
 /** Adds colours. Control characters are escaped rather than removed, because they are part of the change. */
 export function patchForTerminal(patch: string, paint: Paint = noColours): string {
-  const escaped = patch.replace(/[^\t]+/g, (text) => printable(text, []));
-  return escaped.replace(/^.+/gm, (line) => {
+  return printable(patch, []).replace(/^.+/gm, (line) => {
     const style = STYLES[line.charAt(0)];
     return style === undefined ? line : paint(style, line);
   });

@@ -169,9 +169,14 @@ test('every command prints JSON if asked, except the demo and those whose output
 test.each([
   { why: 'an escape sequence', arg: 'a\u001B[2Jb', shown: 'no task a\\u001b[2Jb' },
   { why: 'text that turns around', arg: 'a\u202Eb', shown: 'no task a\\u202eb' },
+  { why: 'a tab', arg: 'a\tb', shown: 'no task a\\u0009b' },
   { why: 'a second line', arg: 'a\nraft-manager: done', shown: 'no task a\\u000araft-manager: done' },
 ])('a message escapes $why in an argument', ({ arg, shown }) => {
   expect(printable(`no task ${arg}`, [arg])).toBe(shown);
+});
+
+test("a message keeps the lines and tabs of git's output", () => {
+  expect(printable('would be overwritten:\n\ta.txt\r', [])).toBe('would be overwritten:\n\ta.txt\\u000d');
 });
 
 test('the help of a command group has no heading of the main help', async () => {
