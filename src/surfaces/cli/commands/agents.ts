@@ -1,6 +1,8 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { plain } from '#base/shell/plain-text.ts';
+import { shellWord } from '#base/values/shell-word.ts';
+import { listText } from '#base/values/text.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { Diagnostic } from '#definitions/agents/diagnostic.ts';
 import { ignoredTestsOnPath } from '#definitions/agents/ignored-tests.ts';
@@ -11,7 +13,7 @@ import { defaultAgentFiles, shortPath } from '#runs/config/agent-files.ts';
 import { scriptPlace } from '#work/executors/agent-cli/checkout-scripts.ts';
 import { guardProblem } from '#work/executors/agent-cli/claude-code/guard-scripts.ts';
 import { searchPlaces } from '#work/executors/agent-files/agent-search.ts';
-import { EXIT } from '../exit.ts';
+import { EXIT, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
 import type { Column } from '../view/table.ts';
@@ -42,6 +44,8 @@ interface ListedAgent extends RegisteredAgent {
   /** The role that this agent takes when the user names no agent for that role. */
   readonly role: string | null;
 }
+
+const MAX_NAMED_FILES = 10;
 
 const SIBLING_LINE =
   'sibling: the engine is built in; the instructions and hooks of your file apply only where the agent is named';
@@ -74,12 +78,11 @@ async function listAgents(paths: readonly string[], options: PlaceOptions): Prom
     ...(has('sibling') ? [SIBLING_LINE] : []),
   ];
   printResult(options, listed, () => [...tableLines(agents, COLUMNS), ...(legend.length > 0 ? ['', ...legend] : [])]);
-  const errors = diagnostics.filter(({ severity }) => severity === 'error').length;
-  if (errors > 0 && !options.json) {
-    process.stderr.write(
-      `raft-manager: skipped files with ${errors} errors; run "raft-manager agents lint" for details\n`,
-    );
-  }
+  // The JSON is a list of agents, so only stderr can tell of the rest.
+  const skipped = diagnostics.filter(({ code, severity }) => severity === 'error' || code === 'scan-limit');
+  const names = [...new Set(skipped.map(({ file }) => plain(shortPath(file, process.cwd()))))];
+  const lint = ['raft-manager agents lint', ...paths.map(shellWord)].join(' ');
+  if (names.length > 0) warn(`skipped ${listText(names, MAX_NAMED_FILES)}; for the reasons, run: ${lint}`);
 }
 
 function hooksOf({ definition }: RegisteredAgent): string {

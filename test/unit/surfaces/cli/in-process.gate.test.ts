@@ -29,6 +29,14 @@ test.each([
   expect(await project.call(args)).toEqual(await project.start(args).ended);
 });
 
+test('a list of agents as JSON names an unreadable file on stderr', async () => {
+  const project = projectWithAgent('gardener');
+  project.write('broken.md', '---\nname: broken\ndescription: a\0b\n---\n');
+  const { exitCode, stderr, stdout } = await project.call(['agents', 'list', '--json', 'agent.md', 'broken.md']);
+  expect([exitCode, JSON.parse(stdout)]).toMatchObject([0, [{ name: 'gardener' }]]);
+  expect(stderr).toContain('skipped broken.md; for the reasons, run: raft-manager agents lint agent.md broken.md');
+});
+
 test('a command reads the given input', async () => {
   const { stderr } = await openProject().call(['run', '-'], { input: 'tasks: [{ id: a, rnu: x }]' });
   expect(stderr).toContain('unknown key `rnu`');
