@@ -38,7 +38,7 @@ Both commands run in bash, at the top of a new git worktree that has only the co
 - need no input, and end by itself within ${stepTimeoutMs / 60_000} minutes: no watch mode;
 - change no committed file: use check modes and frozen lock files, not --fix or --write;
 - install nothing globally: no sudo, system packages, git hooks, or pip outside a virtual environment in the worktree. Assume that the language's toolchain is installed;
-- be safe while it also runs in other worktrees: no fixed ports, container names or paths outside the worktree, except the usual caches of package managers and compilers;
+- be safe while it also runs in other worktrees: no fixed ports, container names or paths outside the worktree, except the usual caches of package managers and compilers. Maven must build the project's modules in the call that tests them: -pl only with -am, and no install for a later call;
 - fail if any part fails: join the parts with &&, the fast ones first, and write (cd DIRECTORY && COMMAND) for a subdirectory.
 They run in separate shells, so verify does not see what setup exports or activates. Leave out publishing, deployment, uploads, benchmarks and further versions of a matrix.
 

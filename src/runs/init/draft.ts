@@ -10,6 +10,7 @@ import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
+import { warnOfSharedModules } from '../config/maven-modules.ts';
 import {
   findProjectFile,
   locateProjectFile,
@@ -75,11 +76,20 @@ export async function draftProjectFile(request: InitRequest, context: RunContext
       );
   signal.throwIfAborted();
   const detected = { choices, keys, notes: [] };
-  const settings = answer === undefined ? detected : withProposal(detected, answer.plan, environment);
+  const proposal = answer && (await withSafeVerify(answer.plan, repository.repository));
+  const settings = proposal === undefined ? detected : withProposal(detected, proposal, environment);
   const content = { choices: withRequestedCommands(settings.choices, request), notes: settings.notes };
   const path = projectFilePath(cwd);
   writeFileSync(path, projectFileText({ ...settings, ...content }), { flag: 'wx' });
   return { path, origin: isAccepted ? 'accepted' : 'suggested', ...content, ...present({ usage: answer?.usage }) };
+}
+
+/** The proposal without a `verify` that the code of another task could pass. A note then says why it was left out. */
+async function withSafeVerify(proposal: InitProposal, repository: string): Promise<InitProposal> {
+  const { notes, setup, verify } = proposal;
+  const warning = await warnOfSharedModules(repository, { setup: setup.command, verify: verify.command });
+  if (warning === undefined) return proposal;
+  return { ...proposal, verify: { ...verify, command: '' }, notes: [...notes, `Not used: the planner's ${warning}`] };
 }
 
 function withProposal(detected: ProjectSettings, proposal: InitProposal, environment: Environment): ProjectSettings {

@@ -10,6 +10,7 @@ import { firstLine } from '#work/merge-queue/output.ts';
 import type { CheckPhase } from '#work/merge-queue/port.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
+import { warnOfSharedModules } from '../config/maven-modules.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
 import { trialTaskFile } from '../config/trial-task.ts';
 import type { RunContext } from '../record/context.ts';
@@ -99,7 +100,7 @@ async function findFailure(
   const lacking = lackingVariable(environment, keys.envFrom ?? []);
   if (lacking !== undefined) return { reason: lacking };
   const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: path, worktrees });
-  for (const note of notes) warn(note);
+  for (const note of [...notes, (await warnOfSharedModules(repository, keys)) ?? []].flat()) warn(note);
   return withDisposablePlace({ commit: base, repository, root, signal, warn }, async (place) => {
     // Without a `verify`, a check would not run `setup` either.
     const [task] = inWorktrees(trialTaskFile({ ...keys, verify: keys.verify ?? 'true' }), {

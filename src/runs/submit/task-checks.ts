@@ -6,6 +6,7 @@ import type { Environment } from '#definitions/hooks/environment.ts';
 import { packageOfHooks } from '#work/git/hook-programs.ts';
 import { isolationWarnings, whyNotIsolated } from '#work/worktree/isolation/commands.ts';
 import { checkoutsOf } from '#work/worktree/isolation/other-checkouts.ts';
+import { warnOfSharedModules } from '../config/maven-modules.ts';
 import { checkDirectories } from './task-directories.ts';
 
 /**
@@ -33,8 +34,8 @@ async function checkIsolation(
   const checked = new Set<string>();
   let checkouts: readonly string[] | undefined;
   for (const { env, id, worktree } of tasks) {
-    const { setup, verify } = worktree ?? {};
-    const key = JSON.stringify([setup, verify, env.PATH]);
+    const { directory, setup, verify } = worktree ?? {};
+    const key = JSON.stringify([directory, setup, verify, env.PATH]);
     if ((setup ?? verify) === undefined || checked.has(key)) continue;
     checked.add(key);
     checkouts ??= checkoutsOf(repository);
@@ -42,6 +43,8 @@ async function checkIsolation(
     const problem = await whyNotIsolated(commands, checkouts);
     if (problem !== undefined) throw new SwarmError('BAD_INPUT', `task ${id} ${problem}`);
     for (const warning of isolationWarnings(commands, checkouts)) warnings.add(warning);
+    const aboutMaven = await warnOfSharedModules(repository, { directory, setup, verify });
+    if (aboutMaven !== undefined) warnings.add(aboutMaven);
   }
   return warnings;
 }

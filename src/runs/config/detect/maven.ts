@@ -37,7 +37,7 @@ async function detect(site: PackageRoot): Promise<Detections> {
 }
 
 /** The outermost project that has the site's as a module, directly or through others. */
-async function reactorRootOf({ tree, directory }: PackageRoot): Promise<string> {
+export async function reactorRootOf({ tree, directory }: Pick<PackageRoot, 'directory' | 'tree'>): Promise<string> {
   let root = directory;
   for (const parent of upwardsFrom(directory).slice(1)) {
     const modules = (await tree.read(parent, 'pom.xml')).matchAll(/<module>([^<]*)<\/module>/g);

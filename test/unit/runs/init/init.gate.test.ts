@@ -28,6 +28,14 @@ test('a proposal is saved at the top and not allowed, with given commands and th
   ]);
 });
 
+test('a proposal that takes modules from the shared repository of Maven leaves the detected verify', async () => {
+  const bench = new PlanningBench(FILES);
+  const request = bench.request([{ ...PROPOSAL, verify: step('mvn test -pl app') }]);
+  const draft = await draftProjectFile({ ...request, signal }, bench.context());
+  expect((await readDraft(draft)).keys.verify).toBe('make test');
+  expect(draft.notes.at(-1)).toContain('"mvn test -pl app -am"');
+});
+
 test.each([
   { why: 'hides a command', answer: { ...PROPOSAL, verify: step('false\rtrue') }, error: 'visible characters' },
   { why: 'sets another key', answer: { ...PROPOSAL, sandbox: 'off' }, error: 'sandbox' },
