@@ -13,8 +13,9 @@ import type { Worktree } from '../git/place.ts';
 import { hasDirectory } from '../worktree/files/directory.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { requireSpace } from '../worktree/steps/outages.ts';
+import { explainOutsideDependency } from '../worktree/steps/outside-dependency.ts';
 import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktree/steps/step.ts';
-import { firstLine } from './output.ts';
+import { firstLine, withAdvice } from './output.ts';
 import type { CheckOutcome, CheckPhase, WaitListener } from './port.ts';
 
 export interface CheckOptions extends TurnOptions, Pick<Step, 'confinement' | 'inputs' | 'isFresh' | 'timeline'> {
@@ -68,7 +69,8 @@ export async function checkSetup(
     options.onOutput(`setup: ${firstLine(command)} (reused)\n`);
     options.onSetupReused?.();
   }
-  return result.kind === 'passed' ? undefined : failureOf(result, reader.report(), { code: 'SETUP_FAILED', command });
+  if (result.kind === 'passed') return undefined;
+  return describeFailure(worktree, result, { ...options, ...reader.report(), code: 'SETUP_FAILED', command });
 }
 
 /**
@@ -99,7 +101,8 @@ export async function checkVerify(
     const report = reader.report(result.tests?.names?.failed);
     requireSpace(worktree, report.output);
     if (report.footer !== '') options.onOutput(report.footer);
-    return { kind: 'failed', failure: failureOf(result, report, { code: 'VERIFY_FAILED', command }), ...tests };
+    const failure = await describeFailure(worktree, result, { ...options, ...report, code: 'VERIFY_FAILED', command });
+    return { kind: 'failed', failure, ...tests };
   }
   await recordVerifyTime(worktree.place, { directory: options.directory, verify: command }, result.durationMs);
   return { kind: 'passed', durationMs: Math.round(result.durationMs), output: outputTail(result.output), ...tests };
@@ -118,10 +121,13 @@ function missingDirectory(
   };
 }
 
-function failureOf(
-  { kind, reason = kind }: StepResult,
-  { output, whole }: OutputReport,
-  { code, command }: Pick<Failure, 'code'> & { readonly command: string },
-): Failure {
-  return { code, reason: stepReason({ command: firstLine(command), cause: firstLine(reason) }), output, whole };
+async function describeFailure(
+  worktree: Worktree,
+  { kind, reason: cause = kind }: StepResult,
+  failed: OutputReport & Pick<Failure, 'code'> & Pick<Step, 'command' | 'confinement' | 'directory'>,
+): Promise<Failure> {
+  const { code, command, output, whole } = failed;
+  const reason = stepReason({ command: firstLine(command), cause: firstLine(cause) });
+  const advice = await explainOutsideDependency(worktree, failed);
+  return { code, reason: advice === undefined ? reason : withAdvice(reason, advice), output, whole };
 }

@@ -13,3 +13,8 @@ export function firstLine(text: string): string {
   const [line = ''] = text.trim().split(/\r?\n/);
   return line.slice(0, 200);
 }
+
+/** `REASON; ADVICE` as one line of the log. The reason is shortened first. */
+export function withAdvice(reason: string, advice: string): string {
+  return clip(`${clip(reason, Math.max(0, MAX_LINE_CHARS - advice.length - 2))}; ${advice}`, MAX_LINE_CHARS);
+}

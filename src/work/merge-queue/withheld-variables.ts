@@ -5,6 +5,7 @@ import { plainLines } from '#base/shell/plain-text.ts';
 import { clip } from '#base/values/text.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
+import { withAdvice } from './output.ts';
 
 /** Variables of shells, terminals and this program, which say nothing about a project. */
 const AMBIENT =
@@ -27,6 +28,6 @@ export function withVariableAdvice(failure: Failure, environments: Environments)
   const names = withheldVariables(environments).filter((name) => words.has(name));
   if (names.length === 0) return failure;
   const list = clip(names.slice(0, MAX_NAMES).join(', '), MAX_LINE_CHARS / 2);
-  const advice = `; its output mentions variables of your environment that tasks do not get: pass them with "envFrom: [${list}]"`;
-  return { ...failure, reason: clip(failure.reason, MAX_LINE_CHARS - advice.length) + advice };
+  const advice = `its output mentions variables of your environment that tasks do not get: pass them with "envFrom: [${list}]"`;
+  return { ...failure, reason: withAdvice(failure.reason, advice) };
 }
