@@ -4,6 +4,7 @@ import { counted, oneLine } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '#consensus/tasks/findings/collect.ts';
 import { type Finding, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { namesChangedFiles } from '#consensus/tasks/queue/queue-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { summarizeEvidence, uncheckedWork } from './evidence-summary.ts';
@@ -66,7 +67,12 @@ export interface ReportParts {
 /** The most notes of second passes that a report shows unfolded. */
 const MAX_UNFOLDED_NOTES = 5;
 
-export function reportParts(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): ReportParts {
+/** `notices` are those of the merge queue, for a surface that does not show them elsewhere. */
+export function reportParts(
+  goal: GoalJson | undefined,
+  tasks: readonly ReportedTask[],
+  notices: readonly string[] = [],
+): ReportParts {
   const { assumptions = [], check, criteria = [], isInRepair, isOutdated, status } = goal ?? {};
   const findings = byImportance(collectFindings(tasks));
   const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingItem);
@@ -76,7 +82,10 @@ export function reportParts(goal: GoalJson | undefined, tasks: readonly Reported
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
     `${count} ${count === 1 ? 'criterion' : 'criteria'} ${words}`;
-  const gaps = uncheckedWork(tasks).map((text) => ({ text, isUrgent: true }));
+  const gaps = [...uncheckedWork(tasks), ...notices.filter(namesChangedFiles)].map((text) => ({
+    text,
+    isUrgent: true,
+  }));
   const notes = secondPassNotes(tasks);
   const [shownNotes, foldedNotes] = notes.length > MAX_UNFOLDED_NOTES ? [[], notes] : [notes, []];
   return {
@@ -112,8 +121,12 @@ export function reportParts(goal: GoalJson | undefined, tasks: readonly Reported
 }
 
 /** All sections, with the totals of the evidence, for a surface that shows the evidence of each task elsewhere. */
-export function reportSections(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): readonly ReportSection[] {
-  const { folded, problems, unchecked } = reportParts(goal, tasks);
+export function reportSections(
+  goal: GoalJson | undefined,
+  tasks: readonly ReportedTask[],
+  notices?: readonly string[],
+): readonly ReportSection[] {
+  const { folded, problems, unchecked } = reportParts(goal, tasks, notices);
   const { totals, verified } = summarizeEvidence(tasks);
   const commands = verified.map((one) => `verified ${one.tasks} with ${commandText(one.command)}: ${one.tests}`);
   const evidence = [...commands, ...totals].map((text) => ({ text }));

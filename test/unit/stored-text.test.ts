@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { heldBackReason } from '#base/errors/reasons.ts';
 import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
-import { baseFailureNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
+import { baseFailureNotice, changedFilesNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
 import { noteKind } from '#consensus/tasks/task/legacy-text.ts';
@@ -16,6 +16,7 @@ import { REPORT, withMarkers } from '#prompts/feedback.ts';
 import { causeLines, failureCauseOf } from '#views/cause-text.ts';
 import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
+import { reportSections } from '#views/report.ts';
 import { noteStop, stopOf } from '#work/attempt/endings/stops.ts';
 import { callLine, readCallLine } from '#work/executors/results/call-line.ts';
 import { unenforcedBudget } from '#work/executors/results/causes.ts';
@@ -133,6 +134,12 @@ test.each(Object.values(REPORT))('a claimant is told how to "%s"', (request) => 
 test('a goal that is only the start of its specification', () => {
   const released = 'a\n\n[This is the start of a longer specification. Each task contains the parts that concern it.]';
   expect([excerptOf('a'), excerptOf(''), released, 'a'].map(isExcerpt)).toEqual([true, true, true, false]);
+});
+
+test('a report has the notices about the files that verify has changed', () => {
+  const notices = [changedFilesNotice(['a.lock']), 'verify passed, but changed tracked files: b'];
+  const items = notices.map((text) => ({ text }));
+  expect(reportSections(undefined, [], ['other', ...notices])).toMatchObject([{ key: 'unchecked', items }]);
 });
 
 test('a quoted block', () => {

@@ -19,6 +19,8 @@ export interface Work {
   readonly tasks: readonly TaskJson[];
   /** The commands that had to pass. */
   readonly verify: readonly string[];
+  /** The notices of the merge queue. */
+  readonly notices?: readonly string[] | undefined;
   /** The commits that the work builds on and the base branch lacks. */
   readonly baseCommits?: readonly { readonly id: string; readonly subject: string }[];
 }
@@ -65,7 +67,7 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
   const room = new Room(maxChars - FRAME_CHARS);
   const tasks = work.tasks.filter(({ role }) => role === undefined);
   const kept = tasks.filter(({ revertedBy }) => revertedBy === undefined);
-  const { folded, problems, unchecked } = reportParts(goal, work.tasks);
+  const { folded, problems, unchecked } = reportParts(goal, work.tasks, work.notices);
   const brief = ({ heading, items, key }: ReportSection): readonly string[] =>
     headed(heading, room.take(itemLines(items.map(withoutDetails)), key === 'unmet' ? 0.5 : 0.15));
   const intro = room.take(goalLines(work), 0.5);

@@ -118,6 +118,7 @@ async function findFailure(
       onTurn: (reason) => reason !== undefined && onPhase(reason),
       onWait: (reason) => reason !== undefined && onPhase(reason),
     });
+    if (outcome.kind === 'passed' && outcome.notice !== undefined) warn(outcome.notice);
     return outcome.kind === 'failed' ? { reason: outcome.failure.reason, output: outcome.failure.output } : undefined;
   });
 }

@@ -17,7 +17,7 @@ export interface FailedCheck {
 
 /**
  * A verification without a failure that blocks. `unchecked` means that no task has a `verify`. `notices` describe the
- * failures that do not block.
+ * failures that do not block, and the files that `verify` has changed.
  */
 interface PassedChecks {
   readonly kind: 'passed' | 'unchecked';
@@ -38,6 +38,7 @@ export async function verifyAll(result: HeldResult, commit: string): Promise<Fai
   let flaky: string | undefined;
   for (const check of checks) {
     const verdict = await result.verify(commit, check);
+    if (verdict.kind === 'passed' && verdict.notice !== undefined) notices.push(verdict.notice);
     if (verdict.kind !== 'failed') flaky ??= verdict.flaky;
     else if (check === checks[0] || (await verdictBefore(result, check)) !== 'failed') return { ...verdict, check };
     else {

@@ -61,7 +61,7 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   }
   const inherited = earlier.find((entry) => entry.run.goal !== undefined)?.run.goal;
   const goal = run.goal ?? (inherited && { ...inherited, isOutdated: true });
-  return { goal, tasks: markReverted(tasks), verify: [...verify] };
+  return { goal, tasks: markReverted(tasks), verify: [...verify], notices: run.queue?.notices };
 }
 
 /** The messages of users that have shaped the results of the runs with these ids. Oldest first. */

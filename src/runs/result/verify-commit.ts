@@ -9,9 +9,9 @@ import type { RunPlace } from '#work/git/place.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import type { CheckOutcome, CheckPhase, WaitListener } from '#work/merge-queue/port.ts';
 
-/** The outcome of verifying a commit. `flaky` says how the first of two runs failed. */
+/** The outcome of verifying a commit. `flaky` says how the first of two runs failed; `notice` is that of the pass. */
 export type CommitVerdict =
-  | { readonly kind: 'passed'; readonly flaky?: string }
+  | { readonly kind: 'passed'; readonly flaky?: string; readonly notice?: string }
   | { readonly kind: 'failed'; readonly reason: string; readonly output: string };
 
 interface Check {
@@ -39,11 +39,15 @@ interface Check {
 export async function verifyCommit(commit: string, check: Check): Promise<CommitVerdict> {
   try {
     const first = await verifyOnce(commit, check);
-    if (first.kind === 'passed') return { kind: 'passed' };
+    if (first.kind === 'passed') return { kind: 'passed', ...present({ notice: first.notice }) };
     check.onOutput(`${first.failure.reason}; running it again\n`);
     const second = await verifyOnce(commit, { ...check, isFresh: true });
     if (second.kind === 'passed')
-      return { kind: 'passed', ...(!first.isSetupReused && { flaky: first.failure.reason }) };
+      return {
+        kind: 'passed',
+        ...present({ notice: second.notice }),
+        ...(!first.isSetupReused && { flaky: first.failure.reason }),
+      };
     return { kind: 'failed', reason: `in a clean checkout, ${second.failure.reason}`, output: second.failure.output };
   } catch (error) {
     throw check.signal.aborted ? new SwarmError('STOPPED', 'interrupted while verifying the result') : error;

@@ -131,7 +131,7 @@ export class Board {
     if (this.#run !== undefined && this.#run.fence !== run.fence) this.cards.expireTitles();
     this.#run = run;
     const tasks = this.cards.tasks();
-    const [headline, sections] = [goalHeadline(run.goal, tasks), reportSections(run.goal, tasks)];
+    const [headline, sections] = [goalHeadline(run.goal, tasks), reportSections(run.goal, tasks, run.queue?.notices)];
     const goal = { ...present({ headline, text: run.goal?.text ?? undefined }), sections };
     this.#setFoot({ runs, goal, ended: outcomeOf(run), ...footFieldsOf(run) });
     if (this.#options.source.live === undefined) this.#showDisconnected();

@@ -1,8 +1,10 @@
 /** Runs the `setup` and `verify` of a task, and describes their failures. */
 
+import { ifSwarmError } from '#base/errors/errors.ts';
 import { stepReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import { changedFilesNotice } from '#consensus/tasks/queue/queue-record.ts';
 import { outputTail } from '#prompts/blocks.ts';
 import { verifyHeading } from '#views/check-output.ts';
 import { FailureReader, type OutputReport } from '../checks/failure-reader.ts';
@@ -10,6 +12,7 @@ import { runVerify, VERIFY_WAITING_LINE } from '../checks/verify.ts';
 import type { TurnOptions } from '../checks/verify-seat.ts';
 import { recordVerifyTime } from '../checks/verify-time.ts';
 import type { Worktree } from '../git/place.ts';
+import { filesChangedSince } from '../worktree/files/changed-since.ts';
 import { hasDirectory } from '../worktree/files/directory.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { requireSpace } from '../worktree/steps/outages.ts';
@@ -92,6 +95,7 @@ export async function checkVerify(
     if (text !== VERIFY_WAITING_LINE) reader.write(text);
     options.onOutput(text);
   };
+  const startedAt = Date.now();
   const result = await guardSharedState(worktree, 'command', () =>
     runVerify(worktree, { ...options, command, onOutput, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) }),
   );
@@ -105,7 +109,10 @@ export async function checkVerify(
     return { kind: 'failed', failure, ...tests };
   }
   await recordVerifyTime(worktree.place, { directory: options.directory, verify: command }, result.durationMs);
-  return { kind: 'passed', durationMs: Math.round(result.durationMs), output: outputTail(result.output), ...tests };
+  // The notice is only a hint, so a checkout that git cannot read must not replace the verdict.
+  const changed = (await filesChangedSince(worktree, startedAt).catch(ifSwarmError)) ?? [];
+  const facts = { ...tests, ...(changed.length > 0 && { notice: changedFilesNotice(changed) }) };
+  return { kind: 'passed', durationMs: Math.round(result.durationMs), output: outputTail(result.output), ...facts };
 }
 
 function missingDirectory(

@@ -264,7 +264,7 @@ class Driver {
 
   async #decide(
     { batch, candidate, commit: to, parent: from, stacked }: Build,
-    { isSetupReused, output, parentTests, passesEarlierTests, tests }: Passed,
+    { isSetupReused, notice, output, parentTests, passesEarlierTests, tests }: Passed,
     { level = 0 }: QueueView,
   ): Promise<void> {
     const { fence, log, signal } = this.#hold;
@@ -272,6 +272,8 @@ class Driver {
     const earlier = this.#policy.earlierFailure(stacked);
     const verified = batch.task.worktree.verify !== undefined;
     const tree = verified ? await this.#options.workspace.treeOf(to) : undefined;
+    // The notice comes first, so that a crash cannot leave a merge without it.
+    if (notice !== undefined && level >= SPLIT_NOTICE_LEVEL) await this.#hold.report({ advice: lineOf(notice) });
     await this.#options.workspace.pin(to, { fence: fence.fence, task: batch.task, signal });
     await log.execute({
       kind: 'decide-merge',

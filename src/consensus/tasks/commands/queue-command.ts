@@ -134,7 +134,7 @@ export interface QueueCommandFields<Id extends TaskId = TaskId> {
     readonly verifyTime?: VerifyTime;
     /** Why a batch needs further runs of `verify`. Watchers get it as a notice, which is not stored. From level 9. */
     readonly splitReason?: string;
-    /** How the user can avoid such runs. It becomes a notice of the queue, unless it is one already. From level 9. */
+    /** What the user should change, for example to avoid such runs. It becomes a notice of the queue, unless it is one already. From level 9. */
     readonly advice?: string;
     /** Output of `setup` and `verify`, for watchers; not stored. */
     readonly output?: string;

@@ -1,5 +1,7 @@
 /** A merge queue, and the request of a task to be merged, as the log stores them. */
+
 import type { FullId } from '#base/values/ids.ts';
+import { asPath, listText } from '#base/values/text.ts';
 import type { AttemptResult } from '../commands/command.ts';
 import type { CapacityUse, Rejection, RequestedWork, Rewrite, VerifyTime } from '../commands/queue-command.ts';
 import type { WorktreeResult } from '../task/worktree.ts';
@@ -177,4 +179,16 @@ export function validNotices({ failure, notices }: Pick<QueueRecord, 'failure' |
   const kinds = notices.map(noticeKind);
   const latest = kinds.lastIndexOf('base-fails');
   return notices.filter((_, at) => (at === latest ? failure !== undefined : at > latest || kinds[at] === 'other'));
+}
+
+const CHANGED_FILES = 'verify passed, but changed tracked files: ';
+
+/** The notice that `verify` has changed these files. The log stores it as text, so its start is fixed. */
+export function changedFilesNotice(files: readonly string[]): string {
+  return `${CHANGED_FILES}${listText(files.map(asPath), 5)}. These changes are not merged; if the committed versions are outdated, run verify on the result and commit them`;
+}
+
+/** True if a notice of a queue contains a `changedFilesNotice`. */
+export function namesChangedFiles(notice: string): boolean {
+  return notice.includes(CHANGED_FILES);
 }

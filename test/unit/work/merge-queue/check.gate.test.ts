@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { changedFilesNotice } from '#consensus/tasks/queue/queue-record.ts';
 import { verifyOnce } from '#runs/result/verify-commit.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
@@ -53,4 +54,13 @@ test.each([
 ])('a path is not blamed if $why', async ({ files, verify }) => {
   const outcome = await withSibling(files)({ verify });
   expect(outcome).toMatchObject({ failure: { reason: expect.stringMatching(/exit code 1$/) } });
+});
+
+test.each([
+  { why: 'changed and deleted files', verify: 'echo new >lock; rm app/a; touch output', files: ['app/a', 'lock'] },
+  { why: 'no file that is written unchanged', verify: 'echo old >lock' },
+  { why: 'no change of setup, which is undone', setup: 'echo new >lock' },
+])('a pass names $why', async ({ files, ...commands }) => {
+  const outcome = await withSibling({ lock: 'old\n' })(commands);
+  expect(outcome.kind === 'passed' && outcome.notice).toBe(files && changedFilesNotice(files));
 });

@@ -82,6 +82,14 @@ test('work that fails once and then passes is merged, and reported as flaky', as
   expect(swarm.calls).toEqual(['a']);
 });
 
+test('a tracked file that verify changes is named once', async () => {
+  const swarm = new WorktreeSwarm({ level: 9, files: { lock: '' }, verify: 'echo new >lock' });
+  // A parked task keeps the queue.
+  await swarm.work({ ...ownFiles('a'), asks: () => 'QUESTION: Which?' });
+  await swarm.work(ownFiles('b'));
+  expect(swarm.log.machine.queues.get('r1')?.notices).toEqual([expect.stringContaining('tracked files: lock.')]);
+});
+
 test('a base that fails once is not called failing', async () => {
   const swarm = new WorktreeSwarm({ verify: 'test -e ~/failed || { touch ~/failed; exit 3; }' });
   let notices: readonly string[] | undefined;
