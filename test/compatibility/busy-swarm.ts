@@ -26,6 +26,7 @@ import { useLevel7 } from './level-7.ts';
 import { useLevel8 } from './level-8.ts';
 import { useLevel9 } from './level-9.ts';
 import { useLevel10 } from './level-10.ts';
+import { useLevel11 } from './level-11.ts';
 import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
@@ -88,6 +89,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     await useLevel9(swarm, state);
     hashes.push(await hashOf(swarm));
     await useLevel10(swarm, state);
+    hashes.push(await hashOf(swarm));
+    await useLevel11(swarm, state);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));

@@ -2,6 +2,9 @@ import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { pack } from 'msgpackr';
 import { eventually, placeIn, settled, taskOf, withSwarm } from './driver.ts';
+import { createRepository } from './git-repository.ts';
+import { killPlanner } from './planning.ts';
+import { placeOfRun } from './project-runs.ts';
 import type { Release } from './release.ts';
 
 export interface CrashedSwarmFacts {
@@ -27,6 +30,7 @@ const CONTROL = 4;
 /**
  * The files that a swarm does not have after a clean stop. `live` is a copy of the state folder while three instances and
  * an MCP server are up. In `state` one instance is quarantined, so that another cannot finish the repair of its log.
+ * `repository` has the checkout of a killed planner.
  */
 export async function recordCrashedSwarm(release: Release, folder: string): Promise<CrashedSwarmFacts> {
   const place = placeIn(folder);
@@ -60,6 +64,10 @@ export async function recordCrashedSwarm(release: Release, folder: string): Prom
   await eventually('the repair', async () => existsSync(ofNode(repairing, 'endpoint.json')));
   await release.run(['down'], place);
   await starting.ended;
+
+  const project = placeOfRun(folder);
+  createRepository(project.cwd, { 'README.md': 'An app.\n' });
+  await killPlanner(release, { place: project, goal: 'Write a manual.' });
   await release.run(['init'], place);
   return { quarantined, repairing, reached };
 }

@@ -21,6 +21,7 @@ import { useLevel7 } from './level-7.ts';
 import { useLevel8 } from './level-8.ts';
 import { useLevel9 } from './level-9.ts';
 import { useLevel10 } from './level-10.ts';
+import { useLevel11 } from './level-11.ts';
 import type { Release } from './release.ts';
 import { type Answered, answerTo } from './session.ts';
 
@@ -56,6 +57,7 @@ export async function recordEtcdSwarm(release: Release, folder: string): Promise
       await useLevel8(swarm, join(folder, 'state'));
       await useLevel9(swarm, join(folder, 'state'));
       await useLevel10(swarm, join(folder, 'state'));
+      await useLevel11(swarm, join(folder, 'state'));
       await work(swarm);
       await hideAddresses(swarm);
       const runs = await swarm.query({ kind: 'runs' });

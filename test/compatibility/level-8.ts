@@ -94,7 +94,7 @@ async function abandonRepair(swarm: Swarm): Promise<void> {
 }
 
 /** Completes a task that has changed no file. */
-function unchanged(lease: TaskFence): TaskCommand {
+export function unchanged(lease: TaskFence): TaskCommand {
   const work = { branch: `raft/${lease.taskId.replace('/', '/task/')}`, merged: true, verified: true };
   return { kind: 'complete', ...lease, ...RESULT, work };
 }

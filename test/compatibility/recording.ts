@@ -15,6 +15,7 @@ export const RELEASES: readonly string[] = [
   '93847ef0',
   '077b648a',
   '747eaaad',
+  '30b80064',
 ];
 
 /** The newest recording, whose stories with processes run in the gate. Those of the others run with `--full`. */

@@ -22,6 +22,7 @@ import { readMark } from '#swarm/data-dir/state-mark.ts';
 import { readTranscriptFile } from '#swarm/data-dir/transcript-file.ts';
 import { loadAssignment } from '#swarm/hosting/assignment.ts';
 import { decodeBackup } from '#swarm/recovery/backup-file.ts';
+import { readStoredCall } from '#work/attempt/reviewer/resumable-call.ts';
 import type { Worktree } from '#work/git/place.ts';
 import { readConflicts } from '#work/worktree/conflicts/conflict-record.ts';
 import { readAttribution } from '#work/worktree/files/provenance.ts';
@@ -128,6 +129,16 @@ function checksOfProjectRuns(repository: string, { ids, runs }: ProjectRunsFacts
   };
 }
 
+function checksOfKilledPlanner(repository: string): Checks {
+  return {
+    async 'call.json'() {
+      const record = onlyFileIn(onlyFileIn(join(repository, '.git/raft-manager/worktrees')));
+      expect(await readRecord(record)).toMatchObject({ keptFor: 'plan' });
+      expect({ format: 1, ...(await readStoredCall(record)) }).toEqual(jsonIn(join(record, 'call.json')));
+    },
+  };
+}
+
 describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s', (release) => {
   const top = mkdtempSync(join(tmpdir(), 'raft-manager-recorded-'));
   afterAll(() => rmSync(top, { recursive: true }));
@@ -150,6 +161,7 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
 
   const checks: Checks = {
     ...('ids' in run ? checksOfProjectRuns(repository, run) : checksOfSingleRun(repository, run)),
+    ...('call.json' in formats && checksOfKilledPlanner(join(crashed.folder, 'repository'))),
     async 'segment of the log'() {
       const segments = (await Promise.all(BUILDERS.map((name) => readSegments(busy.swarm.wal(name))))).flat();
       expect(segments.map(({ bytes }) => isReused(bytes))).toContain(true);

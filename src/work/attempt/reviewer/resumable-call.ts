@@ -81,7 +81,7 @@ export class ResumableCall {
     const texts = local.map((path) => String(readSettings(join(place.repository, path))));
     const key = sha256Of(JSON.stringify([subject, texts, definition.source.sha256, executor.name, model]));
     const isOwn = (await readRecord(record))?.keptFor === owner;
-    const stored = isOwn ? await readStored(callFile(record), storedSchema).catch(ifSwarmError) : undefined;
+    const stored = isOwn ? await readStoredCall(record) : undefined;
     const call = new ResumableCall({ key, owner, record }, stored?.key === key ? stored : undefined);
     if (isOwn && !call.isKept) await call.#write(undefined);
     return call;
@@ -136,6 +136,11 @@ export class ResumableCall {
     if (call === undefined || !this.isKept) await changeRecord(record, { keptFor: call && owner });
     this.isKept = call !== undefined;
   }
+}
+
+/** The call that the record of a checkout has kept. Undefined if it has none, or one that cannot be read. */
+export function readStoredCall(record: string): Promise<StoredCall | undefined> {
+  return readStored(callFile(record), storedSchema).catch(ifSwarmError);
 }
 
 function callFile(record: string): string {
