@@ -11,6 +11,8 @@ import { leftBehind } from '../../worktree/commit/left-behind.ts';
 import { hasOnlyOwnWork } from '../../worktree/commit/reconcile.ts';
 import { hasOnlyCommits, mergeHeads, readReflog } from '../../worktree/commit/reflog.ts';
 import { filesAddedByAgent } from '../../worktree/commit/stage.ts';
+import { parentsOf } from '../../worktree/files/dependency-folders.ts';
+import { betweenSubstitutions, listSubstituted, stageOwnFiles } from '../../worktree/files/substitutes.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { readRecord } from '../../worktree/record/record.ts';
 import { ownStart } from '../../worktree/record/task-start.ts';
@@ -47,8 +49,8 @@ export async function captureFiles(worktree: TaskWorktree, options: CaptureOptio
   const ours = (await objects.changes(fork, tip)).filter(({ path }) => !theirs.has(path));
   const baseline = theirs.size === 0 ? tip : await applyChanges(worktree, start, ours);
 
-  const added = await listAdded(worktree, baseline, options);
-  const staged = await withIndexCopy(worktree, (git) => writeFiles(worktree, git, { ...options, added }), signal);
+  const write = (git: Git) => writeFiles(worktree, git, baseline, options);
+  const { added, staged } = await betweenSubstitutions(worktree, () => withIndexCopy(worktree, write, signal));
   // If the agent has moved HEAD meanwhile, the files may belong to another start.
   const moves = (await readReflog(worktree)).moves.slice(reflog.moves.length);
   if (!hasOnlyCommits({ ...reflog, isComplete: true, moves })) return undefined;
@@ -77,14 +79,17 @@ async function listAdded(
 }
 
 /**
- * Stages the modified and `added` files in the index of `git`, and returns its tree. `git add` is not used: it runs the
- * filters that a confined agent may have configured in a submodule.
+ * Stages the modified and `added` files in the index of `git`, which gives the tree `staged`. `git add` is not used: it runs
+ * the filters that a confined agent may have configured in a submodule.
  */
 async function writeFiles(
   worktree: TaskWorktree,
   git: Git,
-  { added, maxFileBytes = DEFAULT_MAX_FILE_BYTES }: CaptureOptions & { readonly added: ReadonlySet<string> },
-): Promise<string> {
+  baseline: string,
+  options: CaptureOptions,
+): Promise<{ readonly added: ReadonlySet<string>; readonly staged: string }> {
+  const { maxFileBytes = DEFAULT_MAX_FILE_BYTES } = options;
+  const added = await listAdded(worktree, baseline, options);
   const stage = async (paths: readonly string[]): Promise<void> => {
     const run = { input: paths.join('\0'), exitCodes: [128] };
     const { exitCode } = await git(['update-index', '--add', '--remove', '--replace', '-z', '--stdin'], run);
@@ -95,8 +100,11 @@ async function writeFiles(
   };
   const modified = (await git(['ls-files', '-z', '--modified'])).stdout.split('\0').slice(0, -1);
   // Each version of a large file would otherwise stay in the object store, or on the server of Git LFS.
-  await stage([...modified, ...added].filter((path) => (statIn(worktree, path)?.size ?? 0) <= maxFileBytes));
-  return (await git(['write-tree', '--missing-ok'])).stdout.trim();
+  const small = [...modified, ...added].filter((path) => (statIn(worktree, path)?.size ?? 0) <= maxFileBytes);
+  const substituted = listSubstituted(worktree);
+  await stage(small.filter((path) => ![path, ...parentsOf(path)].some((one) => substituted.has(one))));
+  const own = await stageOwnFiles(worktree, git);
+  return { added: new Set([...added, ...own]), staged: (await git(['write-tree', '--missing-ok'])).stdout.trim() };
 }
 
 /** Whether a change is the agent's and can be restored as a file, unlike a submodule or a name that is not UTF-8. */

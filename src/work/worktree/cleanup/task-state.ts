@@ -4,11 +4,13 @@ import { existsSync } from 'node:fs';
 import { ifSwarmError } from '#base/errors/errors.ts';
 import type { BareId } from '#base/values/ids.ts';
 import { asLines, asPath } from '#base/values/text.ts';
+import { lockOneOf } from '../../git/locks.ts';
 import { gitAt, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { newFiles } from '../commit/stage.ts';
 import { grantWorktreeAccess } from '../files/access.ts';
 import { nestedWork } from '../files/nested-repositories.ts';
 import { uncommittedWork } from '../files/provenance.ts';
+import { listSubstituted, restoreOwnFiles } from '../files/substitutes.ts';
 import { stateOf } from '../open/worktree.ts';
 import { readRecord } from '../record/record.ts';
 import { findStart, isLandingOf, type LogEntry, readLog } from '../record/task-start.ts';
@@ -65,6 +67,11 @@ export async function inspectFolder(
   if (stateOf(path, gitFolder(repository), true) !== 'linked') return FORGOTTEN;
   const folder = { path, record, place: { repository } };
   if (usedBy === null) await grantWorktreeAccess(folder);
+  if (usedBy === null && listSubstituted(folder).size > 0) {
+    // A crash has left substitutes, which are not the task's work.
+    const release = await lockOneOf([record], { timeoutMs: 0 });
+    await restoreOwnFiles(folder).finally(release);
+  }
   const [nested] = await nestedWork(folder);
   if (nested !== undefined) return { risk: `the nested repository ${asPath(nested.path)} has ${nested.summary}` };
   const args = ['status', '--porcelain=v2', '--branch', '--untracked-files=no', '--ignore-submodules=dirty'];

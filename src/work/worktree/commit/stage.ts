@@ -8,6 +8,7 @@ import { strayRepositories } from '../files/nested-repositories.ts';
 import { type Listed, listFiles, unquote } from '../files/path-scan.ts';
 import { readAttribution, type Writer } from '../files/provenance.ts';
 import { exclude } from '../files/setup-changes.ts';
+import { restoreOwnFiles } from '../files/substitutes.ts';
 import { refreshUnchanged } from '../files/unchanged-files.ts';
 import { readRecord } from '../record/record.ts';
 import { restoreSubmodules } from './stale-submodules.ts';
@@ -35,6 +36,8 @@ interface Sorted {
  * @returns git's error, which the agent can fix.
  */
 export async function stageWork(worktree: Worktree, signal: AbortSignal | undefined): Promise<string | undefined> {
+  // The end of a call may have failed to do this, as on a full disk.
+  await restoreOwnFiles(worktree);
   const { base, starts = [] } = (await readRecord(worktree.record)) ?? {};
   const { head } = worktree.place;
   const start = starts[0] ?? head ?? 'HEAD';

@@ -20,6 +20,7 @@ import {
 import { type Git, withIndexCopy } from '../../git/temporary-index.ts';
 import { readCurrentRecord } from '../checkout/moved.ts';
 import { newFiles } from '../commit/stage.ts';
+import { betweenSubstitutions, stageOwnFiles } from '../files/substitutes.ts';
 import { readRecord, recordFolder } from '../record/record.ts';
 import { findStart } from '../record/task-start.ts';
 import { fetchCommits, fetchResult } from '../result/result-branch.ts';
@@ -188,10 +189,11 @@ async function patchIn(
     const empty = (await git(['hash-object', '-w', '--stdin'], { input: '' })).stdout.trim();
     const input = (await newFiles(worktree, signal)).map((path) => `100644 ${empty}\t${path}\0`).join('');
     await git(['update-index', '-z', '--index-info'], { input });
+    await stageOwnFiles(worktree, git);
     // Looking for changes inside a submodule would run the filters that an agent has configured there.
     return (await git([...args, '--ignore-submodules=dirty', base], { settings: SETTINGS })).stdout;
   };
-  return { base, text: await withIndexCopy(worktree, diff, signal) };
+  return { base, text: await betweenSubstitutions(worktree, () => withIndexCopy(worktree, diff, signal)) };
 }
 
 /** The lines of a file in a commit. Undefined if this machine does not have the commit, or the commit does not have the file. */

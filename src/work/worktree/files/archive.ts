@@ -57,12 +57,17 @@ export async function archiveOverwritten(worktree: Folder, commits: readonly str
   await store(worktree, paths.filter(isReplaced));
 }
 
-async function store(worktree: Folder, paths: readonly string[]): Promise<void> {
+/** Archives the present version of a file that is about to be replaced, as `PATH.edited`. */
+export function archiveEdit(worktree: Folder, path: string): Promise<void> {
+  return store(worktree, [path], '.edited');
+}
+
+async function store(worktree: Folder, paths: readonly string[], suffix = ''): Promise<void> {
   if (paths.length === 0) return;
   const archive = await openArchive(worktree.record);
   const folders = new Set([dirname(dirname(archive)), dirname(archive), archive]);
   for (const path of paths) {
-    const [source, target] = [join(worktree.path, path), join(archive, path)];
+    const [source, target] = [join(worktree.path, path), join(archive, path + suffix)];
     const stats = await lstat(source).catch(ifMissing);
     if (stats === undefined && path.includes('\uFFFD')) {
       throw new SwarmError('BAD_INPUT', `the name of ${source} is not valid UTF-8; rename or move the file`);

@@ -3,14 +3,17 @@
  * survive a crash. Calls for one worktree must not overlap.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { existsSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readlink } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { ifMissing } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import { cp, mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
+import { cp, mkdir, rename, rm, symlink, writeFile } from '#base/shell/files.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import { MERGE_FILE_EXIT_CODES } from '../../git/temporary-index.ts';
-import { statIn } from '../../git/versions.ts';
+import { type Git, MERGE_FILE_EXIT_CODES } from '../../git/temporary-index.ts';
+import { SYMLINK, statIn } from '../../git/versions.ts';
 import { canonical, entriesIn, readFileVersion } from '../../sandbox/paths.ts';
+import { archiveEdit } from './archive.ts';
 import { parentsOf } from './dependency-folders.ts';
 
 type Checkout = Pick<Worktree, 'path' | 'record'>;
@@ -19,8 +22,8 @@ type Checkout = Pick<Worktree, 'path' | 'record'>;
 export type Substitute =
   /** A file. The path may also lead to it through links, if they end at `realPath`. */
   | { readonly kind: 'file'; readonly bytes: Buffer; readonly isExecutable: boolean; readonly realPath?: string }
-  /** A link to `target`, unless the path exists. */
-  | { readonly kind: 'fallback'; readonly target: string }
+  /** A link to `target`. A fallback applies only if the path does not exist. */
+  | { readonly kind: 'link' | 'fallback'; readonly target: string }
   | { readonly kind: 'absent' };
 
 /** The directory of a record that has one entry for each substituted path. */
@@ -40,30 +43,36 @@ const REMOVE = { recursive: true, force: true };
 export async function substituteFiles(checkout: Checkout, substitutes: ReadonlyMap<string, Substitute>): Promise<void> {
   // Replacing a link takes away the other files beyond it, so there is a second turn.
   for (const [path, substitute] of [...substitutes, ...substitutes]) {
-    if (hasSubstitute(checkout, path, substitute)) continue;
-    for (const parent of parentsOf(path)) {
-      if (statIn(checkout, parent)?.isDirectory() === false) await setAside(checkout, parent);
-      await mkdir(join(checkout.path, parent), { recursive: true });
-    }
-    const { given } = await setAside(checkout, path);
-    if (substitute.kind === 'fallback') await symlink(substitute.target, join(checkout.path, path));
-    if (substitute.kind !== 'file') continue;
-    await writeFile(join(checkout.path, path), substitute.bytes, { mode: substitute.isExecutable ? 0o755 : 0o644 });
-    await writeFile(given, substitute.bytes);
+    if (!hasSubstitute(checkout, path, substitute)) await substituteFile(checkout, path, substitute);
   }
+}
+
+async function substituteFile(checkout: Checkout, path: string, substitute: Substitute): Promise<void> {
+  for (const parent of parentsOf(path)) {
+    if (statIn(checkout, parent)?.isDirectory() === false) await setAside(checkout, parent);
+    await mkdir(join(checkout.path, parent), { recursive: true });
+  }
+  const { given } = await setAside(checkout, path);
+  const file = join(checkout.path, path);
+  if (substitute.kind === 'file')
+    await writeFile(file, substitute.bytes, { mode: substitute.isExecutable ? 0o755 : 0o644 });
+  else if (substitute.kind !== 'absent') await symlink(substitute.target, file);
+  await writeFile(given, substitute.kind === 'file' ? substitute.bytes : '');
 }
 
 /**
  * Puts back the task's version of each substituted path that `isSelected`. An edit of a substitute is merged into that
- * version, which wins where they conflict.
+ * version. Returns the paths where that has failed; their edited files are archived.
  */
 export async function restoreOwnFiles(
   checkout: Checkout,
   isSelected: (path: string) => boolean = () => true,
-): Promise<void> {
+): Promise<readonly string[]> {
   // A directory that has replaced a link is emptied first.
   const entries = [...listSubstituted(checkout)].sort(([one], [other]) => other.length - one.length);
-  for (const [path] of entries) if (isSelected(path)) await putBack(checkout, path);
+  const unmerged: string[] = [];
+  for (const [path] of entries) if (isSelected(path) && !(await putBack(checkout, path))) unmerged.push(path);
+  return unmerged;
 }
 
 /** The substituted paths, each with the copy of the task's version. The copy does not exist if the task has no such file. */
@@ -72,8 +81,46 @@ export function listSubstituted({ record }: Pick<Checkout, 'record'>): ReadonlyM
   return new Map(entries.flatMap(({ name, own }) => (existsSync(name) ? [[readFileSync(name, 'utf8'), own]] : [])));
 }
 
+/** Calls `read` again until no path was substituted or restored meanwhile. It needs no lock. */
+export async function betweenSubstitutions<T>(checkout: Checkout, read: () => Promise<T>): Promise<T> {
+  const changedAt = () => statSync(join(checkout.record, DIRECTORY), { bigint: true, throwIfNoEntry: false })?.mtimeNs;
+  for (;;) {
+    const [before, paths] = [changedAt(), listSubstituted(checkout).size];
+    const result = await read();
+    if (before === changedAt() && paths === listSubstituted(checkout).size) return result;
+  }
+}
+
+/**
+ * Gives the index of `git`, which must be a copy, the task's version of each substituted file, and makes git disregard the
+ * substitute. Returns the paths of these versions, which include no ignored file.
+ */
+export async function stageOwnFiles(checkout: Checkout, git: Git): Promise<readonly string[]> {
+  const staged: string[] = [];
+  for (const [path, own] of listSubstituted(checkout)) {
+    const stats = statIn({ path: dirname(own) }, 'own');
+    // The copy may vanish at any moment.
+    const run = { exitCodes: [1, 128] };
+    const isIgnored = (await git(['check-ignore', '--quiet', '--', `./${path}`], run)).exitCode === 0;
+    await git(['update-index', '--force-remove', '--', path], run);
+    if (stats === undefined || stats.isDirectory() || isIgnored) continue;
+    const target = stats.isFile() ? undefined : await readlink(own).catch(ifMissing);
+    const source = stats.isFile() ? [`--path=${path}`, '--', own] : ['--stdin'];
+    const id = (await git(['hash-object', '-w', ...source], { ...run, input: target ?? '' })).stdout.trim();
+    const mode = !stats.isFile() ? SYMLINK : stats.mode & 0o100 ? '100755' : '100644';
+    await git(
+      ['update-index', '--add', '--replace', '--cacheinfo', mode, id, path, '--assume-unchanged', '--', path],
+      run,
+    );
+    staged.push(path);
+  }
+  return staged;
+}
+
 function hasSubstitute({ path: top }: Checkout, path: string, substitute: Substitute): boolean {
   const file = join(top, path);
+  if (substitute.kind === 'link')
+    return statIn({ path: top }, path)?.isSymbolicLink() === true && readlinkSync(file) === substitute.target;
   if (substitute.kind !== 'file') return existsSync(file) === (substitute.kind === 'fallback');
   const found = readFileVersion(file);
   return (
@@ -100,12 +147,13 @@ async function setAside(checkout: Checkout, path: string): Promise<ReturnType<ty
   return files;
 }
 
-async function putBack(checkout: Checkout, path: string): Promise<void> {
+/** Restores one path. False if an edit of its substitute could not be merged. */
+async function putBack(checkout: Checkout, path: string): Promise<boolean> {
   const [entry, file] = [entryDirectory(checkout, path), join(checkout.path, path)];
   const { given, name, own } = entryFiles(entry);
   const [ownStats, stats] = [statIn({ path: entry }, 'own'), statIn(checkout, path)];
-  if (existsSync(given) && ownStats?.isFile() && stats?.isFile() && !readFileSync(given).equals(readFileSync(file)))
-    await gitIn(checkout, ['merge-file', '--quiet', '--ours', own, given, file], { exitCodes: MERGE_FILE_EXIT_CODES });
+  const isMerged = !existsSync(given) || (await mergeEdit(checkout, path));
+  if (!isMerged) await archiveEdit(checkout, path);
   await rm(given, REMOVE);
   if (stats !== undefined) await rm(file, REMOVE);
   if (ownStats !== undefined) {
@@ -116,4 +164,30 @@ async function putBack(checkout: Checkout, path: string): Promise<void> {
   }
   await rm(name);
   await rm(entry, REMOVE);
+  return isMerged;
+}
+
+/** Merges an edit of a substitute into the task's version. False if they conflict, which leaves that version unchanged. */
+async function mergeEdit(checkout: Checkout, path: string): Promise<boolean> {
+  const [entry, file] = [entryDirectory(checkout, path), join(checkout.path, path)];
+  const { given, own } = entryFiles(entry);
+  const [stats, ownStats] = [statIn(checkout, path), statIn({ path: entry }, 'own')];
+  if (!stats?.isFile()) return ownStats === undefined || statSync(given).size === 0;
+  if (readFileSync(file).equals(readFileSync(given))) return true;
+  if (!ownStats?.isFile()) return false;
+  const merged = join(entry, 'merged');
+  await cp(own, merged);
+  const { exitCode } = await gitIn(checkout, ['merge-file', '--quiet', merged, given, file], {
+    exitCodes: MERGE_FILE_EXIT_CODES,
+  });
+  if (exitCode !== 0) {
+    const linesIn = (one: string) => new Set(readFileSync(one, 'latin1').split('\n'));
+    const [before, after] = [linesIn(given), linesIn(file)];
+    const added = [...linesIn(own)].filter((line) => !before.has(line));
+    // An edit with most of the task's new lines has started from the task's version, as after `git checkout`.
+    if (added.filter((line) => after.has(line)).length <= added.length / 2) return false;
+    await cp(file, merged);
+  }
+  await rename(merged, own);
+  return true;
 }
