@@ -8,7 +8,7 @@ import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { countKinds } from './finding-text.ts';
 
 /** The fields of a task that a report reads. The board does not keep the others. */
-export type ReportedTask = Omit<TaskJson, 'hooks' | 'notes' | 'output'>;
+export type ReportedTask = Omit<TaskJson, 'hooks' | 'output'>;
 
 const MAX_TITLE_CHARS = 200;
 

@@ -18,6 +18,7 @@ import {
   isUrgentFinding,
 } from './finding-text.ts';
 import { messagedTasks, type ReportedTask } from './goal-report.ts';
+import { readInstructionNote } from './instruction-note.ts';
 
 /** A finding, a criterion or a remark in a report. */
 export interface ReportItem {
@@ -44,6 +45,7 @@ export interface ReportSection {
     | 'changes'
     | 'criteria'
     | 'evidence'
+    | 'instructions'
     | 'closed'
     | 'unchecked'
     | 'unmet';
@@ -94,6 +96,7 @@ export function reportParts(
       ...section('defects', `still wrong${isInRepair ? ', while a repair is in progress' : age}`, group('defects')),
       ...section('abandoned', 'repairs that are not in the result', abandonedRepairs(tasks)),
       ...section('behavior', `changes for existing users${age}`, group('behavior')),
+      ...section('instructions', 'changed instructions for agents', changedInstructions(tasks)),
       ...section('serious', 'serious older faults', group('serious')),
     ],
     unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),
@@ -182,6 +185,13 @@ function secondPassNotes(tasks: readonly ReportedTask[]): readonly ReportItem[] 
   return tasks.filter(isInResult).flatMap(({ id: label, secondPass: pass }) => {
     if (pass?.state === 'not-done') return { label, text: `no second pass: ${pass.reason}` };
     return pass?.state === 'done' && pass.notSearched ? { label, text: `not searched: ${pass.notSearched}` } : [];
+  });
+}
+
+function changedInstructions(tasks: readonly ReportedTask[]): readonly ReportItem[] {
+  return tasks.filter(isInResult).flatMap(({ id, notes }) => {
+    const text = readInstructionNote(notes);
+    return text === undefined ? [] : { label: bareId(id), text, isUrgent: true };
   });
 }
 

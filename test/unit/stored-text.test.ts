@@ -15,6 +15,7 @@ import { asBlock, hasBlock } from '#prompts/blocks.ts';
 import { REPORT, withMarkers } from '#prompts/feedback.ts';
 import { causeLines, failureCauseOf } from '#views/cause-text.ts';
 import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
+import { nextInstructionNote, readInstructionNote } from '#views/instruction-note.ts';
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
 import { reportSections } from '#views/report.ts';
 import { noteStop, stopOf } from '#work/attempt/endings/stops.ts';
@@ -46,6 +47,15 @@ test.each([
   { why: "at a user's gate", reason: gateReason('deploy?'), status: undefined },
 ])('a task of a large submission: $why', ({ reason, status }) => {
   expect(submissionStatus({ reason })).toBe(status);
+});
+
+test('the latest note says which instructions a task changes', () => {
+  const note = (text = '') => ({ at: 0, index: 0, agent: 'a', text });
+  const changed = note(nextInstructionNote([], ['CLAUDE.md', 'a/AGENTS.md']));
+  expect(changed.text).toBe('The work changes these instructions for agents: CLAUDE.md, a/AGENTS.md');
+  expect(readInstructionNote([changed, note('other')])).toBe('CLAUDE.md, a/AGENTS.md');
+  expect(readInstructionNote([changed, note(nextInstructionNote([changed], []))])).toBeUndefined();
+  expect(nextInstructionNote([], [])).toBeUndefined();
 });
 
 test('the notices of a merge queue', () => {

@@ -8,6 +8,7 @@ import { isCostPartial, tokensOf, type Usage, usdOf } from '#consensus/tasks/tas
 import { withVersion } from '#consensus/tasks/task/version.ts';
 import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
 import type { Notice, ReservationJson } from '#swarm/port.ts';
+import { isInstructionNote } from '#views/instruction-note.ts';
 import { isMerging } from '#views/queue-text.ts';
 import { activityText } from './activity.ts';
 import { outputLines } from './output.ts';
@@ -31,8 +32,8 @@ interface CardContext {
   readonly changes: number;
 }
 
-/** A task without its large fields, which the board does not cache. Its `history` has only the last attempt. */
-export type CachedTask = Omit<TaskJson, 'output' | 'hooks' | 'notes'>;
+/** A task without its large fields, which the board does not cache. It has only the last attempt, and the notes that a report reads. */
+export type CachedTask = Omit<TaskJson, 'output' | 'hooks'>;
 
 export function columnOf(task: CachedTask, { hasMergeLock, kind }: Pick<CardContext, 'hasMergeLock' | 'kind'>): Column {
   if (waitsForPerson(task, kind)) return 'needs-you';
@@ -303,9 +304,9 @@ export class Cards {
     return state !== undefined && state !== 'completed';
   }
 
-  #put({ output: _output, hooks: _hooks, notes: _notes, history = [], ...task }: TaskJson, index: number): void {
+  #put({ output: _output, hooks: _hooks, history = [], ...task }: TaskJson, index: number): void {
     const wasOpen = this.#isOpen(task.id);
-    this.#tasks.set(task.id, { ...task, history: history.slice(-1) });
+    this.#tasks.set(task.id, { ...task, history: history.slice(-1), notes: task.notes.filter(isInstructionNote) });
     if (isUntitled(task) && !this.#summaries.has(task.id)) this.#untitled.add(task.id);
     if (!isEditing(task)) this.#sampled.delete(task.id);
     // Indexes start again in a swarm that was replaced, and are unknown for a stopped one.

@@ -14,6 +14,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { type Conflict, conflictText, joinedMessage, setupText } from '#prompts/feedback.ts';
 import { verifyHeading } from '#views/check-output.ts';
+import { nextInstructionNote } from '#views/instruction-note.ts';
 import { FailureReader } from '../../checks/failure-reader.ts';
 import { hidesTestOutput } from '../../checks/weakened/find.ts';
 import { gitIn, isMergedInto } from '../../git/place.ts';
@@ -28,6 +29,7 @@ import { readDiffstat } from '../../worktree/diff/diffstat.ts';
 import { whyNoDirectory } from '../../worktree/files/directory.ts';
 import { readHookFiles, uncommittedWork } from '../../worktree/files/provenance.ts';
 import { endDaemons, hasDaemons } from '../../worktree/isolation/daemons.ts';
+import { listChangedInstructions } from '../../worktree/open/changed-instructions.ts';
 import { type TaskWorktree, undoMerge } from '../../worktree/open/worktree.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import { ownStart } from '../../worktree/record/task-start.ts';
@@ -281,6 +283,9 @@ export class WorktreeSteps implements AttemptSteps {
 
   async enqueue({ requested, round, work }: AttemptEffect<'enqueue'>) {
     const { capacity, host, lease, measure, merger, reviewer, spec, worktree } = this.#attempt;
+    const changed = await listChangedInstructions(worktree, requested);
+    const note = nextInstructionNote((await lease.task()).notes, changed);
+    if (note !== undefined) await lease.note(note);
     const files = await requestedFiles(this.#attempt, requested);
     const request = { ...requested, ...files, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
     const postHook = host.hasPostHook && (await lease.level()) >= POST_HOOK_LEVEL && { hasPostHook: true as const };

@@ -23,6 +23,7 @@ import { resultIn } from '../endings/worktree-ending.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { AgentRounds } from './agent-rounds.ts';
 import type { AttemptOptions } from './attempt-options.ts';
+import { executeWithRunInstructions } from './pass-instructions.ts';
 
 /** Why this worker cannot do the second pass of a task, as a clause; undefined if it can. */
 export function whyNoPass(spec: TaskSpec, { definition, executor }: AttemptOptions): string | undefined {
@@ -104,12 +105,8 @@ export class PassCalls {
     });
     const agent = await withSecondPassMethod(call.agent);
     // Conversations pass between tasks only from author to author, because a client may keep a session's method.
-    const end = await executor.execute({
-      ...call,
-      agent,
-      secondPass: brief,
-      history: { ...history, earlier: () => undefined, keep: () => undefined },
-    });
+    const own = { agent, secondPass: brief, history: { ...history, earlier: () => undefined, keep: () => undefined } };
+    const end = await executeWithRunInstructions(executor, { ...call, ...own }, this.#attempt);
     const mayBeRefused = (end.denied ?? end.blockedTools) !== undefined || isCustomExecutor(executor.name);
     // The commands of a plain program cannot be seen.
     if (isPlainProgram(executor.name) || commands.hasExecuted({ mayBeRefused })) this.#logCommand(brief);

@@ -25,6 +25,12 @@ export const CLIENT_DIRECTORY: RegExp = atAnyDepth(`${DIRECTORY}$`);
 /** Matches the clients' skills, commands and hooks. */
 const SETUP = atAnyDepth(`(?:${DIRECTORY}/skills?|${oneOf(...clientEntries('setup'))})(?:/|$)`);
 
+/** Matches the paths that may have skills, rules and other texts for a model: a client's directory, except for its hooks. */
+export const CLIENT_TEXTS: RegExp = atAnyDepth(`${DIRECTORY}(?:$|/(?!hooks(?:/|$)))`);
+
+/** Matches the files that instructions import as prose. */
+export const DOCUMENT: RegExp = /\.(?:md[cx]?|markdown|rst|txt)$/i;
+
 /** Matches the directories and files from which clients read settings and instructions, in any letter case. */
 export const CLIENT_FILES: RegExp = new RegExp(
   atAnyDepth(
@@ -47,6 +53,8 @@ const FILE_SETTING = new RegExp(String.raw`${oneOf(...SETTINGS_KEYS)}\s*[:=]\s*(
 export interface InstructionNames {
   /** Whether a client loads the text of the file. */
   isLoaded(path: string): boolean;
+  /** Whether the file is loaded, or is the Markdown of a skill, command or agent. */
+  isInstruction(path: string): boolean;
   /** Whether the path is loaded, or belongs to a skill, command or hook. */
   isSetup(path: string): boolean;
 }
@@ -58,7 +66,8 @@ export function instructionNames(checkout: string): InstructionNames {
     .flatMap(([, value = '']) => [...value.matchAll(/["'](?:\.+\/)*([^"']+)["']/g)])
     .map(([, glob = '']) => expressionOf(glob));
   const isLoaded = (path: string): boolean => LOADED.test(path) || patterns.some((one) => one.test(path));
-  return { isLoaded, isSetup: (path) => isLoaded(path) || SETUP.test(path) };
+  const isInstruction = (path: string): boolean => isLoaded(path) || (CLIENT_TEXTS.test(path) && path.endsWith('.md'));
+  return { isInstruction, isLoaded, isSetup: (path) => isLoaded(path) || SETUP.test(path) };
 }
 
 /**

@@ -8,10 +8,7 @@ import { clientFiles } from '../../clients/catalog.ts';
 import type { Worktree } from '../../git/place.ts';
 import { canonical, entriesIn, pathsBelow, readSettings } from '../../sandbox/paths.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';
-import { CLIENT_DIRECTORY, instructionNames, isAtOrBelow, withImports } from './instruction-files.ts';
-
-/** Matches the imports that are copied. Any other ignored file may hold secrets. */
-const DOCUMENT = /\.(?:md[cx]?|markdown|rst|txt)$/i;
+import { CLIENT_DIRECTORY, DOCUMENT, instructionNames, isAtOrBelow, withImports } from './instruction-files.ts';
 
 /** The instructions in the user's `checkout` that git ignores, and the ignored documents that any instructions import. */
 export async function findLocalInstructions(
@@ -35,6 +32,7 @@ export async function findLocalInstructions(
     .filter(isSetup)
     .flatMap((path) => pathsBelow(join(checkout, path)).map((one) => relative(checkout, one)));
   const roots = [...setup, ...(await list('--', '*.md'))].filter(isLoaded);
+  // An ignored file that is not a document may hold secrets.
   const loaded = withImports(checkout, roots, (path) => DOCUMENT.test(path));
   const documents = [...loaded].filter((path) => DOCUMENT.test(path) && ignored.some((one) => isAtOrBelow(path, one)));
   return [...new Set([...setup, ...documents])].filter(

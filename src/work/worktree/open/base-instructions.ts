@@ -1,4 +1,4 @@
-/** Keeps a task from changing the instructions of its reviewer or tester through a link or an import. */
+/** Keeps a task from changing the instructions of its second pass, reviewer or tester through a link or an import. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readlinkSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -45,14 +45,17 @@ interface Imports {
   readonly changed: readonly string[];
   /** The files that a client loads. */
   readonly loaded: readonly string[];
+  /** Writes a file of the checkout. Default: in place. */
+  readonly write?: (path: string, text: string) => Promise<void>;
 }
 
 /**
  * Points each import of a changed file at a copy of its version in `base`. The file itself stays: it is often one like
  * `package.json`, whose change must be reviewed and tested.
  */
-export async function redirectImports(checkout: Worktree, { base, changed, loaded }: Imports): Promise<void> {
+export async function redirectImports(checkout: Worktree, imports: Imports): Promise<void> {
   const top = checkout.path;
+  const { base, changed, loaded, write = (path, text) => writeFile(join(top, path), text) } = imports;
   /** The file from which each path is read: that path, or its copy. */
   const files = new Map(loaded.map((path) => [realPathIn(top, path), realPathIn(top, path)]));
   const isDirectory = (path: string): boolean =>
@@ -75,7 +78,7 @@ export async function redirectImports(checkout: Worktree, { base, changed, loade
     const text =
       file === path ? String(readSettings(join(top, path)) ?? '') : await textAt(checkout, `${base}:${path}`);
     const redirected = text.replaceAll(IMPORT, redirect(path, file));
-    if (file !== path || redirected !== text) await writeFile(join(top, file), redirected);
+    if (file !== path || redirected !== text) await write(file, redirected);
   }
 }
 

@@ -1,8 +1,9 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { reportParts } from '#views/report.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { taskPrompt } from '#work/executors/prompt.ts';
 import { endingOf } from '#work/executors/results/agent-result.ts';
@@ -232,4 +233,28 @@ test('a coder without a shell gets a full review and a note', async () => {
   expect(one.notes).toMatchObject([
     { text: 'There is no second pass, because the coder has no shell. The work gets a full review.' },
   ]);
+});
+
+test.each([
+  { why: 'in each call', check: 'exit 1', seen: [false, false] },
+  { why: 'until a check names the file', check: 'ls *.md; exit 1', seen: [false, true] },
+])("the author's instructions land and are reported, but are hidden from the pass $why", async ({ check, seen }) => {
+  const swarm = new WorktreeSwarm({ ...PLAN, verify: `if [ -f CLAUDE.md -a ! -f fixed ]; then ${check}; fi` });
+  const found: boolean[] = [];
+  const pass: Script = (call, round) => {
+    found.push(existsSync(join(call.cwd, 'CLAUDE.md')));
+    write(call.cwd, round === 2 ? { 'CLAUDE.md': 'pass\n' } : { fixed: '' });
+    return repair(call);
+  };
+  const { landed, one, prompts } = await work(swarm, pass, (call, round) => {
+    write(call.cwd, { 'CLAUDE.md': 'author\n' });
+    return author(call, round);
+  });
+  expect(found).toEqual(seen);
+  expect(prompts[1]).toContain('["CLAUDE.md"]');
+  expect(landed('CLAUDE.md')).toBe('author');
+  expect(one.notes.map(({ text }) => text)).toContainEqual(expect.stringContaining('PATH.edited: CLAUDE.md'));
+  expect(reportParts(undefined, [one]).problems).toContainEqual(
+    expect.objectContaining({ key: 'instructions', items: [{ label: 'one', text: 'CLAUDE.md', isUrgent: true }] }),
+  );
 });
