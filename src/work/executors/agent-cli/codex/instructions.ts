@@ -2,6 +2,7 @@
 import { dirname, join, resolve } from 'node:path';
 import { isFile } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
+import { mirrorCheckout } from '../checkout-mirror.ts';
 import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { directoriesUpTo, readSettingsFile, readSettingsText, strings } from '../settings-files.ts';
@@ -17,14 +18,16 @@ const MAX_DOCUMENT_BYTES = 32 * 1024;
  * @throws SwarmError BAD_INPUT if a file cannot be read, or only the worktree replaces the system prompt.
  */
 export async function checkoutInstructions(
-  { environment, execution: { cwd, worktree } }: Pick<ClientCall, 'environment' | 'execution'>,
-  { directories, home }: ScriptPlace,
+  call: ClientCall,
+  place: ScriptPlace,
   { trust }: CodexSettings,
 ): Promise<{ readonly overrides: readonly string[]; readonly text: string }> {
+  const { environment, execution } = call;
+  const { directories, home } = await mirrorCheckout(call, place);
   const filesOf = (some: readonly string[]) =>
     trust === 'trusted' ? some.map((one) => join(one, '.codex/config.toml')) : [];
   const ofUser = await settingFinder([...filesOf(directories), ...globalConfigFiles(environment)]);
-  const ofTask = await settingFinder(filesOf(directoriesUpTo(cwd, worktree?.root)));
+  const ofTask = await settingFinder(filesOf(directoriesUpTo(execution.cwd, execution.worktree?.root)));
   const [prompt, taskPrompt] = [ofUser, ofTask].map((find) => find('model_instructions_file'));
   if (prompt === undefined && taskPrompt !== undefined) {
     throw settingsError({

@@ -4,6 +4,7 @@ import { join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isFile } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
+import { mirrorCheckout } from '../checkout-mirror.ts';
 import type { ClientCall } from '../client.ts';
 import {
   mergeSettings,
@@ -41,7 +42,7 @@ export async function prepareGeminiSetup(call: ClientCall, settings: GeminiSetti
   if (problem !== undefined) throw settingsError(problem);
   const variables = { ...(await maskedVariables(call, settings)), ...trust };
   if (restartsInSandbox) return variables;
-  const top = user.place.directories.at(-1) ?? cwd;
+  const top = (await mirrorCheckout(call, user.place)).directories.at(-1) ?? cwd;
   const wanted = await withInstructions(taskSettings(settings, call.execution.agent.tools), { cwd, top }, settings);
   if (isDeepStrictEqual(wanted, user.content)) return variables;
   return { ...variables, GEMINI_CLI_HOME: await createPrivateHome(call, wanted, top) };
@@ -59,7 +60,10 @@ export async function worktreeHookNotices(cwd: string, { checkout, user }: Gemin
   );
 }
 
-/** Adds the instruction files of the trusted checkout that the worktree lacks, or has with other content, to `wanted`. */
+/**
+ * Adds the instruction files of the trusted checkout that the worktree lacks, or has with other content, to `wanted`. `top` is
+ * that of the checkout or of its mirror.
+ */
 async function withInstructions(
   wanted: Settings,
   { cwd, top }: Record<'cwd' | 'top', string>,
@@ -70,10 +74,12 @@ async function withInstructions(
     isTrusted ? names.map((name) => join(place.cwd, name)) : [],
   );
   const added: string[] = [];
-  for (const path of paths.filter(isFile)) {
-    const copy = join(cwd, relative(user.place.cwd, path));
-    if (isFile(copy) && (await readSettingsText(copy)) === (await readSettingsText(path))) continue;
-    added.push(join(CHECKOUT_LINK, relative(top, path)));
+  for (const path of paths) {
+    const name = relative(user.place.directories.at(-1) ?? cwd, path);
+    const [original, copy] = [join(top, name), join(cwd, relative(user.place.cwd, path))];
+    if (!isFile(original) || (isFile(copy) && (await readSettingsText(copy)) === (await readSettingsText(original))))
+      continue;
+    added.push(join(CHECKOUT_LINK, name));
   }
   return added.length === 0 ? wanted : mergeSettings(wanted, { context: { fileName: [...names, ...added] } });
 }

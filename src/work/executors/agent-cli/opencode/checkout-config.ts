@@ -5,13 +5,36 @@
  */
 import { dirname, join, relative } from 'node:path';
 import { mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
+import { runGit } from '#base/shell/git.ts';
 import { isFile, pathsBelow } from '../../../sandbox/paths.ts';
+import { instructionNames } from '../../../worktree/checkout/instruction-files.ts';
 import { settingsError } from '../../results/causes.ts';
+import { mirrorCheckout } from '../checkout-mirror.ts';
 import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { directoriesUpTo, realPathOf, type Settings, strings, table } from '../settings-files.ts';
-import { configSources, directoriesOfKind, discoverPlugins, readConfigFiles } from './config-files.ts';
+import {
+  type ConfigPlaces,
+  configSources,
+  directoriesOfKind,
+  discoverPlugins,
+  readConfigFiles,
+} from './config-files.ts';
 import { importCheckSource } from './plugin-check.ts';
+
+/** Finds the place whose files apply to a call. @throws SwarmError as `mirrorCheckout`. */
+export async function openConfigPlaces(call: ClientCall, checkout: ScriptPlace): Promise<ConfigPlaces> {
+  // Links do not suffice for these files: a plugin finds its imports by its real path, and `**` in a pattern follows no link.
+  const listCopied = async (top: string): Promise<readonly string[]> => {
+    const names = [top, call.execution.checkout?.worktree.path ?? top].map(instructionNames);
+    const tracked = (await runGit(['ls-files', '-z'], { cwd: top })).stdout.split('\0');
+    return [
+      ...checkout.directories.flatMap((one) => pathsBelow(join(one, '.opencode'))),
+      ...tracked.filter((path) => names.some(({ isLoaded }) => isLoaded(path))).map((path) => join(top, path)),
+    ];
+  };
+  return { checkout, loaded: await mirrorCheckout(call, checkout, listCopied) };
+}
 
 /**
  * Writes the configuration into the call's temporary directory, and returns the variables that select it.

@@ -20,7 +20,7 @@ import {
 } from '../client.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
-import { isFlagEnabled, writeCheckoutConfig } from './checkout-config.ts';
+import { isFlagEnabled, openConfigPlaces, writeCheckoutConfig } from './checkout-config.ts';
 import { openCodeAccess } from './confinement.ts';
 import { OPENCODE } from './descriptor.ts';
 import { openCodePermissions, whyNotInOpenCode } from './permissions.ts';
@@ -40,13 +40,14 @@ export const openCode: AgentClient = {
     const { execution, session } = call;
     const model = modelOf(execution);
     const place = isFlagEnabled(call.environment.OPENCODE_DISABLE_PROJECT_CONFIG) ? undefined : checkoutPlace(call);
+    const places = place && (await openConfigPlaces(call, place));
     // No task can change the plugins in the checkout of another role.
-    if (place && execution.consultation === undefined) await requireCheckoutPlugins(call, place);
-    const config = place && (await writeCheckoutConfig(call, place));
+    if (places && execution.consultation === undefined) await requireCheckoutPlugins(call, places);
+    const config = places && (await writeCheckoutConfig(call, places.loaded));
     const { environment, ...shell } = await openCodePermissions(
       grantsOf(execution),
       { ...call, query: (args, more, streams) => call.query(args, { ...config, ...more }, streams) },
-      await unloadedRules(execution, place),
+      await unloadedRules(execution, places),
     );
     return {
       ...shell,

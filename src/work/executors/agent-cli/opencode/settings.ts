@@ -1,12 +1,12 @@
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { matchesWildcard } from '#base/values/wildcard.ts';
 import type { Execution } from '../../port.ts';
 import { settingsError } from '../../results/causes.ts';
-import type { ScriptPlace } from '../checkout-scripts.ts';
 import { notInWorktree } from '../main-checkout.ts';
 import { checkoutOf, directoriesUpTo, readSettingsFile, readSettingsText, table } from '../settings-files.ts';
+import type { ConfigPlaces } from './config-files.ts';
 
 /** An action for all uses of a tool, or one for each pattern. */
 const actionsSchema = z.union([z.string().transform((action) => ({ '*': action })), z.record(z.string(), z.string())]);
@@ -34,18 +34,18 @@ const RESTRICTING_FRONTMATTER = /^---(?:(?!\n---).)*:\s*["']?(?:deny|ask|false)\
 
 /**
  * The deny and ask rules that the client does not load by itself: those that only the worktree has if it loads the
- * settings of `checkout`, and otherwise those that only the main checkout has.
+ * settings of `places`, and otherwise those that only the main checkout has.
  *
  * @throws SwarmError BAD_INPUT when such a rule is for one agent or has an exception, or a file cannot be read.
  */
 export async function unloadedRules(
   { cwd, worktree }: Pick<Execution, 'cwd' | 'worktree'>,
-  checkout: ScriptPlace | undefined,
+  places: ConfigPlaces | undefined,
 ): Promise<readonly PermissionRule[]> {
   const rules: PermissionRule[] = [];
   for (const [at, own] of directoriesUpTo(cwd, worktree?.root).entries()) {
-    const other = checkout?.directories[at] ?? (await checkoutOf(own)) ?? own;
-    const [source, loaded] = checkout === undefined ? [other, own] : [own, other];
+    const other = places?.loaded.directories[at] ?? (await checkoutOf(own)) ?? own;
+    const [source, loaded] = places === undefined ? [other, own] : [own, other];
     for (const name of source === loaded ? [] : [...FILES, ...AGENT_FILES]) {
       const present = await restrictionsAt(join(loaded, name));
       const missing = (await restrictionsAt(join(source, name))).filter(
@@ -53,10 +53,10 @@ export async function unloadedRules(
       );
       rules.push(...missing);
       if (!missing.some(({ agent, hasException }) => hasException || agent !== undefined)) continue;
-      if (checkout === undefined) throw notInWorktree(own, name);
+      if (places === undefined) throw notInWorktree(own, name);
       throw settingsError({
         problem: `${join(own, name)} has restrictions that are missing from your checkout`,
-        remedy: `add them to ${join(other, name)}, or remove them`,
+        remedy: `add them to ${join(places.checkout.cwd, relative(cwd, own), name)}, or remove them`,
       });
     }
   }

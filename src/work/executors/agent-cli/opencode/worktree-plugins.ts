@@ -9,26 +9,26 @@ import { isWithin } from '#base/shell/files.ts';
 import { ifGitRefuses, runGit } from '#base/shell/git.ts';
 import { isFile } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
-import type { ScriptPlace } from '../checkout-scripts.ts';
 import type { ClientCall } from '../client.ts';
 import { directoriesUpTo, readSettingsFile, readSettingsText, realPathOf, strings } from '../settings-files.ts';
-import { configFilesIn, discoverPlugins, readConfigFiles } from './config-files.ts';
+import { type ConfigPlaces, configFilesIn, discoverPlugins, readConfigFiles } from './config-files.ts';
 
 /** Matches a relative import, and captures its path without `.js`, which may stand for `.ts`. */
 const RELATIVE_IMPORT = /\b(?:require|import|from)[\s(]*["'](\.\.?\/[^"'\n]*?)(?:\.js)?["']/g;
 const MODULE_ENDINGS = ['', '.js', '.ts', '/index.js', '/index.ts'];
 
 /**
- * Checks that each plugin of the worktree is the user's code: as in their checkout, or as they have committed it.
+ * Checks that each plugin of the worktree is the user's code: as in their checkout or the run's base, or as they have committed it.
  *
  * @throws SwarmError BAD_INPUT otherwise.
  */
 export async function requireCheckoutPlugins(
   { environment, execution: { cwd, worktree } }: ClientCall,
-  checkout: ScriptPlace,
+  { checkout, loaded }: ConfigPlaces,
 ): Promise<void> {
   const [own, top] = [realPathOf(cwd), realPathOf(worktree?.root ?? cwd)];
   const originalOf = (path: string): string => join(checkout.cwd, relative(own, path));
+  const toLoaded = (path: string): string => join(loaded.cwd, relative(own, path));
   const requireCommitted = async (path: string): Promise<void> => {
     if (await isAsCommitted(path, { checkout: originalOf(top), worktree: top }).catch(ifGitRefuses)) return;
     throw settingsError({
@@ -40,7 +40,7 @@ export async function requireCheckoutPlugins(
   const directories = project.map((one) => join(one, '.opencode'));
   const files = [...project, ...directories].flatMap(configFilesIn);
   for (const path of files) {
-    const known = await listedIn(originalOf(path));
+    const known = await listedIn(toLoaded(path));
     if ((await listedIn(path)).some((plugin) => !known.some((one) => isDeepStrictEqual(one, plugin))))
       await requireCommitted(path);
   }
@@ -50,7 +50,7 @@ export async function requireCheckoutPlugins(
   for (const module of modules) {
     for (const path of MODULE_ENDINGS.map((end) => module + end).filter((one) => isWithin(top, one) && isFile(one))) {
       const text = await readSettingsText(path);
-      if (text !== (await readSettingsText(originalOf(path)))) await requireCommitted(path);
+      if (text !== (await readSettingsText(toLoaded(path)))) await requireCommitted(path);
       for (const [, name = ''] of text.matchAll(RELATIVE_IMPORT)) modules.add(resolve(dirname(path), name));
     }
   }
