@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { threadId } from 'node:worker_threads';
 import { ifMissing, isCode, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { parseStored } from '#base/protocol/stored-format.ts';
@@ -67,6 +67,12 @@ export function abandonedBy(folder: string): number | undefined {
 /** Removes the locks that came with a copy of a folder; their holders use the original. */
 export function forgetLocks(folder: string): void {
   if (existsSync(folder)) removeLocksBelow(folder, Number.POSITIVE_INFINITY);
+}
+
+/** Releases all locks below a folder that their holders have lost. The numbers stay, so that no copied lock is higher. */
+export function releaseAllLocks(folder: string): void {
+  for (const path of readdirSync(folder, { encoding: 'utf8', recursive: true }).map((name) => join(folder, name)))
+    if (LOCK_NAME.test(basename(path)) && statSync(path).isFile()) truncateSync(path);
 }
 
 /** `abandoned`: the holder ended without releasing it; `given-back`: released, or never locked. */

@@ -10,8 +10,10 @@ import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { spendingOf } from '#consensus/tasks/run/spending.ts';
 import { refreshSchemaCopy } from '#integrations/editors/schema-comment.ts';
 import { type Notifier, openNotifier } from '#integrations/notifications/notify.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { saveRunCosts } from '#swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { replacedError, wasReplaced } from '#swarm/data-dir/running-record.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
@@ -76,7 +78,8 @@ export async function executeRun(
     await notifier?.end(stop.signal.aborted ? undefined : endOf(report));
     if (stop.signal.aborted || !isToFollow(run, report, context)) return report;
     return { ...report, toFollow: { isUnattended: true, ...present({ notify }) } };
-  } catch (error) {
+  } catch (cause) {
+    const error = explainFailure(cause, context);
     // When a stand-in fails, or another member is faster, the run continues.
     await notifier?.end(run.duty === 'stand-in' ? undefined : { state: 'failed', summary: messageOf(error) });
     throw error;
@@ -86,6 +89,12 @@ export async function executeRun(
     stop.close();
     unlock();
   }
+}
+
+/** The error to report. After the loss of the state directory, a step fails with a symptom such as a closed connection. */
+function explainFailure(cause: unknown, { project }: RunContext): unknown {
+  const standing = standingSwarm(project);
+  return wasReplaced(standing) ? replacedError(standing) : cause;
 }
 
 /**

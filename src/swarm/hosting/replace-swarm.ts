@@ -2,8 +2,10 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { mkdirSync, rmSync } from '#base/shell/files.ts';
+import { standingSwarm } from '../data-dir/discovery.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import type { Roster } from '../data-dir/roster.ts';
+import { forgetRunning } from '../data-dir/running-record.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import type { InitialState } from '../data-dir/surviving-data.ts';
 
@@ -39,6 +41,8 @@ export async function replaceSwarm(
     [...former].sort((a, b) => isStanding(a) - isStanding(b)),
   );
   await renameDurably(next, project.standing);
+  // A saved state of the former swarm must not return.
+  forgetRunning(standingSwarm(project));
   return kept;
 }
 

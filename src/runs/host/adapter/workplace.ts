@@ -14,6 +14,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type ClientIdentity, type ClusterClient, withClient } from '#swarm/client/client.ts';
 import { claimPlanningFiles } from '#swarm/data-dir/planning-costs.ts';
 import { readRunOrder, removeRun, runFolderOf, saveRunOrder, upgradeReleasedRun } from '#swarm/data-dir/run-folder.ts';
+import { wasReplaced } from '#swarm/data-dir/running-record.ts';
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import { type Host, openHost } from '#swarm/hosting/host.ts';
 import { supervisorOf } from '#swarm/hosting/launch.ts';
@@ -222,7 +223,11 @@ export class RealWorkplace implements Workplace {
       environment: context.environment,
       embedWorkers: context.embedWorkers,
       onEvent: withoutRepeatedWarnings((event) => onEvent({ type: 'supervisor', event })),
-      onFailed,
+      onFailed(error) {
+        onFailed(error);
+        // A landing would wait for the log until its requests time out.
+        if (wasReplaced(swarm)) void client.close();
+      },
     }).catch((error: unknown) => {
       // The next start must not be bound to options that cannot work.
       if (isCreated && hasUsageCode(error)) rmSync(swarm.root, { recursive: true, force: true });

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
-import { forgetRunning, wasReplaced } from '#swarm/data-dir/running-record.ts';
+import { wasReplaced } from '#swarm/data-dir/running-record.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import {
   findSurvivingData,
@@ -63,7 +63,6 @@ async function executeRecover(options: PlaceOptions & { readonly iUnderstandData
   const former = surviving.folders.map(({ root }) => root);
   const replacement = { roster: foundersOf(surviving), initialState, former };
   const kept = await replaceSwarm(project, { ...replacement, isImplicit: isImplicit(standingSwarm(project)) });
-  forgetRunning(standingSwarm(project));
   printResult(options, { recovered: true, ...facts, kept }, () => [
     ...wordsOf(surviving, initialState),
     '',
