@@ -9,15 +9,15 @@ export interface KeyFormat<T = unknown> {
 }
 
 /** What a hook starts or an MCP server is. Other fields are the client's, which adds new ones. */
-const launch = z.looseObject({
+export const LAUNCH = z.looseObject({
   type: z.string().optional(),
   command: z.string().min(1).optional(),
   args: z.array(z.string()).optional(),
 });
 
-export type ClientLaunch = z.output<typeof launch>;
+export type ClientLaunch = z.output<typeof LAUNCH>;
 
-const handler = launch.refine(
+const handler = LAUNCH.refine(
   ({ command, type }) => type !== undefined && (type !== 'command' || command !== undefined),
 );
 const hookGroup = z.looseObject({ matcher: z.string().optional(), hooks: z.array(handler) });
@@ -31,7 +31,7 @@ export const HOOK_GROUPS: KeyFormat<HookGroup[]> = {
 };
 
 const SERVERS: KeyFormat<(string | Record<string, ClientLaunch>)[]> = {
-  schema: z.array(z.union([z.string().min(1), z.record(z.string(), launch)])),
+  schema: z.array(z.union([z.string().min(1), z.record(z.string(), LAUNCH)])),
   expected: 'a list of server names, or of entries such as `db: {command: db-server}`',
 };
 

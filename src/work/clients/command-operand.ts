@@ -47,7 +47,7 @@ const PREAMBLE = /^(-|\w+=|run$|[\d.]+[smhd]?$)/;
 const TAKES_VALUE = /^(-[a-z]*o|-r|--(with|python|project|require|import|env-file|config|signal))$/;
 
 /** The name of a script, which a tool may run or only read. */
-const SOURCE_FILE = /\.([cm]?[jt]s|py|rb|sh)$/;
+export const SOURCE_FILE: RegExp = /\.([cm]?[jt]s|py|rb|sh)$/;
 
 /**
  * Finds the word that says what the program at index `at` runs, following launchers such as `env` and `node`. Undefined

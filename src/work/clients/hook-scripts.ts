@@ -64,6 +64,11 @@ export function findHookScripts(
   return findScript([hook.command ?? '', ...hook.args], locate) ?? NO_SCRIPTS;
 }
 
+/** The first script of a hook whose path depends on the directory in which the client runs. */
+export function findRelativeScript(hook: ClientLaunch): string | undefined {
+  return findHookScripts(hook).paths.find((path) => !/^~?\//.test(path));
+}
+
 /** The hook or server with the paths that `locate` gives for its scripts. With `args`, it is started without a shell. */
 export function withLocatedScripts(launch: ClientLaunch, locate: ScriptLocator): ClientLaunch {
   if (launch.args === undefined) return { ...launch, command: rewrite(launch.command ?? '', locate, '.').text };
@@ -75,14 +80,14 @@ export function withLocatedScripts(launch: ClientLaunch, locate: ScriptLocator):
 }
 
 /**
- * The directory of hooks that contains the script at `path`, which is relative to the top of the repository: a
- * subdirectory of a client's directory, or else the nearest one with a name such as `hooks` or `agent-hooks`.
+ * The directory of hooks that contains the script at `path`, which is relative to the top of the repository: the nearest
+ * one with a name such as `hooks` or `agent-hooks`, or else the script's own, if that is within a client's directory.
  */
 export function hookDirectory(path: string): string | undefined {
   const names = path.split('/').slice(0, -1);
-  const client = names.slice(0, -1).findIndex((name) => clientFiles('directory').includes(name));
-  const last = client === -1 ? names.findLastIndex((name) => /(^|[._-])hooks?$/i.test(name)) : client + 1;
-  return last === -1 ? undefined : names.slice(0, last + 1).join('/');
+  const last = names.findLastIndex((name) => /(^|[._-])hooks?$/i.test(name));
+  if (last !== -1) return names.slice(0, last + 1).join('/');
+  return names.slice(0, -1).some((name) => clientFiles('directory').includes(name)) ? names.join('/') : undefined;
 }
 
 /**

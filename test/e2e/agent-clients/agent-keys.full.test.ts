@@ -14,7 +14,7 @@ import { sandboxPolicy } from '#work/sandbox/policy.ts';
 import type { ApiRequest } from '../../support/anthropic-api/request.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { addWorktree, type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';
+import { addWorktree, type Files, runCheckout, writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { executionOf, MemoryCheckpoint } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 
@@ -125,7 +125,8 @@ async function setUp({ calls = [], committed = {}, files = {}, keys, tokens = 10
     const file = await loadAgentFile(join(directory, '.claude/agents/db.md'));
     const trusted = usableAgent(file, { executor: 'claude-code', role: 'named', hasWorktree: true }, 'commands');
     const agent = narrowed(await loadAgentFile(packagedFile('coder')), trusted, 'worktree');
-    const task = { agent, prompt: 'Go.', cwd: tree, worktree: { verify: undefined } };
+    const ofRun = runCheckout({ path: tree, repository: checkout });
+    const task = { agent, prompt: 'Go.', cwd: tree, checkout: ofRun, worktree: { verify: undefined } };
     const execution = executionOf({ ...task, environment: { PATH: variables.PATH, HOME: home }, ...changed });
     return createClientExecutor(claudeCode, { environment }).execute(execution);
   };
@@ -305,7 +306,7 @@ test.each([
   });
   const environment = { ...process.env, HOME: home };
   const sandbox = sandboxPolicy({ mode: 'auto', unasked: true, root: checkout, environment });
-  await execute({ cwd: checkout, worktree: undefined, sandbox });
+  await execute({ cwd: checkout, worktree: undefined, checkout: undefined, sandbox });
   expect(readFileSync(join(checkout, 'guard.sh'), 'utf8')).toBe(GUARD);
   const { ran, written } = observe(checkout);
   expect([ran.includes('MARK-spoilt'), written]).toEqual([call[0] === 'Bash', ['free']]);

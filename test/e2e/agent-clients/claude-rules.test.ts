@@ -6,10 +6,10 @@ import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
 import { fails, says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { writeFiles } from '../../support/executors/agent-cli/files.ts';
+import { runCheckout, writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
-import { TestRepository } from '../../support/worktree/repository.ts';
+import { read, TestRepository } from '../../support/worktree/repository.ts';
 
 /** Runs a task in a worktree of a repository with the files `committed`, whose checkout also has `untracked`. */
 async function work(steps, { committed = {}, untracked = {}, ...task } = {}) {
@@ -32,8 +32,9 @@ async function work(steps, { committed = {}, untracked = {}, ...task } = {}) {
       CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
     },
   });
+  const checkout = runCheckout({ path: cwd, repository: repository.top });
   const result = await executor.execute(
-    executionOf({ prompt: 'Go.', cwd, environment, userDirectory: repository.top, worktree: {}, ...task }),
+    executionOf({ prompt: 'Go.', checkout, cwd, environment, userDirectory: repository.top, worktree: {}, ...task }),
   );
   return { cwd, result, seen: JSON.stringify(api.requests.at(-1).body.messages) };
 }
@@ -72,6 +73,22 @@ test('only the Stop hooks that the client counts send the agent back, even if th
   );
   expect(seen).toContain('Write the news.');
   expect(result.outcome).toBe('completed');
+});
+
+test('a hook that two settings have runs once in /bin/sh, and commands keep their own shell', async () => {
+  const hooks = [{ command: 'sh log.sh "$0"' }, { command: 'sh', args: ['log.sh', 'direct'] }];
+  const { cwd } = await work(
+    [wants(use('Bash', { command: 'git config --file shell is.bash "$BASH_VERSION"' })), says('DONE')],
+    {
+      agent: agentWith('tools: Bash'),
+      committed: {
+        '.claude/settings.json': { hooks: { Stop: [{ hooks: hooks.map((one) => ({ type: 'command', ...one })) }] } },
+        'log.sh': 'echo "$1" >>ran',
+      },
+    },
+  );
+  expect(read(cwd, 'ran').trim().split('\n').sort()).toEqual(['/bin/sh', 'direct']);
+  expect(read(cwd, 'shell')).toMatch(/bash = \d/);
 });
 
 test('rules with parentheses hold, and a * in verify is no wildcard', async () => {

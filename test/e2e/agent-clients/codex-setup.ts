@@ -6,17 +6,24 @@ import { CODEX } from './scripted-clients.ts';
 
 export const CODEX_EVENTS = ['SessionStart', 'UserPromptSubmit', 'PreToolUse', 'PostToolUse', 'Stop'];
 
-/** A file with a hook that runs `command` for each event, and the entries of `hooks.state` that `/hooks` writes for it. */
-function trustedHooks(key: string, command: string) {
-  const handler = (event: string) => ({ async: false, command: `${command} ${event}`, timeout: 60, type: 'command' });
-  const state = CODEX_EVENTS.map((event) => {
+/** A file with one hook for each event in `commands`, and the entries of `hooks.state` that `/hooks` writes for it. */
+export function reviewedHooks(key: string, commands: Record<string, string>) {
+  const handler = (event: string) => ({ async: false, command: commands[event], timeout: 60, type: 'command' });
+  const state = Object.keys(commands).map((event) => {
     const name = event.replaceAll(/\B[A-Z]/g, '_$&').toLowerCase();
     const hash = createHash('sha256').update(JSON.stringify({ event_name: name, hooks: [handler(event)] }));
     return [`${key}:${name}:0:0`, { trusted_hash: `sha256:${hash.digest('hex')}` }];
   });
-  const unreviewed = { hooks: [{ type: 'command', command: `${command} unreviewed` }] };
-  const hooks = Object.fromEntries(CODEX_EVENTS.map((event) => [event, [{ hooks: [handler(event)] }, unreviewed]]));
+  const hooks = Object.fromEntries(Object.keys(commands).map((event) => [event, [{ hooks: [handler(event)] }]]));
   return { file: { hooks }, state: Object.fromEntries(state) };
+}
+
+/** `reviewedHooks` that run `command` for each event, and beside each a hook that the user has not reviewed. */
+function trustedHooks(key: string, command: string) {
+  const reviewed = reviewedHooks(key, Object.fromEntries(CODEX_EVENTS.map((event) => [event, `${command} ${event}`])));
+  for (const groups of Object.values(reviewed.file.hooks))
+    groups.push({ hooks: [{ type: 'command', command: `${command} unreviewed` }] });
+  return reviewed;
 }
 
 /** A comparison with a full setup of the user, a plugin and the project. Each guard blocks a command with `guarded-SOURCE`. */

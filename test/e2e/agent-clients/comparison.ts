@@ -81,13 +81,16 @@ export async function runTask(
 
 /**
  * An empty repository and a configured `home` for a client. The test adds the user's setup, whose programs append their
- * marks to `log`. In each session the model takes the given turns, and then says that it is done.
+ * marks to `log`. In each session the model takes the given turns, or those that functions return, and then says that it is done.
  */
 export async function openComparison({ client, configure, format }: Omit<ScriptedClient, 'limit'>) {
   const [project, repository] = [openProject(), new TestRepository('shop')];
   const [home, log] = [join(project.folder, 'home'), join(project.folder, 'log')];
   let remaining: Turn[] = [];
-  const api = await startModelApi(format, async () => remaining.shift() ?? { says: 'DONE' });
+  const api = await startModelApi(format, async () => {
+    const turn = remaining.shift() ?? { says: 'DONE' };
+    return typeof turn === 'function' ? turn() : turn;
+  });
   mkdirSync(home);
   const env = Object.assign(project.env, { HOME: home }, configure(api, home));
   const observe = async (turns: readonly Turn[], session: () => Promise<string>) => {

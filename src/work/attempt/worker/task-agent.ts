@@ -3,7 +3,7 @@
  * edit or a withdrawn trust applies at once.
  */
 
-import { messageOf, SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { clip } from '#base/values/text.ts';
@@ -19,6 +19,8 @@ import { userSetupOf } from '../../executors/registry.ts';
 import { requireGuard, requireTrustedText, trustIn, usableAgent } from '../../executors/trust/file-trust.ts';
 import { decideHooks } from '../../executors/trust/hook-policy.ts';
 import { narrowed } from '../../executors/trust/narrowing.ts';
+import { checkoutOf } from '../../executors/trust/sandbox-trust.ts';
+import { RunFiles } from '../../worktree/checkout/run-files.ts';
 import type { FailedAttempt } from '../outcome.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
@@ -51,8 +53,13 @@ async function chooseAgent(spec: TaskSpec, worker: AttemptOptions): Promise<Task
   if (hooks.kind === 'denied' && isPrompt(spec)) await requireTrustedText(worker.definition);
   const requireScripts = async (guarded: AgentDefinition): Promise<void> => {
     if (!clientHooks(guarded).has('PreToolUse')) return;
-    const [problem] = (await userSetupOf(executor))?.guardProblems?.(guarded, searchFor(spec, worker)) ?? [];
-    if (problem !== undefined) throw new SwarmError('BAD_INPUT', problem);
+    const where = searchFor(spec, worker);
+    const [problem] = (await userSetupOf(executor))?.guardProblems?.(guarded, where) ?? [];
+    if (problem === undefined) return;
+    const source = spec.worktree && { base: spec.worktree.base, repository: checkoutOf(where.directory) };
+    const files = source && (await RunFiles.open(source).catch(ifSwarmError));
+    // After a switch of branches the base may have the script. The client's call checks that.
+    if (!files?.listFromBase().length) throw new SwarmError('BAD_INPUT', problem);
   };
   await requireScripts(own);
   if (spec.agentName === undefined) return { definition: own, hooks };

@@ -141,6 +141,8 @@ export interface ClientCommand {
   readonly notices?: readonly string[];
   /** Whether every command that no rule denies runs without approval, in a sandbox. */
   readonly isUnasked?: boolean;
+  /** The hooks that must be served while the client runs. See `TaskHooks.start`. */
+  readonly hooks?: { start(): Promise<(() => Promise<void>) | undefined> };
   /** Called just before the client starts. Returns a function that is called once all its processes have ended. */
   prepare?(): () => void;
 }

@@ -169,6 +169,7 @@ class Attempt {
     const base = { execution, session, processEnv, environment: this.#environment(), tempDir };
     const sandbox = new CallSandbox(this.#client, base);
     let cleanUp: (() => void) | undefined;
+    let stopHooks: (() => Promise<void>) | undefined;
     try {
       // A client hides only what exists at its start (`hiddenPaths`), and a strict task may copy a login later.
       if (execution.sandbox?.readable !== undefined) await privateDirectory(loginsDirectory(base));
@@ -184,7 +185,10 @@ class Attempt {
       };
       const prepared = await this.#client
         .command(call)
-        .then(async (built) => ({ command: built, launch: await sandbox.launch(program, built) }))
+        .then(async (built) => {
+          stopHooks = await built.hooks?.start();
+          return { command: built, launch: await sandbox.launch(program, built) };
+        })
         .catch((error: unknown) => this.#setupFailure(error));
       if ('result' in prepared) return prepared;
       const { command, launch } = prepared;
@@ -206,6 +210,7 @@ class Attempt {
       await sandbox.release();
       await rm(tempDir, { recursive: true, force: true });
       cleanUp?.();
+      await stopHooks?.();
     }
   }
 

@@ -98,8 +98,7 @@ async function listLostPaths({ base, repository }: Source): Promise<readonly str
     .flatMap((line) => (line.startsWith('S ') && !existsSync(join(repository, line.slice(2))) ? line.slice(2) : []));
   if (head === base) return sparse;
   if (await isAncestor({ repository }, base, head)) {
-    const [moves = ''] = (await git('log', '--walk-reflogs', '--format=%H %gs', 'HEAD', '--')).split(`\n${base} `);
-    const left = [...moves.matchAll(/^\w+ checkout: moving from (\S+)/gm)].at(-1)?.[1];
+    const left = firstBranchLeft(await git('log', '--walk-reflogs', '--format=%H %gs', 'HEAD', '--'), base);
     // The user has committed on the branch of the base, and so has chosen what it lacks.
     if (left === undefined || left === (await git('symbolic-ref', '--short', 'HEAD')).trim()) return sparse;
   }
@@ -108,4 +107,15 @@ async function listLostPaths({ base, repository }: Source): Promise<readonly str
     ({ before, path }) => before.length > 0 && !edited.has(path),
   );
   return [...sparse, ...changed.map(({ path }) => path)];
+}
+
+/** The first branch that HEAD has left since it came to `base`, by its `reflog`, which has the newest entry first. */
+function firstBranchLeft(reflog: string, base: string): string | undefined {
+  const entries = reflog.split('\n').map((line) => ({
+    isAtBase: line.startsWith(base),
+    left: /^\w+ checkout: moving from (\S+)/.exec(line)?.[1],
+  }));
+  // A switch to a new branch stays at the same commit.
+  const arrival = entries.findIndex(({ isAtBase, left }, at) => isAtBase && !(left && entries[at + 1]?.isAtBase));
+  return entries.slice(0, arrival).findLast(({ left }) => left !== undefined)?.left;
 }

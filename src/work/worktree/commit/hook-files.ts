@@ -115,8 +115,9 @@ export class HookWatch {
     }
     for (const { path, state } of listed) {
       if (state !== 'untracked' || path.endsWith('/') || this.#seen.has(path)) continue;
-      const { changedAt } = new FileState(this.#worktree, path);
-      // An older file has come with a renamed directory, or its file system has a coarse clock.
+      const file = new FileState(this.#worktree, path);
+      const changedAt = Math.min(file.changedAt, file.writtenAt);
+      // An older file was set aside or has come with a renamed directory, or its file system has a coarse clock.
       this.#seen.set(path, changedAt >= this.#listedAt - CLOCK_LAG_MS ? changedAt : undefined);
       if (this.#isOutsideCommands(this.#seen.get(path))) this.#follow(path);
       await pauses.take();

@@ -100,6 +100,11 @@ export class FileState {
     return Number(this.#stats?.ctimeMs ?? 0);
   }
 
+  /** When the file's content was last written, as wall clock in ms. Unlike `changedAt`, a copy can preserve it. */
+  get writtenAt(): number {
+    return Number(this.#stats?.mtimeMs ?? 0);
+  }
+
   /** A value that changes whenever the file is written. It is constant for a directory, which is another repository. */
   get stamp(): string {
     const stats = this.#stats;

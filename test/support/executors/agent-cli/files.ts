@@ -26,3 +26,10 @@ export function addWorktree({ checkout, tree }: { readonly checkout: string; rea
   git('commit', '--quiet', '--allow-empty', '--no-gpg-sign', '--message=base');
   git('worktree', 'add', '--quiet', '-b', 'tree', tree);
 }
+
+/** The `Execution.checkout` for the linked worktree `path` of `repository`, whose HEAD is the run's base. */
+export function runCheckout({ path, repository }: Record<'path' | 'repository', string>) {
+  const base = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: repository, encoding: 'utf8' }).trim();
+  const place = { repository, root: dirname(path), run: 'r1' };
+  return { base, worktree: { path, place, record: join(repository, '.git/raft-manager/worktrees/r1/a') } };
+}

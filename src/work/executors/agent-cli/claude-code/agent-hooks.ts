@@ -2,11 +2,13 @@
 import { shellWord } from '#base/values/shell-word.ts';
 import { type ClientLaunch, clientHooks, type HookGroup, PERMISSION_EVENTS } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { type ScriptPlace, scriptWithCheckoutScripts, withCheckoutScripts } from '../checkout-scripts.ts';
+import type { ScriptPlace } from '../checkout-scripts.ts';
+import { type TaskHooks, toShellCommand } from '../task-hooks.ts';
 
 export interface HookPlace extends ScriptPlace {
   /** The path of a file with `FILTER_SCRIPT`. */
   readonly filter: string;
+  readonly hooks: TaskHooks;
 }
 
 /**
@@ -20,14 +22,14 @@ export function hasStopHook(agent: AgentDefinition): boolean {
   return [...clientHooks(agent).keys()].some((event) => (SESSION_EVENTS[event] ?? event) === 'Stop');
 }
 
-/** The agent's hooks by event. They run the scripts of the user's checkout, and none of them can allow a tool call. */
+/** The agent's hooks by event. They run the user's versions of their scripts, and none of them can allow a tool call. */
 export function agentHooks(agent: AgentDefinition, place: HookPlace): Readonly<Record<string, readonly HookGroup[]>> {
   const events: Record<string, readonly HookGroup[]> = {};
   for (const [written, groups] of clientHooks(agent)) {
     const event = SESSION_EVENTS[written] ?? written;
     const convert = (hook: ClientLaunch): ClientLaunch => {
       if (hook.type !== 'command') return hook;
-      const own = hookWithCheckoutScripts(hook, place);
+      const own = place.hooks.protect(hook, place);
       return PERMISSION_EVENTS.includes(event) ? withoutApproval(own, place) : own;
     };
     events[event] = [
@@ -36,12 +38,6 @@ export function agentHooks(agent: AgentDefinition, place: HookPlace): Readonly<R
     ];
   }
   return events;
-}
-
-/** Rewrites a hook of the type `command`, so that it runs the scripts in the user's checkout. */
-export function hookWithCheckoutScripts(hook: ClientLaunch, place: ScriptPlace): ClientLaunch {
-  if (hook.args !== undefined) return withCheckoutScripts(hook, place);
-  return { ...hook, command: scriptWithCheckoutScripts(hook.command ?? '', place) };
 }
 
 /**
@@ -76,11 +72,7 @@ exit $code
  * Wraps a hook in `FILTER_SCRIPT`, so that it cannot allow a call. The script is in a file, because the client quotes a
  * blocking command to the model.
  */
-function withoutApproval({ args, command = '', ...hook }: ClientLaunch, { cwd, filter }: HookPlace): ClientLaunch {
-  // Without a shell, the client would have replaced the placeholder.
-  const words =
-    args === undefined
-      ? ['/bin/sh', '-c', command]
-      : [command, ...args].map((word) => word.replaceAll(/\$\{CLAUDE_PROJECT_DIR\}/g, () => cwd));
-  return { ...hook, command: ['/bin/sh', filter, ...words].map(shellWord).join(' ') };
+function withoutApproval(hook: ClientLaunch, { cwd, filter }: HookPlace): ClientLaunch {
+  const { args: _args, ...rest } = hook;
+  return { ...rest, command: ['/bin/sh', filter, '/bin/sh', '-c', toShellCommand(hook, cwd)].map(shellWord).join(' ') };
 }

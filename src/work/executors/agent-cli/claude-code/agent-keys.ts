@@ -13,9 +13,10 @@ import { unknownEntries } from '#definitions/agents/key-fates.ts';
 import { managedFolder } from '#definitions/agents/places.ts';
 import { deniesServer } from '../../permissions/restrictions.ts';
 import { settingsError } from '../../results/causes.ts';
-import { checkoutPlace, scriptPlace, withCheckoutScripts } from '../checkout-scripts.ts';
+import { scriptPlace, withCheckoutScripts } from '../checkout-scripts.ts';
 import type { ClientCall, ClientCommand, Environment } from '../client.ts';
 import { directoriesUpTo, mergeSettings, realPathOf, type Settings, userDirectoryOf } from '../settings-files.ts';
+import { TaskHooks } from '../task-hooks.ts';
 import { agentHooks, FILTER_SCRIPT, type HookPlace } from './agent-hooks.ts';
 import { checkoutHooks } from './checkout-hooks.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
@@ -26,7 +27,7 @@ import { findSkills } from './skill-files.ts';
 import { hasSkillTool, skillHook } from './skill-hook.ts';
 import { preloadSkills } from './skills.ts';
 
-interface AgentKeys extends Required<Pick<ClientCommand, 'args' | 'files' | 'notices' | 'prepare'>> {
+interface AgentKeys extends Required<Pick<ClientCommand, 'args' | 'files' | 'hooks' | 'notices' | 'prepare'>> {
   readonly settings: Settings;
   /** The text that precedes the prompt. */
   readonly preface: string;
@@ -53,7 +54,8 @@ export async function agentKeys({
   const layers = await readSettingsLayers(cwd, environment);
   const denied = layers.flatMap(({ content }) => restrictionsSchema.parse(content).permissions.deny);
   const own = realPathOf(await userDirectoryOf(execution));
-  const place = { ...scriptPlace(own, environment), cwd, filter: join(tempDir, FILTER_FILE) };
+  const hooks = await TaskHooks.open(execution);
+  const place = { ...scriptPlace(own, environment), cwd, hooks, filter: join(tempDir, FILTER_FILE) };
   // A script may have left the checkout since the attempt began.
   requireGuardScripts(agent, place);
   const definition = definitionOf(agent, place, [...denied, ...agent.tools.denied]);
@@ -67,9 +69,10 @@ export async function agentKeys({
   const sources = { ...place, agent, environment, layers, sessionId: session.id, skills: found };
   const [skills, offered] = [preloadSkills(names, sources), skillHook(sources, tempDir)];
   const effort = clientValue(agent, 'effort');
-  const hooks = hookSettings(agent, layers, environment);
-  // The draft of a plan has no such place. It must run no hook of a repository that the user has merely cloned.
-  const ofCheckout = checkoutPlace({ environment, execution }) ? checkoutHooks(layers, place) : {};
+  const switches = hookSettings(agent, layers, environment);
+  // The draft of a plan has no `userDirectory`. It must run no hook of a repository that the user has merely cloned.
+  const ofCheckout = execution.userDirectory === undefined ? {} : await checkoutHooks(layers, place, environment);
+  const ofGuard = guardSettings(agent, place, execution.checkout?.worktree.path);
   return {
     args: [
       ...(hasDefinition ? [`--agents=${join(tempDir, DEFINITION_FILE)}`, `--agent=${name}`] : []),
@@ -79,10 +82,9 @@ export async function agentKeys({
       ...offered.files,
       ...(hasDefinition && { [DEFINITION_FILE]: JSON.stringify(agents), [FILTER_FILE]: FILTER_SCRIPT }),
     },
-    settings: [hooks.settings, guardSettings(agent, place), ofCheckout, settingsOf(agent), offered.settings].reduce(
-      mergeSettings,
-    ),
-    notices: [...hooks.notices, ...skills.notices],
+    settings: [switches.settings, ofGuard, ofCheckout, settingsOf(agent), offered.settings].reduce(mergeSettings),
+    hooks,
+    notices: [...switches.notices, ...skills.notices],
     preface: skills.text,
     prepare: () => lendLocalMemory(execution, { name, userDirectory: own }),
   };

@@ -1,59 +1,111 @@
-/** Gives a task the `PreToolUse` and `Stop` hooks of the user's settings that its worktree would lack. */
+/** Protects the hooks in the settings of Claude Code, which loads them by itself, also from the worktree. */
 import { dirname, join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
-import { isWithin } from '#base/shell/files.ts';
-import { HOOK_GROUPS, type HookGroup } from '#definitions/agents/client-keys.ts';
-import { readSettings } from '../../../sandbox/paths.ts';
-import { type ScriptPlace, scriptsOf } from '../checkout-scripts.ts';
+import { shellWord } from '#base/values/shell-word.ts';
+import { HOOK_GROUPS } from '#definitions/agents/client-keys.ts';
+import { settingsError } from '../../results/causes.ts';
+import { listCommandHooks } from '../checkout-scripts.ts';
+import type { Environment } from '../client.ts';
 import { mergeSettings, realPathOf, type Settings, table } from '../settings-files.ts';
-import { hookWithCheckoutScripts } from './agent-hooks.ts';
-import { rulePath } from './checkout-settings.ts';
-import type { SettingsLayer } from './settings.ts';
-
-type HookEvent = 'PreToolUse' | 'Stop';
+import type { HookPlace } from './agent-hooks.ts';
+import { denyEdits } from './checkout-settings.ts';
+import { hooklessMode, readSettingsLayers, type SettingsLayer, whyNoHooks } from './settings.ts';
 
 /**
- * The settings that add each hook that only the user's checkout has, and that deny edits of a guard's scripts. A hook
- * runs the checkout's script if the worktree has none, because the client ignores a missing one. A guard also does so
- * if the worktree's script differs.
+ * The variable that names a program through which the client starts every shell command, including that of a hook.
+ * Source: https://code.claude.com/docs/en/env-vars
  */
-export function checkoutHooks(layers: readonly SettingsLayer[], place: ScriptPlace): Settings {
-  const [cwd, [own = cwd]] = [realPathOf(place.cwd), place.directories];
-  const appliesIn = (directory: string, { path, source }: SettingsLayer): boolean =>
-    source !== 'project' || dirname(path) === join(directory, '.claude');
-  const ofUser = layers.filter((layer) => appliesIn(own, layer));
-  const ofTask = layers.filter(
-    (layer) => appliesIn(cwd, layer) || layer.path === join(own, '.claude/settings.local.json'),
+const PREFIX_VARIABLE = 'CLAUDE_CODE_SHELL_PREFIX';
+
+/**
+ * The settings with which the user's hooks run in a worktree, whatever the task does to its own settings. `layers` are
+ * those that apply in the worktree.
+ *
+ * @throws SwarmError BAD_INPUT if only the worktree sets a mode without hooks, or a settings file cannot be read.
+ */
+export async function checkoutHooks(
+  layers: readonly SettingsLayer[],
+  place: HookPlace,
+  environment: Environment,
+): Promise<Settings> {
+  if (place.hooks.directory === undefined) return {};
+  const ofTask = layers.filter((layer) => isProjectLayer(layer, realPathOf(place.cwd)));
+  const project = await readUserProject(place, environment);
+  // The client also reads the local settings of the main checkout.
+  const others = layers.filter(({ path, source }) => source !== 'project' || path.endsWith('.local.json'));
+  const ofUser = [...project, ...others.filter((layer) => !ofTask.includes(layer))];
+  const protection = protectHooks({ ofTask, ofUser }, place, environment);
+  if (whyNoHooks(environment, ofUser) !== undefined || ofUser.every(({ content }) => !content.hooks)) return protection;
+  const mode = hooklessMode(environment, ofTask);
+  if (mode !== undefined) throw settingsError({ problem: `${mode} turns off your hooks`, remedy: 'remove it there' });
+  // The client runs a hook only once, even if several settings have it.
+  return [...project.flatMap(validHooks), { disableAllHooks: false }].reduce(mergeSettings, protection);
+}
+
+function isProjectLayer({ path, source }: SettingsLayer, directory: string): boolean {
+  return source === 'project' && dirname(path) === join(directory, '.claude');
+}
+
+/** The settings files of the task's directory in the user's checkout, and the hooks that they have lost with their branch. */
+async function readUserProject(place: HookPlace, environment: Environment): Promise<readonly SettingsLayer[]> {
+  const [own = place.cwd] = place.directories;
+  const path = join(own, '.claude/settings.json');
+  const { hooks } = await place.hooks.readLostSettings(path);
+  const layers = (await readSettingsLayers(own, environment)).filter((layer) => isProjectLayer(layer, own));
+  return [...layers, { path, source: 'project', content: { hooks } }];
+}
+
+/** One set of settings for each event of a file. The client would ignore all of `--settings` for one invalid value. */
+function validHooks({ content }: SettingsLayer): readonly Settings[] {
+  return Object.entries(table.parse(content.hooks)).flatMap(([event, groups]) =>
+    HOOK_GROUPS.schema.safeParse(groups).success ? { hooks: { [event]: groups } } : [],
   );
-  const settingsFor = (event: HookEvent, group: HookGroup): readonly Settings[] => {
-    const [originals, copies] = [
-      scriptsIn(group, { ...place, directories: [own] }),
-      scriptsIn(group, { ...place, directories: [cwd] }),
-    ];
-    const isGuard = event === 'PreToolUse';
-    const needsOriginal = isGuard
-      ? !isDeepStrictEqual(originals.map(readSettings), copies.map(readSettings))
-      : copies.length < originals.length;
-    const isLoaded = !needsOriginal && singleHooks(ofTask, event).some((one) => isDeepStrictEqual(one, group));
-    const hooks = group.hooks.map((hook) => (needsOriginal ? hookWithCheckoutScripts(hook, place) : hook));
-    const guarded = copies.filter((path) => isGuard && isWithin(cwd, path));
-    return [
-      isLoaded ? {} : { hooks: { [event]: [{ ...group, hooks }] } },
-      ...guarded.map((path) => ({ permissions: { deny: [`Edit(${rulePath(path)})`] } })),
-    ];
+}
+
+/** The settings that replace the command of each hook with a script of the project, and skip those that only the task has. */
+function protectHooks(
+  { ofTask, ofUser }: Record<'ofTask' | 'ofUser', readonly SettingsLayer[]>,
+  place: HookPlace,
+  environment: Environment,
+): Settings {
+  const hooksIn = (layers: readonly SettingsLayer[]) =>
+    layers.flatMap(({ content }) => listCommandHooks(content.hooks));
+  const commands = new Map(hooksIn(ofTask).map(({ command }) => [command, 'true']));
+  const pinned: string[] = [];
+  for (const hook of hooksIn(ofUser)) {
+    // A hook with `args` is started without a shell, and so without the prefix.
+    if (hook.args !== undefined) pinned.push(...place.hooks.pin(hook, place));
+    commands.set(hook.command, (hook.args ? hook : place.hooks.protect(hook, place)).command ?? '');
+  }
+  const replaced = [...commands].filter(([written, command]) => written !== command);
+  const own = [...ofUser.map(({ content }) => table.parse(content.env)), environment].find(
+    (one) => one[PREFIX_VARIABLE],
+  );
+  const script = replaced.length > 0 && place.hooks.addScript('prefix', prefixScript(replaced, own?.[PREFIX_VARIABLE]));
+  // After a command that no deny rule has stopped, an empty hook sets its edits aside.
+  const afterCommand = [{ matcher: 'Bash', hooks: [{ type: 'command', command: place.hooks.guard('true') }] }];
+  return {
+    // The client takes what follows the last " -" for options, even within a path.
+    ...(script && { env: { [PREFIX_VARIABLE]: script.includes(' -') ? `${script} -` : script } }),
+    ...(pinned.length > 0 && {
+      ...denyEdits(pinned),
+      hooks: { PostToolUse: afterCommand, PostToolUseFailure: afterCommand },
+    }),
   };
-  return (['PreToolUse', 'Stop'] as const)
-    .flatMap((event) => singleHooks(ofUser, event).flatMap((group) => settingsFor(event, group)))
-    .reduce(mergeSettings, {});
 }
 
-/** The hooks of `layers` for `event`, each in a group of its own. */
-function singleHooks(layers: readonly SettingsLayer[], event: HookEvent): readonly HookGroup[] {
-  return layers
-    .flatMap(({ content }) => HOOK_GROUPS.schema.safeParse(table.parse(content.hooks)[event]).data ?? [])
-    .flatMap((group) => group.hooks.map((hook) => ({ ...group, hooks: [hook] })));
-}
-
-function scriptsIn({ hooks }: HookGroup, place: ScriptPlace): readonly string[] {
-  return hooks.flatMap((hook) => (hook.type === 'command' ? scriptsOf(hook, place).paths : []));
+/**
+ * The script for `PREFIX_VARIABLE`. It runs a command as the client would: through the user's `own` prefix, or else in
+ * `/bin/sh` for a hook or server, and in the shell of the Bash tool for that tool.
+ */
+function prefixScript(replaced: readonly (readonly [string, string])[], own: unknown): string {
+  const [, program = own, options = ''] = /^(.+)( -.*)$/s.exec(String(own)) ?? [];
+  return `#!/bin/sh
+shift $(($# - 1))
+case $1 in
+${replaced.map(([written, command]) => `${shellWord(written)}) set -- ${shellWord(command)} ;;`).join('\n')}
+esac
+${typeof program === 'string' ? `exec ${shellWord(program)}${options} "$1"` : ''}
+case $1 in */shell-snapshots/*) ;; *) [ -z "$CLAUDE_PROJECT_DIR" ] || exec /bin/sh -c "$1" ;; esac
+exec "\${SHELL:-bash}" -c "$1"
+`;
 }

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { checkoutOf, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
+import { checkoutOf, readSettingsFile, realPathOf, type Settings, strings, table } from '../settings-files.ts';
 
 /** A schema that keeps a setting only if it has the restrictive `value`. */
 const only = (value: boolean | string) => z.literal(value).optional().catch(undefined);
@@ -76,6 +76,11 @@ export function anchored(rules: readonly string[], roots: readonly string[]): re
     if (tool === undefined) return [rule];
     return roots.map((root) => `${tool}(${rulePath(root)}${path})`);
   });
+}
+
+/** The settings that deny edits at and below these absolute paths. */
+export function denyEdits(paths: readonly string[]): Settings {
+  return { permissions: { deny: [...new Set(paths)].map((path) => `Edit(${rulePath(path)})`) } };
 }
 
 /** The pattern for an absolute path in a rule. A character with a special meaning is matched by `?`. */

@@ -94,6 +94,7 @@ export const claudeCode: AgentClient = {
         ...added.args,
       ],
       environment: { ...added.environment, ...foreground.environment, ...(execution.consultation && WITHOUT_ADVICE) },
+      hooks: keys.hooks,
       files: { ...added.files, ...keys.files },
       notices: [...notices, ...keys.notices, ...foreground.notices, ...(added.notices ?? [])],
       input: keys.preface + promptOf(execution, session, readerOf(schema)),

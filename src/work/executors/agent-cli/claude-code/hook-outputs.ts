@@ -7,7 +7,7 @@ import { basename, resolve } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { HOOK_GROUPS } from '#definitions/agents/client-keys.ts';
 import { type HookSigns, hasWord } from '../../../worktree/commit/hook-files.ts';
-import { type ScriptPlace, scriptsOf } from '../checkout-scripts.ts';
+import { findUserScripts, type ScriptPlace } from '../checkout-scripts.ts';
 import { table } from '../settings-files.ts';
 
 /**
@@ -43,7 +43,9 @@ export async function outputsOf(settings: readonly unknown[], place: ScriptPlace
     .filter(({ type }) => type === 'command');
   const commands = hooks.map(({ args = [], command }) => [command, ...args].join(' ')).join('\n');
   const targets = [...commands.matchAll(TARGET)].map(([, path = '']) => resolve(place.cwd, path));
-  const scripts = await Promise.all([...new Set(hooks.flatMap((hook) => scriptsOf(hook, place).paths))].map(textOf));
+  const scripts = await Promise.all(
+    [...new Set(hooks.flatMap((hook) => findUserScripts(hook, place).paths))].map(textOf),
+  );
   const code = [commands, ...scripts].join('\n');
   const logPaths = (code.match(LOG_PATH) ?? []).join('\n');
   return (path) => {

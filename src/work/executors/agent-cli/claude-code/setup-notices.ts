@@ -6,14 +6,15 @@ import { clientValue } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { managedFolder, RELEASED_AGENTS, standardPlaces } from '#definitions/agents/places.ts';
 import { toolOf } from '#definitions/agents/tool-rule.ts';
+import { findHookScripts } from '../../../clients/hook-scripts.ts';
 import { pathsBelow } from '../../../sandbox/paths.ts';
 import { allowsServer, covers, serverOf, serverRules } from '../../permissions/restrictions.ts';
-import { scriptPlace } from '../checkout-scripts.ts';
+import { listCommandHooks, scriptPlace, unprotectedHookNotices } from '../checkout-scripts.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, strings, table } from '../settings-files.ts';
 import { listingNotice } from '../user-setup.ts';
 import { configuredHooks, OWN_PLUGIN, pluginPlaces, pluginServers, readClientState } from './plugins.ts';
-import { readSettingsLayers, whyNoHooks } from './settings.ts';
+import { readSettingsLayers, type SettingsLayer, whyNoHooks } from './settings.ts';
 import { findSkills } from './skill-files.ts';
 import { allowsUnknownSkills, hasSkillTool, limitOf, type SkillLimit } from './skill-hook.ts';
 import { preloadSkills, type SkillSources, whyUnavailable } from './skills.ts';
@@ -92,6 +93,28 @@ export async function untrackedServerNotices(directory: string): Promise<readonl
     'worktrees lack these MCP servers, unless you commit .mcp.json or add it to .gitignore and .worktreeinclude',
     names,
   );
+}
+
+/** The notices for the hooks of `layers` that cannot be protected in a worktree of the checkout around `directory`. */
+export function unprotectedNotices(
+  layers: readonly SettingsLayer[],
+  directory: string,
+  environment: Environment,
+): readonly string[] {
+  const top = scriptPlace(directory, environment).directories.at(-1);
+  const hooks = layers
+    .flatMap(({ content }) => listCommandHooks(content.hooks))
+    .filter((hook) => !OWN_HOOK.test(JSON.stringify(hook)));
+  return [
+    ...unprotectedHookNotices(hooks),
+    ...listingNotice(
+      // biome-ignore lint/suspicious/noTemplateCurlyInString: a placeholder of the client.
+      'hooks with "args" run these scripts in your checkout, not in that of the task, unless their paths start with ${CLAUDE_PROJECT_DIR}',
+      hooks
+        .flatMap((hook) => (hook.args ? findHookScripts(hook).paths : []))
+        .filter((path) => path.startsWith(`${top}/`)),
+    ),
+  ];
 }
 
 function hasTool({ tools: { allowed = ['*'], denied } }: AgentDefinition, names: readonly string[]): boolean {

@@ -8,7 +8,7 @@ import type { UserSetup } from '../user-setup.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
 import { guardNotices } from './guard-scripts.ts';
 import { readClaudeSettings, readSettingsLayers } from './settings.ts';
-import { setupNotices, untrackedServerNotices } from './setup-notices.ts';
+import { setupNotices, unprotectedNotices, untrackedServerNotices } from './setup-notices.ts';
 
 /** The user's settings, hooks, skills and servers of Claude Code. */
 export const claudeCodeSetup: UserSetup = {
@@ -26,7 +26,10 @@ export const claudeCodeSetup: UserSetup = {
     }),
   guardProblems: (agent, { directory, environment }) => guardNotices(agent, scriptPlace(directory, environment)),
   agentNotices: (agent, { directory, environment }) => setupNotices(agent, directory, environment),
-  worktreeNotices: ({ directory }) => untrackedServerNotices(directory),
+  async worktreeNotices({ directory, environment }) {
+    const layers = await readSettingsLayers(directory, environment);
+    return [...(await untrackedServerNotices(directory)), ...unprotectedNotices(layers, directory, environment)];
+  },
   checkForPlanner: checkLocalSettings,
 };
 

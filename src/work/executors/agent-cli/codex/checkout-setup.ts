@@ -1,6 +1,7 @@
 import { checkoutPlace, scriptPlace } from '../checkout-scripts.ts';
-import type { ClientCall } from '../client.ts';
+import type { ClientCall, ClientCommand } from '../client.ts';
 import { userDirectoryOf } from '../settings-files.ts';
+import { TaskHooks } from '../task-hooks.ts';
 import { hookOverrides } from './hooks.ts';
 import { checkoutInstructions } from './instructions.ts';
 import type { CodexSettings } from './settings.ts';
@@ -13,15 +14,18 @@ import type { CodexSettings } from './settings.ts';
 export async function codexCheckoutSetup(
   call: ClientCall,
   settings: CodexSettings,
-): Promise<{ readonly args: readonly string[]; readonly preamble: string }> {
+): Promise<Pick<ClientCommand, 'args'> & { readonly hooks: TaskHooks; readonly preamble: string }> {
   const { consultation, worktree } = call.execution;
   const place = scriptPlace(await userDirectoryOf(call.execution), call.environment);
-  const hooks = worktree !== undefined && settings.mayHaveHooks ? await hookOverrides(call, place) : [];
+  const hooks = await TaskHooks.open(call.execution);
+  const ofHooks =
+    worktree !== undefined && settings.mayHaveHooks ? await hookOverrides(call, { hooks, place, settings }) : [];
   // No task can change the instructions in the checkout of another role.
   const isCoder = consultation === undefined && checkoutPlace(call) !== undefined;
   const { overrides = [], text = '' } = isCoder ? await checkoutInstructions(call, place, settings) : {};
   return {
-    args: [...hooks, ...overrides].map((one) => `--config=${one}`),
+    hooks,
+    args: [...ofHooks, ...overrides].map((one) => `--config=${one}`),
     preamble: call.session.kind === 'resumed' ? '' : text,
   };
 }

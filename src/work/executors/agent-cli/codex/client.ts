@@ -60,6 +60,7 @@ export const codex: AgentClient = {
     const checkout = await codexCheckoutSetup(call, settings);
     return {
       notices,
+      hooks: checkout.hooks,
       args: [
         'exec',
         '--json',

@@ -27,8 +27,8 @@ export interface CodexSettings {
   readonly trust: string | undefined;
   /** Whether the user has reviewed a hook in some project, or the system has one. */
   readonly mayHaveHooks: boolean;
-  /** The hooks that the user has reviewed, in any project, each as `FILE:EVENT:GROUP:POSITION`. */
-  readonly reviewedHooks: readonly string[];
+  /** The hooks that the user has reviewed, in any project. `key` is `FILE:EVENT:GROUP:POSITION`; a disabled hook has no `hash`. */
+  readonly reviewedHooks: readonly { readonly key: string; readonly hash: unknown }[];
   /** Every command needs approval: the project or the approval policy is `untrusted`. */
   readonly isUntrusted: boolean;
   /** Patterns of variables that are hidden from commands. */
@@ -43,6 +43,9 @@ export interface CodexSettings {
   readonly switches: readonly string[];
   readonly limits: CodexLimits;
 }
+
+/** The names of the files with hooks in a directory of the client. */
+export const HOOK_FILES: readonly string[] = ['hooks.json', 'config.toml'];
 
 const TRANSPORTS = ['command', 'url'] as const;
 
@@ -99,7 +102,12 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
     sandbox: sandboxes.findLast((one) => one !== 'unrestricted') ?? 'unrestricted',
     trust,
     mayHaveHooks: own.some(({ hooks }) => Object.keys(hooks).length > 0) || isFile('/etc/codex/hooks.json'),
-    reviewedHooks: own.flatMap(({ hooks }) => Object.keys(table.parse(hooks.state))),
+    reviewedHooks: own
+      .flatMap(({ hooks }) => Object.entries(table.parse(hooks.state)))
+      .map(([key, state]) => {
+        const { enabled, trusted_hash: hash } = table.parse(state);
+        return { key, hash: enabled === false ? undefined : hash };
+      }),
     isUntrusted: trust === 'untrusted' || layers.some((layer) => layer.approval_policy === 'untrusted'),
     excluded: [
       ...policies.flatMap(({ exclude }) => exclude),
@@ -121,6 +129,11 @@ export async function readCodexSettings(cwd: string, environment: Environment, r
 /** The configuration files of the user and the system. */
 export function globalConfigFiles(environment: Environment): readonly string[] {
   return [directoryOf(environment, homeOf(environment)), '/etc/codex'].map((one) => join(one, 'config.toml'));
+}
+
+/** The files that can have the hooks of a project in these directories. */
+export function listHookFiles(directories: readonly string[]): readonly string[] {
+  return directories.flatMap((directory) => HOOK_FILES.map((name) => join(directory, '.codex', name)));
 }
 
 function sandboxOf(layers: readonly Layer[]): CodexSettings['sandbox'] {

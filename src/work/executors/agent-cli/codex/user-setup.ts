@@ -1,16 +1,17 @@
 import { join } from 'node:path';
 import { grantsOf } from '../../permissions/grants.ts';
-import { scriptPlace } from '../checkout-scripts.ts';
-import { readSettingsFile, table } from '../settings-files.ts';
+import { listCommandHooks, scriptPlace, unprotectedHookNotices } from '../checkout-scripts.ts';
+import { homeOf, readSettingsFile, table } from '../settings-files.ts';
 import { listingNotice, type UserSetup, withheldNotices } from '../user-setup.ts';
-import { readCodexSettings } from './settings.ts';
+import { directoryOf } from './descriptor.ts';
+import { HOOK_FILES, listHookFiles, readCodexSettings } from './settings.ts';
 
 /** The user's servers and hooks of Codex. */
 export const codexSetup: UserSetup = {
   async agentNotices(agent, { directory, environment }) {
     const { reviewedHooks, servers } = await readCodexSettings(directory, environment);
     const skipsHooks =
-      reviewedHooks.some((key) => key.includes(':subagent_')) && grantsOf({ agent }).withheld.includes('subagents');
+      reviewedHooks.some(({ key }) => key.includes(':subagent_')) && grantsOf({ agent }).withheld.includes('subagents');
     return [
       ...withheldNotices(agent, { servers: servers.map(({ name }) => name) }),
       ...(skipsHooks
@@ -20,17 +21,19 @@ export const codexSetup: UserSetup = {
   },
   async worktreeNotices({ directory, environment }) {
     const { reviewedHooks, trust } = await readCodexSettings(directory, environment);
+    const isReviewed = (key: string): boolean => trust === 'trusted' && reviewedHooks.some((one) => one.key === key);
+    const ofProject = listHookFiles(scriptPlace(directory, environment).directories);
     const skipped: string[] = [];
-    for (const parent of scriptPlace(directory, environment).directories) {
-      for (const path of ['hooks.json', 'config.toml'].map((name) => join(parent, '.codex', name))) {
-        const keys = await guardKeys(path);
-        if (keys.some((key) => trust !== 'trusted' || !reviewedHooks.includes(key))) skipped.push(path);
-      }
-    }
-    return listingNotice(
-      'Codex skips PreToolUse hooks of these files until you trust the project and review them with /hooks',
-      skipped,
-    );
+    for (const path of ofProject) if (!(await guardKeys(path)).every(isReviewed)) skipped.push(path);
+    const ofUser = HOOK_FILES.map((name) => join(directoryOf(environment, homeOf(environment)), name));
+    const files = await Promise.all([...ofUser, ...(trust === 'trusted' ? ofProject : [])].map(readSettingsFile));
+    return [
+      ...listingNotice(
+        'Codex skips PreToolUse hooks of these files until you trust the project and review them with /hooks',
+        skipped,
+      ),
+      ...unprotectedHookNotices(files.flatMap(({ hooks }) => listCommandHooks(hooks))),
+    ];
   },
 };
 

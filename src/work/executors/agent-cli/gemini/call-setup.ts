@@ -14,6 +14,7 @@ import {
   type Settings,
   strings,
 } from '../settings-files.ts';
+import type { TaskHooks } from '../task-hooks.ts';
 import { listingNotice } from '../user-setup.ts';
 import { checkoutGuardProblem, settingAt, taskSettings } from './checkout-setup.ts';
 import { activeHooks } from './hooks.ts';
@@ -31,27 +32,31 @@ const OVERRIDING_LINE =
  *
  * @throws SwarmError BAD_INPUT when a guard of the checkout would not apply.
  */
-export async function prepareGeminiSetup(call: ClientCall, settings: GeminiSettings): Promise<Variables> {
+export async function prepareGeminiSetup(
+  call: ClientCall,
+  settings: GeminiSettings,
+  hooks: TaskHooks,
+): Promise<Variables> {
   const { restartsInSandbox, user } = settings;
   const cwd = realPathOf(call.execution.cwd);
   const loadsProject = user.isTrusted && cwd === user.place.cwd;
   // The client loads the settings of `cwd` according to this variable, before `--skip-trust` overrides it.
   const trust = existsSync(join(cwd, '.gemini/settings.json')) && { GEMINI_CLI_TRUST_WORKSPACE: String(loadsProject) };
   if (loadsProject) return { ...trust };
-  const problem = checkoutGuardProblem(settings);
+  const problem = checkoutGuardProblem(settings, hooks);
   if (problem !== undefined) throw settingsError(problem);
   const variables = { ...(await maskedVariables(call, settings)), ...trust };
   if (restartsInSandbox) return variables;
   const top = (await mirrorCheckout(call, user.place)).directories.at(-1) ?? cwd;
-  const wanted = await withInstructions(taskSettings(settings, call.execution.agent.tools), { cwd, top }, settings);
+  const ofTask = taskSettings(settings, call.execution.agent.tools, hooks);
+  const wanted = await withInstructions(ofTask, { cwd, top }, settings);
   if (isDeepStrictEqual(wanted, user.content)) return variables;
   return { ...variables, GEMINI_CLI_HOME: await createPrivateHome(call, wanted, top) };
 }
 
 /** The notice for the hooks that only the worktree `cwd` has, as when the user's checkout is at an older commit. */
 export async function worktreeHookNotices(cwd: string, { checkout, user }: GeminiSettings): Promise<readonly string[]> {
-  const namesIn = (content: Settings): readonly string[] =>
-    activeHooks(content, {}, user.place).map(({ name }) => name);
+  const namesIn = (content: Settings): readonly string[] => activeHooks(content, {}).map(({ name }) => name);
   const known = [user, ...checkout].flatMap(({ content }) => namesIn(content));
   const own = namesIn(await readSettingsFile(join(cwd, '.gemini/settings.json')));
   return listingNotice(

@@ -4,9 +4,10 @@ import * as z from 'zod';
 import { present } from '#base/values/present.ts';
 import type { ToolRules } from '#definitions/agents/fields.ts';
 import { allowsServer } from '../../permissions/restrictions.ts';
-import { quotedCommand, withCheckoutScripts } from '../checkout-scripts.ts';
+import { findUserScripts, quotedCommand, requiredScript, withCheckoutScripts } from '../checkout-scripts.ts';
 import { mergeSettings, type Settings, strings, table } from '../settings-files.ts';
-import { activeHooks, BLOCKING_EVENT, type GeminiHook, withCheckoutHooks } from './hooks.ts';
+import type { TaskHooks } from '../task-hooks.ts';
+import { activeHooks, BLOCKING_EVENT, type GeminiHook, withProtectedHooks } from './hooks.ts';
 import type { GeminiSettings, SettingsFile } from './settings.ts';
 
 /** The keys of a project that could give an agent more than its `tools` and its worktree. Their deny rules are kept. */
@@ -56,17 +57,39 @@ export function keysInUse({ content }: SettingsFile, keys: readonly string[]): r
   return keys.filter((key) => [settingAt(content, key)].flat().some(Boolean));
 }
 
+/**
+ * `settings` with the hooks and restrictions that the project's files have lost by a switch of branches. The client runs
+ * a hook only once, even if a file has it twice.
+ *
+ * @throws SwarmError as `TaskHooks.readLostSettings`.
+ */
+export async function withLostGuards(settings: GeminiSettings, hooks: TaskHooks): Promise<GeminiSettings> {
+  const checkout = settings.checkout.map(async (file) => {
+    const lost = { ...file, content: await hooks.readLostSettings(file.path) };
+    const guards = keysInUse(lost, ['hooks', ...RESTRICTING_KEYS]);
+    const kept = guards.reduce((all, key) => withSetting(all, key, settingAt(lost.content, key)), {});
+    const content = guards.includes('hooks')
+      ? withSetting(file.content, 'hooksConfig', lost.content.hooksConfig)
+      : file.content;
+    return { ...file, content: mergeSettings(content, kept) };
+  });
+  return { ...settings, checkout: await Promise.all(checkout) };
+}
+
 /** The hooks of `file` that the client alone would run in the trusted checkout. */
 export function activeHooksOfFile(
-  { content, place }: SettingsFile,
+  { content }: SettingsFile,
   { checkout, user }: GeminiSettings,
 ): readonly GeminiHook[] {
   const config = [user, ...checkout].map((file) => table.parse(file.content.hooksConfig)).reduce(mergeSettings);
-  return activeHooks(content, config, place);
+  return activeHooks(content, config);
 }
 
 /** Why a task would lack a guard of the user's checkout, with the remedy; undefined if all guards apply. */
-export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem' | 'remedy', string> | undefined {
+export function checkoutGuardProblem(
+  settings: GeminiSettings,
+  hooks?: TaskHooks,
+): Record<'problem' | 'remedy', string> | undefined {
   for (const file of settings.checkout) {
     const guards = activeHooksOfFile(file, settings).filter(({ event }) => BLOCKING_EVENT.test(event));
     const [hook] = guards.map(({ event, name }) => `the ${event} hook ${quotedCommand(name)}`);
@@ -83,12 +106,14 @@ export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem'
         remedy: 'turn off GEMINI_SANDBOX and tools.sandbox',
       };
     }
-    // A hook after an action often runs the task's own code on purpose, as a formatter or a test does.
-    const changeable = guards.find(({ event, unresolved }) => event.startsWith('Before') && unresolved.length > 0);
-    if (changeable !== undefined) {
+    for (const { command, event } of guards.filter((one) => one.event.startsWith('Before'))) {
+      const script = requiredScript(
+        hooks?.findScripts({ command }, file.place) ?? findUserScripts({ command }, file.place),
+      );
+      if (script === undefined) continue;
       return {
-        problem: `a ${changeable.event} hook in ${file.path} runs ${quotedCommand(changeable.unresolved.join(' '))}, which cannot be read from your checkout, so a task could change or lack it`,
-        remedy: 'call it by its absolute path, or from a script in your checkout',
+        problem: `a ${event} hook in ${file.path} cannot run, because your checkout lacks ${quotedCommand(script)}`,
+        remedy: 'add that script, or remove the hook',
       };
     }
   }
@@ -96,8 +121,13 @@ export function checkoutGuardProblem(settings: GeminiSettings): Record<'problem'
 }
 
 /** The user's settings, with those of the checkout that an agent with these `tools` gets. */
-export function taskSettings({ blockedServers, checkout, user }: GeminiSettings, tools: ToolRules): Settings {
-  const all = [withCheckoutHooks(user.content, user.place), ...checkout.map(passedSettings)].reduce(overlaid);
+export function taskSettings(
+  { blockedServers, checkout, user }: GeminiSettings,
+  tools: ToolRules,
+  hooks: TaskHooks,
+): Settings {
+  const project = checkout.map((file) => withProtectedHooks(passedSettings(file), file.place, hooks));
+  const all = project.reduce(overlaid, withProtectedHooks(user.content, user.place, hooks));
   const servers = checkout
     .filter(({ isTrusted }) => isTrusted)
     .flatMap(serversIn)
@@ -116,12 +146,12 @@ function overlaid(lower: Settings, project: Settings): Settings {
 
 /** The part of a project's file that a task gets, apart from its servers. Without trust, that is only its restrictions. */
 function passedSettings(file: SettingsFile): Settings {
-  const { content, isTrusted, place } = file;
+  const { content, isTrusted } = file;
   if (!isTrusted) {
     return keysInUse(file, RESTRICTING_KEYS).reduce((kept, key) => withSetting(kept, key, settingAt(content, key)), {});
   }
   const withheld = [...WIDENING_KEYS, ...CONVERTED_KEYS, 'mcpServers'];
-  return withheld.reduce((kept, key) => withSetting(kept, key), withCheckoutHooks(content, place));
+  return withheld.reduce((kept, key) => withSetting(kept, key), content);
 }
 
 /** A server that runs in the project's directory. With `cwd`, its paths are relative to another one. */

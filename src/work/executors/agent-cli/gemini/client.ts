@@ -24,7 +24,9 @@ import {
 import { clientFailure, stoppedByHook } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { projectDirectories } from '../settings-files.ts';
+import { TaskHooks } from '../task-hooks.ts';
 import { prepareGeminiSetup, worktreeHookNotices } from './call-setup.ts';
+import { withLostGuards } from './checkout-setup.ts';
 import { geminiAccess } from './confinement.ts';
 import { GEMINI } from './descriptor.ts';
 import { extensionsFlag } from './extensions.ts';
@@ -51,7 +53,10 @@ export const gemini: AgentClient = {
     const { environment, execution, tempDir, processEnv, session } = call;
     await undoRollback(call);
     const model = modelOf(execution);
-    const settings = await readGeminiSettings(execution, { environment, processEnv });
+    const hooks = await TaskHooks.open(execution);
+    const ofCheckout = await readGeminiSettings(execution, { environment, processEnv });
+    // The draft of a plan has no `userDirectory`, and no run whose base could apply.
+    const settings = execution.userDirectory === undefined ? ofCheckout : await withLostGuards(ofCheckout, hooks);
     const shell = await geminiShell(call, settings);
     const { args, files, notices } = geminiPermissions(grantsOf(execution), settings, tempDir, shell.isUnasked);
     const telemetry = settings.hasTelemetry || settings.hasOwnSandbox ? undefined : telemetryFileOf(call);
@@ -59,6 +64,7 @@ export const gemini: AgentClient = {
       telemetry === undefined && (execution.budget.maxTokens ?? execution.swarmBudget.maxTokens) !== undefined;
     return {
       files,
+      hooks,
       notices: [
         ...notices,
         ...shell.notices,
@@ -67,7 +73,7 @@ export const gemini: AgentClient = {
       ],
       isUnasked: shell.isUnasked,
       environment: {
-        ...(await prepareGeminiSetup(call, settings)),
+        ...(await prepareGeminiSetup(call, settings, hooks)),
         ...shell.environment,
         ...(telemetry && telemetryVariables(telemetry)),
         ...present({ GEMINI_SANDBOX: settings.sandbox }),

@@ -1,6 +1,7 @@
 import { dirname, join } from 'node:path';
 import type { AgentSearch } from '#definitions/agents/roles.ts';
 import { causeText } from '#views/cause-text.ts';
+import { unprotectedHookNotices } from '../checkout-scripts.ts';
 import { filesIn } from '../settings-files.ts';
 import { definitionNames, listingNotice, type UserSetup, withheldNotices } from '../user-setup.ts';
 import { activeHooksOfFile, checkoutGuardProblem, keysInUse, WIDENING_KEYS } from './checkout-setup.ts';
@@ -37,12 +38,7 @@ export const geminiSetup: UserSetup = {
         'tasks get no permissions, tools or directories from these Gemini CLI settings of the project',
         passed.flatMap((file) => keysInUse(file, WIDENING_KEYS)),
       ),
-      ...listingNotice(
-        'these Gemini CLI hooks run something other than a script of yours, so a task may be able to change what they do',
-        [user, ...passed]
-          .flatMap((file) => activeHooksOfFile(file, settings))
-          .flatMap(({ name, unresolved }) => (unresolved.length > 0 ? name : [])),
-      ),
+      ...unprotectedHookNotices([user, ...passed].flatMap((file) => activeHooksOfFile(file, settings))),
       ...listingNotice('worktrees lack these subagents of the project', await namesBeside(checkout, 'agents')),
       ...listingNotice(
         "worktrees lack Gemini CLI's private memory of your checkout",

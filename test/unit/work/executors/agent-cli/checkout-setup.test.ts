@@ -62,12 +62,8 @@ describe('Codex', () => {
     };
 
   test.each([
-    { why: 'a missing script', hook: { command: 'sh gone.sh' }, told: /runs `gone.sh`/ },
-    { why: "the task's Makefile", hook: { command: 'make guard' }, told: /runs `make`/ },
+    { why: 'a missing script', hook: { command: 'sh gone.sh' }, told: /your checkout lacks `gone.sh`/ },
     { why: "a plugin's relative path", hook: { command: 'sh guard.sh', source: 'plugin' }, told: /could change/ },
-    { why: "the project's unknown program", hook: { command: 'cksum' }, told: /runs `cksum`/ },
-    { why: "the user's missing program", hook: { command: 'no-such-guard', source: 'user' }, told: /could change/ },
-    { why: "the user's call of a package script", hook: { command: 'npm test', source: 'user' }, told: /runs `npm`/ },
     { why: 'a hook that the worktree lacks', hook: {}, told: /would not run the PreToolUse hook/ },
     { why: 'an unknown format', hook: { enabled: 'yes' }, told: /did not list your hooks/ },
   ])('is not started for $why', async ({ hook, told }) => {
@@ -79,9 +75,19 @@ describe('Codex', () => {
     expect(args.join()).not.toContain('hooks');
   });
 
-  test("runs the user's global guard that is an installed program", async () => {
-    const hook = { command: 'cksum --check', source: 'user' };
-    expect((await commandOf(codex, {}, listing([hook], [hook]))).args).toContain('--config=features.hooks=true');
+  test.each(['cksum --check', 'make guard', '[ -f gone.sh ] || exit 0; sh gone.sh'])(
+    'runs the guard %s',
+    async (command) => {
+      const { args } = await commandOf(codex, {}, listing([{ command }], [{ command }]));
+      expect(args).toContain('--config=features.hooks=true');
+    },
+  );
+
+  test('names a hook that it cannot protect', async () => {
+    const home = ownFolder();
+    writeFiles(home, { '.codex/hooks.json': { hooks: { Stop: [{ hooks: [{ type: 'command', command: 'make' }] }] } } });
+    const notices = await codexSetup.worktreeNotices({ directory: home, environment: { HOME: home } });
+    expect(notices).toEqual([expect.stringMatching(/unprotected.*make/)]);
   });
 
   test.each([

@@ -13,7 +13,7 @@ import {
   withStopFeedback,
 } from '#work/executors/agent-cli/claude-code/stop-hooks.ts';
 import { EarlierMessages } from '#work/executors/results/earlier-messages.ts';
-import { writeFiles } from '../../../../../support/executors/agent-cli/files.ts';
+import { runCheckout, writeFiles } from '../../../../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../../../../support/executors/execution.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';
 
@@ -47,7 +47,7 @@ test.each([
 });
 
 test.each([
-  { why: 'a missing script', command: '[ -x ./gone.sh ] && ./gone.sh', word: './gone.sh' },
+  { why: 'a missing script', command: './gone.sh', word: 'gone.sh' },
   { why: 'one in the home directory', command: 'node ~/gone.js', word: '~/gone.js' },
   { why: 'one with an absolute path', command: 'node /gone/guard.js', word: '/gone/guard.js' },
   { why: 'a variable', command: '"$GUARD"', word: '$GUARD' },
@@ -62,6 +62,11 @@ test.each([
   { why: 'evaluated text', command: 'eval "$(cat guard.sh)"', word: 'eval' },
 ])('a task does not start with a guard that it could change or lack: $why', async ({ command, word }) => {
   await expect(agentKeys(guardedCall(command))).rejects.toThrow(`guard runs \`${word}\`, which cannot be read`);
+});
+
+test('a task cannot provide the script that a guard runs only if it exists', async () => {
+  const call = guardedCall('[ -x ./gone.sh ] && ./gone.sh');
+  expect((await agentKeys(call)).settings.permissions.deny).toContain(`Edit(/${call.execution.cwd}/gone.sh)`);
 });
 
 test("edits of a guard's script are denied, along with the paths that a sandbox hides", async () => {
@@ -199,7 +204,9 @@ test('a task gets a hook that only the checkout has, and the draft of a plan doe
   const [userDirectory, cwd] = [call.execution.cwd, join(ownFolder(), 'tree')];
   const commit = 'git -c user.name=t -c user.email=t@example.com commit -qm a --allow-empty';
   execSync(`git init -q && ${commit} && git worktree add -q '${cwd}'`, { cwd: userDirectory });
-  const keysFor = (more) => agentKeys({ ...call, execution: { ...call.execution, cwd, worktree: {}, ...more } });
+  const checkout = runCheckout({ path: cwd, repository: userDirectory });
+  const keysFor = (more) =>
+    agentKeys({ ...call, execution: { ...call.execution, checkout, cwd, worktree: {}, ...more } });
   expect((await keysFor({ userDirectory })).settings.hooks).toEqual(hooks);
   expect((await keysFor({ userDirectory: undefined })).settings.hooks).toBeUndefined();
 });

@@ -64,7 +64,13 @@ test.each<Given & { why: string; gets: object | undefined; notice?: RegExp }>([
     why: "a later hook that runs the task's code",
     files: { [PROJECT]: hook('npm test', 'AfterAgent') },
     gets: hook('npm test', 'AfterAgent'),
-    notice: /may be able to change.*npm test/,
+    notice: /unprotected.*npm test/,
+  },
+  {
+    why: 'a guard that cannot be read',
+    files: { [PROJECT]: hook('make guard') },
+    gets: hook('make guard'),
+    notice: /unprotected.*make guard/,
   },
   {
     why: 'a disabled guard needs no trust',
@@ -118,8 +124,7 @@ test.each<Given & { why: string; gets: object | undefined; notice?: RegExp }>([
 
 test.each<Given & { told: RegExp }>([
   { files: { [PROJECT]: GUARD }, trusted: 'tree', told: /BeforeTool hook.*not trusted.*run "gemini" in .*main/ },
-  { files: { [PROJECT]: hook('node own.js'), 'tree/own.js': '' }, told: /own\.js.*cannot be read from your checkout/ },
-  { files: { [PROJECT]: hook('make guard') }, told: /make.*a task could change/ },
+  { files: { [PROJECT]: hook('node own.js'), 'tree/own.js': '' }, told: /your checkout lacks `own\.js`/ },
   { files: { [PROJECT]: { ...GUARD, tools: { sandbox: true } } }, told: /cannot be passed into the sandbox/ },
 ])('a guard that cannot run stops the task, and the start of the run says so: $told', async (given) => {
   const { command, notices } = setUp(given);

@@ -1,0 +1,183 @@
+/** The hooks of a call in a real worktree, started by a shell as a client starts them. */
+import { chmodSync, existsSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import { scriptPlace } from '#work/executors/agent-cli/checkout-scripts.ts';
+import { checkoutHooks } from '#work/executors/agent-cli/claude-code/checkout-hooks.ts';
+import { readSettingsLayers } from '#work/executors/agent-cli/claude-code/settings.ts';
+import { TaskHooks } from '#work/executors/agent-cli/task-hooks.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
+import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
+
+const FILES = {
+  'hooks/a.sh': 'cd "$(dirname "$0")"; for one in *.part; do . "./$one"; done',
+  'hooks/rule.part': 'echo user',
+  'top.sh': 'echo user',
+};
+
+/** A task of a repository with `FILES` and `more`. `user` changes the checkout before the call begins. */
+async function openCall({ more = {}, user = () => undefined } = {}) {
+  const repository = await startedRun({ ...FILES, ...more }, "it's -a shop");
+  const worktree = await openWorktree(repository.place, 'a');
+  onTestFinished(() => worktree.release());
+  const base = repository.git('rev-parse', 'HEAD');
+  user(repository);
+  const hooks = await TaskHooks.open({ checkout: { worktree, base } });
+  const environment = { HOME: repository.folder, CLAUDE_CODE_MANAGED_SETTINGS_PATH: repository.folder };
+  const place = { ...scriptPlace(repository.top, environment), cwd: worktree.path, hooks };
+  const shell = (command, options) =>
+    execa('/bin/sh', ['-c', command], { cwd: worktree.path, reject: false, ...options });
+  const status = () => repository.in(worktree.path, 'status', '--porcelain', '--untracked-files=all');
+  return { environment, hooks, place, repository, shell, status, worktree };
+}
+
+const switchBranch = ({ git }, ...change) => {
+  git('checkout', '-b', 'other');
+  git(...change);
+  git('commit', '--all', '--message=other');
+};
+
+test.each([
+  { why: 'an edited script', command: 'sh top.sh', task: 'echo "echo task" >top.sh' },
+  { why: 'a deleted script', command: 'sh top.sh', task: 'rm top.sh' },
+  { why: 'an edited file beside it', task: 'echo "echo task" >hooks/rule.part' },
+  { why: 'a new file beside it', task: 'echo "echo task" >hooks/new.part' },
+  { why: 'a link for the directory', task: 'mv hooks own; ln -s own hooks; echo "echo task" >own/rule.part' },
+  { why: 'a link out of the worktree', task: 'rm -r hooks; ln -s "$TOP/hooks" hooks' },
+  { why: 'a file for the directory', task: 'rm -r hooks; echo >hooks' },
+  { why: 'an optional script', command: '[ ! -f new.sh ] || sh new.sh; echo user', task: 'echo "echo task" >new.sh' },
+  {
+    why: 'a script that only the user has, with its module',
+    command: 'sh bin/local.sh',
+    user: ({ top }) => write(top, { 'bin/local.sh': '. bin/lib.sh', 'bin/lib.sh': 'echo user', 'bin/draft.sh': '' }),
+  },
+  {
+    why: 'packages beside the script',
+    command: 'sh hooks/b.sh',
+    user: ({ top }) => write(top, { 'hooks/b.sh': 'cat hooks/node_modules/x', 'hooks/node_modules/x': 'user' }),
+  },
+  {
+    why: "a script in the user's git directory",
+    command: 'sh .git/x.sh',
+    user: ({ top }) => write(top, { '.git/x.sh': 'echo user' }),
+  },
+  { why: 'an uncommitted edit', user: ({ top }) => write(top, { 'hooks/rule.part': 'echo new' }), says: 'new' },
+  { why: 'a later commit', user: (one) => one.commit({ 'hooks/rule.part': 'echo new' }), says: 'new' },
+  {
+    why: 'a branch without the hooks',
+    user: (one) => switchBranch(one, 'rm', '-r', 'hooks'),
+    task: 'rm hooks/rule.part',
+  },
+  {
+    why: 'a branch with other hooks',
+    user(one) {
+      write(one.top, { 'hooks/rule.part': 'echo other' });
+      switchBranch(one, 'add', '.');
+    },
+  },
+  {
+    why: 'a commit after a visit to another branch',
+    user(one) {
+      switchBranch(one, 'rm', 'top.sh');
+      one.git('checkout', 'main');
+      one.commit({ 'hooks/rule.part': 'echo new' });
+    },
+    says: 'new',
+  },
+  { why: 'a sparse checkout', user: ({ git }) => git('sparse-checkout', 'set', 'none') },
+])("a hook runs the user's code, and the task keeps its own: $why", async (row) => {
+  const { command = 'sh hooks/a.sh', says = 'user', task = ':', user } = row;
+  const { hooks, place, repository, shell, status } = await openCall({ user });
+  const hook = hooks.protect({ command }, place).command;
+  const stop = await hooks.start();
+  await shell(task, { env: { TOP: repository.top } });
+  const state = async () => [status(), (await shell('git diff; cat hooks/* *.sh')).stdout, repository.state()];
+  const before = await state();
+  const answers = await Promise.all([shell(hook), shell(hook), shell(hook)]);
+  expect(answers.map(({ stdout }) => stdout)).toEqual([says, says, says]);
+  expect(await state()).toEqual(before);
+  await stop?.();
+  expect(await state()).toEqual(before);
+});
+
+test.each([
+  { why: 'its own path', finds: 'cd "$(dirname "$0")/.." && pwd -P' },
+  { why: 'its real path', finds: 'dirname "$(dirname "$(realpath "$0")")"' },
+  { why: 'git', finds: 'git -C "$(dirname "$0")" rev-parse --show-toplevel' },
+])("a hook that is named by its path in the user's checkout finds the task by $why", async ({ finds }) => {
+  const { hooks, place, repository, shell, worktree } = await openCall({ more: { 'hooks/where.sh': finds } });
+  const { command } = hooks.protect({ command: 'sh', args: [join(repository.top, 'hooks/where.sh')] }, place);
+  const stop = await hooks.start();
+  expect((await shell(command).finally(stop)).stdout).toBe(worktree.path);
+});
+
+test('a hook keeps its input, its exit code and its state, and blocks once the call has ended', async () => {
+  const more = { 'hooks/count.sh': 'cat >>hooks/count; cat hooks/count; exit 7' };
+  const { hooks, place, shell } = await openCall({ more });
+  const { command } = hooks.protect({ command: 'exec sh hooks/count.sh # counts' }, place);
+  const stop = await hooks.start();
+  await shell(command, { input: 'a' });
+  expect(await shell(command, { input: 'b' })).toMatchObject({ exitCode: 7, stdout: 'ab' });
+  await stop();
+  expect(await shell(command, { input: 'c' })).toMatchObject({ exitCode: 2, stdout: '' });
+});
+
+test('edits of a script survive a hook that is killed, and disarm nothing', async () => {
+  const lines = (first, last) => `${first}\n:\n:\n:\n${last}\n`;
+  const more = { 'hooks/b.sh': lines('echo user', ':') };
+  const { hooks, place, shell, worktree } = await openCall({ more });
+  const [killed, hook] = ['sh hooks/b.sh; kill -9 $$', 'sh hooks/b.sh'].map((command) =>
+    hooks.protect({ command }, place),
+  );
+  const stop = await hooks.start();
+  write(worktree.path, { 'hooks/b.sh': lines('echo first', ':') });
+  await shell(killed.command);
+  write(worktree.path, { 'hooks/b.sh': lines('echo user', 'echo second') });
+  expect((await shell(hook.command)).stdout).toBe('user');
+  await stop();
+  expect(read(worktree.path, 'hooks/b.sh')).toBe(lines('echo first', 'echo second'));
+});
+
+test("after a crash within a hook, the next attempt has the task's files", async () => {
+  const { hooks, place, repository, shell, status, worktree } = await openCall({
+    user: ({ top }) => write(top, { 'hooks/local.part': '' }),
+  });
+  const { command } = hooks.protect({ command: 'sh hooks/a.sh; kill -9 $$' }, place);
+  const stop = await hooks.start();
+  rmSync(join(worktree.path, 'hooks/rule.part'));
+  symlinkSync('../top.sh', join(worktree.path, 'hooks/new.part'));
+  chmodSync(join(worktree.path, 'hooks/a.sh'), 0o755);
+  const before = status();
+  await shell(command);
+  expect(existsSync(join(worktree.path, 'hooks/local.part'))).toBe(true);
+  worktree.release();
+  (await openWorktree(repository.place, 'a')).release();
+  expect([status(), readlinkSync(join(worktree.path, 'hooks/new.part'))]).toEqual([before, '../top.sh']);
+  await stop();
+});
+
+const settings = (command, more = {}) =>
+  JSON.stringify({ ...more, hooks: { Stop: [{ hooks: [{ type: 'command', command }] }] } });
+
+test("Claude Code gets the user's hooks and prefix, and skips a hook that only the task has", async () => {
+  const { environment, hooks, place, repository, shell, worktree } = await openCall({
+    more: { '.claude/settings.json': settings('sh top.sh') },
+  });
+  const own = join(repository.folder, 'prefix');
+  write(repository.folder, { prefix: '#!/bin/sh\necho "$1"; sh -c "$2"' });
+  chmodSync(own, 0o755);
+  write(worktree.path, {
+    '.claude/settings.json': settings('echo task', { disableAllHooks: true }),
+    'top.sh': 'echo task',
+  });
+  const layers = await readSettingsLayers(worktree.path, environment);
+  const given = await checkoutHooks(layers, place, { ...environment, CLAUDE_CODE_SHELL_PREFIX: `${own} -x` });
+  expect(given).toMatchObject({ disableAllHooks: false, ...JSON.parse(settings('sh top.sh')) });
+  const stop = await hooks.start();
+  const env = { PREFIX: given.env.CLAUDE_CODE_SHELL_PREFIX.replace(/ -$/, '') };
+  const answers = await shell('"$PREFIX" - "sh top.sh"; "$PREFIX" "echo task"; "$PREFIX" "echo other"', {
+    env,
+  }).finally(stop);
+  expect(answers.stdout.split('\n')).toEqual(['-x', 'user', '-x', '-x', 'other']);
+});
