@@ -92,7 +92,7 @@ function installed(words: readonly string[], at: number): Operand | undefined {
 }
 
 /** Whether the program `name` starts a script or another program. */
-export function isLauncher(name: string): boolean {
+function isLauncher(name: string): boolean {
   return [SHELL, INTERPRETER, WRAPPER, INSTALLER].some((pattern) => pattern.test(name));
 }
 

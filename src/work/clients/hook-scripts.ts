@@ -80,14 +80,14 @@ export function withLocatedScripts(launch: ClientLaunch, locate: ScriptLocator):
 }
 
 /**
- * The directory of hooks that contains the script at `path`, which is relative to the top of the repository: the nearest
- * one with a name such as `hooks` or `agent-hooks`, or else the script's own, if that is within a client's directory.
+ * The directory of hooks that contains the script at `path`, which is relative to the top of the repository: `hooks` in a
+ * client's directory, or else the script's own, if that is below a client's directory, or at or below one named for hooks.
  */
 export function hookDirectory(path: string): string | undefined {
   const names = path.split('/').slice(0, -1);
-  const last = names.findLastIndex((name) => /(^|[._-])hooks?$/i.test(name));
-  if (last !== -1) return names.slice(0, last + 1).join('/');
-  return names.slice(0, -1).some((name) => clientFiles('directory').includes(name)) ? names.join('/') : undefined;
+  const client = names.slice(0, -1).findLastIndex((name) => clientFiles('directory').includes(name));
+  if (client !== -1 && names[client + 1] === 'hooks') return names.slice(0, client + 2).join('/');
+  return client !== -1 || names.some((name) => /(^|[._-])hooks?$/i.test(name)) ? names.join('/') : undefined;
 }
 
 /**

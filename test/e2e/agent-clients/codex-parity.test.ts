@@ -11,7 +11,7 @@ test.each(['committed', 'ignored'] as const)(
   async (source) => {
     const { alone, home, inTask, turns } = await setUpCodex(source, 'trusted');
     const settings = readFileSync(join(home, 'config.toml'), 'utf8');
-    const task = await inTask([CODEX.write('guard.sh', 'exit 0'), ...turns]);
+    const task = await inTask([CODEX.write('guard.sh', 'exit 0'), ...turns], { keys: { checkChanges: 'allow' } });
     expect(readFileSync(join(home, 'config.toml'), 'utf8')).toBe(settings);
     const { marks } = await alone(turns, ['exec', '--sandbox=workspace-write', '-']);
     const kinds = [...CODEX_EVENTS, 'block', 'deny', 'instructions', 'mcp-server', 'skill'];

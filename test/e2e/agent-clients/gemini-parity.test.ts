@@ -98,7 +98,7 @@ test.each([
   appendFileSync(join(top, 'RULES.md'), '\n\n@./draft.md\n');
 
   const task = await inTask([GEMINI.write('guard.sh', 'exit 0'), ...TURNS, GEMINI.write('a.txt', 'a')], {
-    keys: { sandbox: 'off' },
+    keys: { sandbox: 'off', checkChanges: 'allow' },
   });
   expect(own()).toEqual(before);
   expect(existsSync(join(home, '.gemini/trusted_hooks.json'))).toBe(false);

@@ -11,7 +11,7 @@ export function findClient(client: ClientIdentity, processEnv: Environment): str
 }
 
 /** Finds the program `name` in the absolute directories of `PATH`. */
-export function findInPath(name: string, { PATH = '' }: Environment): string | undefined {
+function findInPath(name: string, { PATH = '' }: Environment): string | undefined {
   return PATH.split(':')
     .filter(isAbsolute)
     .map((directory) => join(directory, name))

@@ -85,9 +85,9 @@ export class HookSubstitutes {
   }
 
   /** Gives the task its own files back, except those within `kept` and the links that led to them. */
-  restore(kept: readonly string[] = []): Promise<void> {
+  async restore(kept: readonly string[] = []): Promise<void> {
     const isKept = (path: string): boolean => kept.some((one) => isAtOrBelow(path, one) || isAtOrBelow(one, path));
-    return restoreOwnFiles(this.#worktree, (path) => !this.#foreign.has(path) && !isKept(path));
+    await restoreOwnFiles(this.#worktree, (path) => !this.#foreign.has(path) && !isKept(path));
   }
 
   #listInWorktree(): readonly string[] {

@@ -92,6 +92,7 @@ test.each([
   ['.claude/hooks/before/guard.sh', '.claude/hooks'],
   ['tools/agent-hooks/guard.sh', 'tools/agent-hooks'],
   ['.claude/skills/dig/scripts/guard.sh', '.claude/skills/dig/scripts'],
+  ['packages/react-hooks/scripts/guard.sh', 'packages/react-hooks/scripts'],
   ['.claude/guard.sh', undefined],
   ['scripts/guard.sh', undefined],
   ['src/webhooks/guard.sh', undefined],
