@@ -1,6 +1,7 @@
 /** Finds the uncommitted changes that a fast-forward of a checkout would overwrite. */
-import { dirname } from 'node:path';
+
 import { runGit } from '#base/shell/git.ts';
+import { parentsOf, withParents } from '#base/values/relative-path.ts';
 
 /** How the uncommitted changes of a checkout relate to an update. Paths are relative to the root of the checkout. */
 interface LocalChanges {
@@ -39,15 +40,9 @@ export async function localChanges(
   const pending = new Set(touched.filter((path) => differing.has(path)));
   const directories = new Set([...pending].flatMap(parentsOf));
   const collides = (path: string): boolean =>
-    directories.has(path) || [path, ...parentsOf(path)].some((one) => pending.has(one));
+    directories.has(path) || withParents(path).some((one) => pending.has(one));
   return {
     inTheWay: changes.filter(({ isUnmerged, path }) => isUnmerged || collides(path)).map(({ path }) => path),
     updated: new Set(touched.filter((path) => !pending.has(path))),
   };
-}
-
-/** The directories above a relative path. */
-export function parentsOf(path: string): readonly string[] {
-  const parent = dirname(path);
-  return parent === '.' ? [] : [parent, ...parentsOf(parent)];
 }

@@ -6,8 +6,8 @@ import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { gitFolderOf, gitSettings, isPartialClone, runGit } from '#base/shell/git.ts';
 import { isEnabled } from '#base/shell/git-settings.ts';
+import { parentsOf, withParents } from '#base/values/relative-path.ts';
 import { BoundedMap } from '#consensus/tasks/machine/state.ts';
-import { parentsOf } from './local-changes.ts';
 
 /** Directories and files, relative to the top of the repository. None contains another. */
 export type OmittedPaths = ReadonlySet<string>;
@@ -51,7 +51,7 @@ export function outermostSkipped(
   const kept = new Set(entries.flatMap(({ isSkipped, path }) => (isSkipped ? [] : parentsOf(path))));
   const outermost = new Set<string>();
   for (const { path } of entries.filter(({ isSkipped }) => isSkipped)) {
-    const found = withParents(path).findLast((one) => outermost.has(one) || (!kept.has(one) && accept(one)));
+    const found = withParents(path).find((one) => outermost.has(one) || (!kept.has(one) && accept(one)));
     if (found !== undefined) outermost.add(found);
   }
   return outermost;
@@ -73,8 +73,4 @@ export function withoutChanged(omitted: OmittedPaths, changed: readonly { readon
 /** Pathspecs that keep a command from reading the omitted files. */
 export async function excludingOmitted(repository: string): Promise<readonly string[]> {
   return [...(await omittedPaths(repository))].map((path) => `:(exclude,literal)${path}`);
-}
-
-function withParents(path: string): readonly string[] {
-  return [path, ...parentsOf(path)];
 }

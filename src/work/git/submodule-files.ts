@@ -3,7 +3,7 @@ import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { runGit } from '#base/shell/git.ts';
-import { parentsOf } from './local-changes.ts';
+import { parentsOf } from '#base/values/relative-path.ts';
 
 const GITLINK = '160000';
 

@@ -2,6 +2,7 @@
 
 import { DEFAULT_MAX_FILE_BYTES } from '#base/limits/tasks.ts';
 import { runGit } from '#base/shell/git.ts';
+import { withParents } from '#base/values/relative-path.ts';
 import { openInspector, type ScreenOptions } from '../../checks/held/screen.ts';
 import { type Change, GITLINK_MODE, isPresent, Objects } from '../../git/objects.ts';
 import { gitIn, isAncestor, mergeBase } from '../../git/place.ts';
@@ -11,7 +12,6 @@ import { leftBehind } from '../../worktree/commit/left-behind.ts';
 import { hasOnlyOwnWork } from '../../worktree/commit/reconcile.ts';
 import { hasOnlyCommits, mergeHeads, readReflog } from '../../worktree/commit/reflog.ts';
 import { filesAddedByAgent } from '../../worktree/commit/stage.ts';
-import { parentsOf } from '../../worktree/files/dependency-folders.ts';
 import { betweenSubstitutions, listSubstituted, stageOwnFiles } from '../../worktree/files/substitutes.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { readRecord } from '../../worktree/record/record.ts';
@@ -102,7 +102,7 @@ async function writeFiles(
   // Each version of a large file would otherwise stay in the object store, or on the server of Git LFS.
   const small = [...modified, ...added].filter((path) => (statIn(worktree, path)?.size ?? 0) <= maxFileBytes);
   const substituted = listSubstituted(worktree);
-  await stage(small.filter((path) => ![path, ...parentsOf(path)].some((one) => substituted.has(one))));
+  await stage(small.filter((path) => !withParents(path).some((one) => substituted.has(one))));
   const own = await stageOwnFiles(worktree, git);
   return { added: new Set([...added, ...own]), staged: (await git(['write-tree', '--missing-ok'])).stdout.trim() };
 }

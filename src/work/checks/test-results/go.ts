@@ -4,8 +4,8 @@
  */
 
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { parentsOf } from '#base/values/relative-path.ts';
 import { tableAt } from '#base/values/table.ts';
-import { parentsOf } from '../../worktree/files/dependency-folders.ts';
 import type { Format, FormatContext } from './format.ts';
 import { SEPARATOR, Tally, type TestRun, type TestStatus, totalOf } from './results.ts';
 

@@ -1,10 +1,10 @@
 /** Finds changes to the guards of clients. Only the files of the two commits count, so every executor and machine agrees. */
 import { posix } from 'node:path';
+import { parentsOf, withParents } from '#base/values/relative-path.ts';
 import { shortened } from '#base/values/text.ts';
 import { isObject } from '#consensus/tasks/commands/shape.ts';
 import { CLIENTS, clientFiles } from '../../clients/catalog.ts';
 import { FROM_TOP, findHookScripts, hookDirectory } from '../../clients/hook-scripts.ts';
-import { parentsOf } from '../../git/local-changes.ts';
 import { limitFindings, type Weakening } from './compare.ts';
 import { stringsOf } from './documents.ts';
 import { finding, quoted } from './finding.ts';
@@ -42,7 +42,7 @@ export async function findChangedGuards({
   // A script may also be in a changed submodule.
   const containers = new Set([...hookPaths].flatMap(parentsOf));
   for (const file of changed) {
-    if (containers.has(file) || [file, ...parentsOf(file)].some((path) => hookPaths.has(path))) {
+    if (containers.has(file) || withParents(file).some((path) => hookPaths.has(path))) {
       texts.push(finding({ file, line: 1 }, "a file of a client's hooks is changed"));
     }
   }
@@ -73,7 +73,7 @@ function listScripts(value: unknown): readonly string[] {
 /** The files or directories of the repository that belong to a `script` which the settings in `file` name. */
 function protectedPaths(script: string, file: string): readonly string[] {
   if (/^~?\//.test(script)) return [];
-  const own = parentsOf(file).findLast((parent) => clientFiles('directory').includes(posix.basename(parent)));
+  const own = parentsOf(file).find((parent) => clientFiles('directory').includes(posix.basename(parent)));
   const path = script.startsWith(FROM_TOP) ? script.slice(FROM_TOP.length) : posix.join(own ?? file, '..', script);
   // The path of a plugin starts at the settings file.
   return [hookDirectory(path) ?? path, posix.join(file, '..', script)];

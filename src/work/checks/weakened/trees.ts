@@ -1,6 +1,6 @@
 /** The files before and after the work on a task. They are read from git on demand, and never executed. */
 import { posix } from 'node:path';
-import { parentsOf } from '../../git/local-changes.ts';
+import { withParents } from '#base/values/relative-path.ts';
 import { type Entry, isFile, LINK_MODE, Objects } from '../../git/objects.ts';
 import { isOmitted, type OmittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import type { RunPlace } from '../../git/place.ts';
@@ -106,7 +106,7 @@ export async function compareLinkedTrees(
       byTarget.set(target, [...(byTarget.get(target) ?? []), path]);
     }
     const linked = (links.length === 0 ? [] : entries).flatMap((entry) =>
-      [entry.path, ...parentsOf(entry.path)].flatMap(
+      withParents(entry.path).flatMap(
         (target) =>
           byTarget.get(target)?.map((link) => ({ ...entry, path: link + entry.path.slice(target.length) })) ?? [],
       ),

@@ -3,10 +3,10 @@
 import { existsSync, readlinkSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { isWithin, mkdir, symlink, writeFile } from '#base/shell/files.ts';
+import { parentsOf } from '#base/values/relative-path.ts';
 import { entriesIn, isFile } from '../../sandbox/paths.ts';
 import { CLIENT_FILES } from '../../worktree/checkout/instruction-files.ts';
 import { RunFiles } from '../../worktree/checkout/run-files.ts';
-import { parentsOf } from '../../worktree/files/dependency-folders.ts';
 import type { ScriptPlace } from './checkout-scripts.ts';
 import type { ClientCall } from './client.ts';
 

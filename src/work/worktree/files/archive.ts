@@ -10,12 +10,12 @@ import { ifCode, ifMissing, isCode, orElse, SwarmError } from '#base/errors/erro
 import { ARCHIVE_DAYS, LARGE_ARCHIVE_DAYS, MAX_ARCHIVED_PATHS } from '#base/limits/local.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { cp, linkSync, mkdir, rename, rm, rmdir, syncFolder, utimesSync, withFile } from '#base/shell/files.ts';
+import { parentsOf, withParents } from '#base/values/relative-path.ts';
 import { clip } from '#base/values/text.ts';
 import type { ArchivedFiles } from '#consensus/tasks/task/worktree.ts';
 import { retentionDays } from '#views/archived-files.ts';
 import { gitIn, idOf, refName, type Worktree } from '../../git/place.ts';
 import { changeRecord, readRecord, recordsOf } from '../record/record.ts';
-import { parentsOf } from './dependency-folders.ts';
 import { ignoredInNested } from './nested-repositories.ts';
 import { uncommittedWork } from './provenance.ts';
 import { removeAll } from './remove-all.ts';
@@ -53,7 +53,7 @@ export async function archiveOverwritten(worktree: Folder, commits: readonly str
   const trees = await Promise.all(commits.map((id) => gitIn(worktree, ['ls-tree', '-r', '-z', '--name-only', id])));
   const tracked = new Set(trees.flatMap(({ stdout }) => stdout.split('\0')));
   const folders = new Set([...tracked].flatMap(parentsOf));
-  const isReplaced = (path: string) => folders.has(path) || [path, ...parentsOf(path)].some((one) => tracked.has(one));
+  const isReplaced = (path: string) => folders.has(path) || withParents(path).some((one) => tracked.has(one));
   await store(worktree, paths.filter(isReplaced));
 }
 

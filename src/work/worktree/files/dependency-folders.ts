@@ -1,4 +1,7 @@
 /** Recognizes installed packages and caches. They are nobody's work: never committed, archived or recorded file by file. */
+import { parentsOf } from '#base/values/relative-path.ts';
+
+export { parentsOf };
 
 /** The directory in which an agent finds output that is too long for its prompt. It is treated as a cache. */
 export const OUTPUT_FOLDER = '.raft-manager-output';
@@ -74,9 +77,4 @@ export function markedFolders(added: Iterable<string>, tracked: Iterable<string>
 /** True if `path` is below one of `folders`. */
 export function isInOneOf(folders: ReadonlySet<string>, path: string): boolean {
   return folders.size > 0 && parentsOf(path).some((parent) => folders.has(parent));
-}
-
-/** The directories above a relative path, outermost first. */
-export function parentsOf(path: string): readonly string[] {
-  return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index));
 }

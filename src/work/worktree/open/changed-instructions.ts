@@ -1,13 +1,13 @@
 /** Finds the instructions that the work in a task's worktree has changed, and hides those changes from a second pass. */
 
 import { join, relative } from 'node:path';
+import { parentsOf } from '#base/values/relative-path.ts';
 import { type Entry, LINK_MODE, Objects } from '../../git/objects.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { statIn, textOf } from '../../git/versions.ts';
 import { pathsBelow, readFileVersion } from '../../sandbox/paths.ts';
 import { CLIENT_TEXTS, DOCUMENT, instructionNames, realPathIn, withImports } from '../checkout/instruction-files.ts';
 import { findLocalInstructions } from '../checkout/local-instructions.ts';
-import { parentsOf } from '../files/dependency-folders.ts';
 import { uncommittedWork } from '../files/provenance.ts';
 import { type Substitute, substituteFiles } from '../files/substitutes.ts';
 import { changesAt, redirectImports } from './base-instructions.ts';

@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import { ifCode, orElse } from '#base/errors/errors.ts';
 import { grantAccess, mkdir, rm, symlink, writeFile } from '#base/shell/files.ts';
 import { ifInaccessible } from '#base/shell/restricted-paths.ts';
+import { parentsOf } from '#base/values/relative-path.ts';
 import { CLIENTS } from '../../clients/catalog.ts';
 import { isBeyondLink } from '../../git/linked-paths.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -17,7 +18,6 @@ import {
   realPathIn,
   withImports,
 } from '../checkout/instruction-files.ts';
-import { parentsOf } from '../files/dependency-folders.ts';
 import { FileState, scanFiles } from '../files/path-scan.ts';
 import { redirectImports } from './base-instructions.ts';
 
