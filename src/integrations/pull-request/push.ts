@@ -5,7 +5,7 @@ import { type GitRun, gitFolderOf, runGit } from '#base/shell/git.ts';
 import { userVariables } from '#base/shell/git-environment.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { OutputEnds, saveOutput } from '#base/state/saved-output.ts';
-import { hasPrePushHook } from '#work/git/git-hooks.ts';
+import { hasGitHook } from '#work/git/git-hooks.ts';
 import { uploadLfsObjects } from '#work/git/lfs.ts';
 import { commitOf, gitAt, headRef, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { keptPushOptions, pushSettings } from '#work/git/push-options.ts';
@@ -44,7 +44,7 @@ export async function publish(place: RunPlace, push: Push): Promise<string> {
   const lease = expected === undefined ? [] : [`--force-with-lease=${ref}:${expected}`];
   const target = ['--no-follow-tags', ...lease, '--', remote, `${commit}:${ref}`];
   const run = { settings: await pushSettings(place), signal };
-  if (prePush !== false && (await hasPrePushHook(place.repository))) await runPrePush(place, target, run);
+  if (prePush !== false && (await hasGitHook('pre-push', place.repository))) await runPrePush(place, target, run);
   await uploadLfsObjects(place, [{ ref, to: commit }], { remote, signal });
   // An option on the command line replaces all configured ones.
   const flags = [...(await keptPushOptions(place)), ...options].map((option) => `--push-option=${option}`);

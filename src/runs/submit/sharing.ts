@@ -17,7 +17,7 @@ import type { BootstrapOptions } from '#swarm/hosting/bootstrap.ts';
 import type { Overview } from '#swarm/port.ts';
 import { agentsByMachine } from '#views/machines.ts';
 import { checkExecutor, createWorkforce, type Workforce } from '#work/executors/registry.ts';
-import { hasPreCommitHook } from '#work/git/git-hooks.ts';
+import { hasGitHook } from '#work/git/git-hooks.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunSettings } from '../record/settings.ts';
 import { settledLevel } from '../record/unattended-keys.ts';
@@ -44,7 +44,7 @@ export async function choosePushUnfinished(
   warn: RunContext['warn'],
 ): Promise<Pick<RunSettings, 'isPushRequested' | 'pushUnfinished'>> {
   const { remote, repository } = settings.worktrees ?? {};
-  if (given === undefined && repository !== undefined && (await hasPreCommitHook(repository))) {
+  if (given === undefined && repository !== undefined && (await hasGitHook('pre-commit', repository))) {
     const what = `agents' unfinished work is not pushed to ${remote}, because your pre-commit hook has not seen it`;
     if (remote !== undefined) warn(`${what}; to push it anyway, start a run with \`pushUnfinished: true\``);
     return { pushUnfinished: false };

@@ -16,7 +16,7 @@ import {
 import { planPullRequest } from '#integrations/forges.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
-import { hasPrePushHook } from '#work/git/git-hooks.ts';
+import { hasGitHook } from '#work/git/git-hooks.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
 import { checkRemote } from '#work/git/remote-refs.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
@@ -123,7 +123,7 @@ export async function planWorktrees(
 
 async function checkSharing(repository: string, remote: string, warn: (text: string) => void): Promise<void> {
   await checkRemote({ repository }, remote);
-  if (await hasPrePushHook(repository)) warn(`the run pushes its work to ${remote} without your pre-push hook`);
+  if (await hasGitHook('pre-push', repository)) warn(`the run pushes its work to ${remote} without your pre-push hook`);
 }
 
 /** The remote through which the run shares its branches. Undefined if the run stays on this machine. */

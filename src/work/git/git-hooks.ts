@@ -26,17 +26,8 @@ export async function hooksDirectory(repository: string, signal?: AbortSignal): 
   return { path: resolve(repository, configured === '' ? '/' : configured), isRelative };
 }
 
-/** Whether the user has installed a hook that checks the staged changes. */
-export function hasPreCommitHook(repository: string, signal?: AbortSignal): Promise<boolean> {
-  return hasHookFor('pre-commit', repository, signal);
-}
-
-export function hasPrePushHook(repository: string): Promise<boolean> {
-  return hasHookFor('pre-push', repository);
-}
-
 /** Whether the user has a hook for `event`: as a file or, since git 2.54, in the configuration. */
-async function hasHookFor(
+export async function hasGitHook(
   event: 'pre-commit' | 'pre-push',
   repository: string,
   signal?: AbortSignal,

@@ -9,7 +9,7 @@ import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
-import { hasPreCommitHook } from '../../git/git-hooks.ts';
+import { hasGitHook } from '../../git/git-hooks.ts';
 import { commitUnfinished } from '../../worktree/commit/commit.ts';
 import { setCheckpoint } from '../../worktree/commit/reflog.ts';
 import { ownStart } from '../../worktree/record/task-start.ts';
@@ -38,7 +38,7 @@ export async function pushUnfinished(attempt: OpenedAttempt, run: RunRecord | un
   const { remote } = task.worktree;
   if (remote === undefined) return;
   // The default run has no settings, so its tasks get the default of a new run.
-  const isScanned = run === undefined && (await hasPreCommitHook(worktree.place.repository));
+  const isScanned = run === undefined && (await hasGitHook('pre-commit', worktree.place.repository));
   const setting = isScanned ? false : pushUnfinishedSetting(run);
   const whyOff = isScanned ? 'the pre-commit hook has not seen it' : '`pushUnfinished` is false';
   const obstacle = setting === false ? whyOff : await push(attempt, remote).catch(messageOf);

@@ -3,7 +3,7 @@ import { hasCode } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { COMMIT_ADVICE } from '#prompts/feedback.ts';
-import { gitWithHooks, hasPreCommitHook } from '../../git/git-hooks.ts';
+import { gitWithHooks, hasGitHook } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
 import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.ts';
 import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
@@ -177,7 +177,7 @@ async function undoUnchecked(
   const checked = own.findLastIndex((one) => one.parents.length > 1 || isFinal(one.message, trailer));
   const parent = own[checked + 1]?.parents[0];
   if (parent === undefined || existsSync(gitFile(worktree, 'MERGE_HEAD'))) return false;
-  if (!(await hasPreCommitHook(worktree.place.repository))) return false;
+  if (!(await hasGitHook('pre-commit', worktree.place.repository))) return false;
   const state = (await readRecord(worktree.record))?.message;
   await changeRecord(worktree.record, { message: { ...state, accepted: state?.accepted ?? cleanMessage(message) } });
   await gitIn(worktree, ['reset', '--quiet', '--soft', parent], { environment: CHECKPOINT });
@@ -293,7 +293,7 @@ interface HookRejection {
 /** Commits, and does so once more if the pre-commit hook has failed after rewriting staged files. The hooks run both times. */
 async function commitWithHooks(worktree: Worktree, run: CommitRun): Promise<HookRejection | undefined> {
   const { signal } = run;
-  if (!(await hasPreCommitHook(worktree.place.repository, signal))) return runCommit(worktree, run);
+  if (!(await hasGitHook('pre-commit', worktree.place.repository, signal))) return runCommit(worktree, run);
   const staged = await readStaged(worktree, signal);
   const rejection = await runCommit(worktree, run);
   const change = rejection?.cause === 'files' ? await restageRewritten(worktree, staged, signal) : 'none';
