@@ -67,6 +67,7 @@ export function updateSavedState(path: string, graceMs: Millis = 0): void {
   });
 }
 
+/** The path of an original, and that of its link. */
 type Mirror = Readonly<Record<'from' | 'to', string>>;
 
 /** Makes `to` mirror `from`. Either may be missing, or be deleted meanwhile. */

@@ -4,7 +4,7 @@
  */
 import { posix } from 'node:path';
 import { shellWord } from '#base/values/shell-word.ts';
-import { reactorRootOf } from './detect/maven.ts';
+import { findReactorRoot } from './detect/maven.ts';
 import { GitTree } from './detect/tree.ts';
 
 interface Commands {
@@ -57,7 +57,7 @@ async function listCalls(script: string, directory: string): Promise<readonly Ma
 
 /** The quoted command that also builds the modules on which the selected ones depend; none if the call does so already. */
 async function withNeededModules({ cwd, project, words }: MavenCall, tree: GitTree): Promise<readonly string[]> {
-  const root = await reactorRootOf({ tree, directory: project });
+  const root = await findReactorRoot({ tree, directory: project });
   const has = (option: RegExp): boolean => words.some((word) => option.test(word));
   const selects = has(/^(?:-pl|--projects)(?:=|$)/);
   if (root === project && (!selects || has(/^(?:-am|--also-make)$/))) return [];

@@ -94,7 +94,7 @@ const schema = z.object({
   keepAwake: z.optional(z.boolean()),
   /** Whether unfinished work is pushed to the remote. Only a shared run that was started after release 0.7.0 has `true`. */
   pushUnfinished: z.exactOptional(z.boolean()),
-  /** Set if a file or option has `pushUnfinished: true`, which later runs then keep despite a pre-commit hook. */
+  /** Whether a file or option has `pushUnfinished: true`, which later runs then keep despite a pre-commit hook. */
   isPushRequested: z.exactOptional(z.literal(true)),
   /** What the task file had when the run started, to report edits that do not apply. */
   startKeys: z.exactOptional(startKeys),

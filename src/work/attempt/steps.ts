@@ -43,7 +43,7 @@ export interface CommittedChange {
 /** What the checks have found in a change. */
 export interface GateFindings extends Pick<ReviewOrder, 'checked'> {
   readonly holds: readonly Hold[];
-  /** Some `weakened` holds are about the guards of a client. Only a user can accept those. */
+  /** Whether some `weakened` holds are about the guards of a client. Only a user can accept those. */
   readonly changesGuards?: boolean;
   /** The output of the checks that produced the findings in `holds`. */
   readonly details: string;

@@ -14,7 +14,7 @@ export function firstLine(text: string): string {
   return line.slice(0, 200);
 }
 
-/** `REASON; ADVICE` as one line of the log. The reason is shortened first. */
+/** Appends `advice` to `reason`, as one line of the log. The reason is shortened first. */
 export function withAdvice(reason: string, advice: string): string {
   return clip(`${clip(reason, Math.max(0, MAX_LINE_CHARS - advice.length - 2))}; ${advice}`, MAX_LINE_CHARS);
 }

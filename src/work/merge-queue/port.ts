@@ -45,7 +45,7 @@ export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReuse
       readonly passesEarlierTests?: true;
       /** The duration of `verify` alone, in whole milliseconds. Absent if the task has no `verify`. */
       readonly durationMs?: Millis;
-      /** Names the tracked files that `verify` has changed. */
+      /** The notice that names the tracked files that `verify` has changed. */
       readonly notice?: string;
       readonly output: string;
     }

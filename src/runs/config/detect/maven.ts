@@ -22,7 +22,7 @@ const FILE_LOCKS = '-Daether.syncContext.named.factory=file-lock -Daether.syncCo
 
 async function detect(site: PackageRoot): Promise<Detections> {
   const { tree, directory } = site;
-  const root = await reactorRootOf(site);
+  const root = await findReactorRoot(site);
   const hasWrapper = tree.has(root, 'mvnw') && tree.has(root, '.mvn/wrapper/maven-wrapper.properties');
   if (!hasWrapper && !site.isInstalled('mvn')) return notInstalled('mvn', manifestPath(site));
   // A wrapper that was committed on Windows is often not executable.
@@ -37,7 +37,7 @@ async function detect(site: PackageRoot): Promise<Detections> {
 }
 
 /** The outermost project that has the site's as a module, directly or through others. */
-export async function reactorRootOf({ tree, directory }: Pick<PackageRoot, 'directory' | 'tree'>): Promise<string> {
+export async function findReactorRoot({ tree, directory }: Pick<PackageRoot, 'directory' | 'tree'>): Promise<string> {
   let root = directory;
   for (const parent of upwardsFrom(directory).slice(1)) {
     const modules = (await tree.read(parent, 'pom.xml')).matchAll(/<module>([^<]*)<\/module>/g);

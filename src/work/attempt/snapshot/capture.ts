@@ -79,8 +79,8 @@ async function listAdded(
 }
 
 /**
- * Stages the modified and `added` files in the index of `git`, which gives the tree `staged`. `git add` is not used: it runs
- * the filters that a confined agent may have configured in a submodule.
+ * Stages the modified and new files in the index of `git`, and returns the new paths and the staged tree. `git add` is not
+ * used: it runs the filters that a confined agent may have configured in a submodule.
  */
 async function writeFiles(
   worktree: TaskWorktree,

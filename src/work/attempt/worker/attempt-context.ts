@@ -3,7 +3,7 @@ import type { AttemptHost } from '../port.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import type { LocalLease } from './local-lease.ts';
 
-/** The worker, the task and the lease of one attempt, which stay the same from its start to its end. */
+/** The context of one attempt: its worker, task and lease, which stay the same from its start to its end. */
 export interface AttemptContext {
   readonly options: AttemptOptions & InstanceServices;
   readonly host: AttemptHost;

@@ -12,7 +12,7 @@ export interface GuardSettings {
   /** The value of each setting about hooks, by its text. */
   readonly hooks: ReadonlyMap<string, unknown>;
   readonly denyRules: ReadonlySet<string>;
-  /** False if the client would reject the file. The other fields then have what is readable. */
+  /** Whether the client would accept the file. If not, the other fields have what is readable. */
   readonly isValid: boolean;
 }
 

@@ -29,7 +29,7 @@ const SETUP = atAnyDepth(`(?:${DIRECTORY}/skills?|${oneOf(...clientEntries('setu
 export const CLIENT_TEXTS: RegExp = atAnyDepth(`${DIRECTORY}(?:$|/(?!hooks(?:/|$)))`);
 
 /** Matches the files that instructions import as prose. */
-export const DOCUMENT: RegExp = /\.(?:md[cx]?|markdown|rst|txt)$/i;
+export const DOCUMENT_FILE: RegExp = /\.(?:md[cx]?|markdown|rst|txt)$/i;
 
 /** Matches the directories and files from which clients read settings and instructions, in any letter case. */
 export const CLIENT_FILES: RegExp = new RegExp(

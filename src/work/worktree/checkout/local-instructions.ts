@@ -8,7 +8,7 @@ import { clientFiles } from '../../clients/catalog.ts';
 import type { Worktree } from '../../git/place.ts';
 import { canonical, entriesIn, pathsBelow, readSettings } from '../../sandbox/paths.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';
-import { CLIENT_DIRECTORY, DOCUMENT, instructionNames, isAtOrBelow, withImports } from './instruction-files.ts';
+import { CLIENT_DIRECTORY, DOCUMENT_FILE, instructionNames, isAtOrBelow, withImports } from './instruction-files.ts';
 
 /** The instructions in the user's `checkout` that git ignores, and the ignored documents that any instructions import. */
 export async function findLocalInstructions(
@@ -33,8 +33,10 @@ export async function findLocalInstructions(
     .flatMap((path) => pathsBelow(join(checkout, path)).map((one) => relative(checkout, one)));
   const roots = [...setup, ...(await list('--', '*.md'))].filter(isLoaded);
   // An ignored file that is not a document may hold secrets.
-  const loaded = withImports(checkout, roots, (path) => DOCUMENT.test(path));
-  const documents = [...loaded].filter((path) => DOCUMENT.test(path) && ignored.some((one) => isAtOrBelow(path, one)));
+  const loaded = withImports(checkout, roots, (path) => DOCUMENT_FILE.test(path));
+  const documents = [...loaded].filter(
+    (path) => DOCUMENT_FILE.test(path) && ignored.some((one) => isAtOrBelow(path, one)),
+  );
   return [...new Set([...setup, ...documents])].filter(
     (path) => !isDependencyPath(path) && existsSync(join(checkout, path)),
   );

@@ -14,8 +14,8 @@ import { endAbandonedDaemons, endDaemons } from '../isolation/daemons.ts';
 import { readRecord, recordFile, recordsOf } from '../record/record.ts';
 import { removeSetupStores } from '../setup/store-directory.ts';
 import { poolOf, removeSpares, runsWithSpares, STOP_WAIT_MS } from '../spares/pool.ts';
-import { describeRun, type FoundEntry, isAtRisk, readLeftovers, type WorktreeEntry } from './inventory.ts';
-import { type FolderRemoval, removeFolder, UNMERGED } from './remove-worktree.ts';
+import { type InspectedEntry, inspectLeftovers, isAtRisk, readLeftovers, type WorktreeEntry } from './inventory.ts';
+import { type FolderRemoval, removeWorktreeFolder, UNMERGED_REASON } from './remove-worktree.ts';
 import { deleteRefs, distinctNames, foreignBranches, type Refs, readRunRefs } from './run-refs.ts';
 import { UNCOMMITTED } from './task-state.ts';
 
@@ -85,7 +85,7 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
   for (const leftovers of await readLeftovers(repository, refsByRun)) {
     const { refs, run } = leftovers;
     if (!isSelected(run)) continue;
-    const entries = await describeRun(repository, leftovers, options.landed);
+    const entries = await inspectLeftovers(repository, leftovers, options.landed);
     const isUnfinished = unfinished.has(run);
     all.push(await cleanRun(repository, { active, entries, force, refs, resumable, run, isUnfinished, superseded }));
   }
@@ -102,7 +102,7 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
 
 interface RunToClean {
   readonly run: string;
-  readonly entries: readonly FoundEntry[];
+  readonly entries: readonly InspectedEntry[];
   readonly refs: Refs;
   readonly force: boolean;
   readonly isUnfinished: boolean;
@@ -140,7 +140,7 @@ async function cleanRun(repository: string, options: RunToClean): Promise<Cleane
 }
 
 /** Removes the folder of one entry. */
-async function removeOne(repository: string, found: FoundEntry, options: RunToClean): Promise<FolderRemoval> {
+async function removeOne(repository: string, found: InspectedEntry, options: RunToClean): Promise<FolderRemoval> {
   const { active, force } = options;
   const { branch, record, risk, state, task, usedBy } = found;
   if (usedBy !== null) return { reason: `it is in use by process ${usedBy}` };
@@ -148,7 +148,7 @@ async function removeOne(repository: string, found: FoundEntry, options: RunToCl
   if ((await readRecord(record))?.claim !== undefined) await endDaemons({ record });
   // The folder for merges has no work of its own.
   const isKept = isAtRisk(state) && task !== null && !force;
-  if (isKept && !(await archiveIfSuperseded(repository, found, options))) return { reason: risk ?? UNMERGED };
+  if (isKept && !(await archiveIfSuperseded(repository, found, options))) return { reason: risk ?? UNMERGED_REASON };
   if (!existsSync(recordFile(record))) return {};
   const needed = force ? undefined : await whyNeededToResume(found, options);
   if (needed !== undefined) return { reason: needed };
@@ -156,7 +156,7 @@ async function removeOne(repository: string, found: FoundEntry, options: RunToCl
   // Its worker may be removing it right now.
   if (release === undefined) return { reason: 'it is in use', holder: holderOf(record) ?? null };
   try {
-    return await removeFolder(repository, record);
+    return await removeWorktreeFolder(repository, record);
   } finally {
     release();
   }
@@ -164,7 +164,7 @@ async function removeOne(repository: string, found: FoundEntry, options: RunToCl
 
 /** Why a task that may continue needs a folder whose work is safe; undefined if none does. */
 async function whyNeededToResume(
-  { branch, path, record, run }: FoundEntry,
+  { branch, path, record, run }: InspectedEntry,
   { resumable }: RunToClean,
 ): Promise<string | undefined> {
   if (path === null) return undefined;
@@ -181,7 +181,7 @@ async function whyNeededToResume(
  */
 async function archiveIfSuperseded(
   repository: string,
-  found: FoundEntry,
+  found: InspectedEntry,
   { refs, superseded }: RunToClean,
 ): Promise<boolean> {
   const { branch, record, risk, run, task } = found;

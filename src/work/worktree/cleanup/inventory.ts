@@ -46,7 +46,7 @@ export interface WorktreeEntry {
 }
 
 /** An entry with what its removal needs. */
-export interface FoundEntry extends WorktreeEntry {
+export interface InspectedEntry extends WorktreeEntry {
   readonly record: string;
   /** Why its state is `uncommitted`. */
   readonly risk?: string;
@@ -59,7 +59,9 @@ export interface FoundEntry extends WorktreeEntry {
 export async function listWorktrees(repository: string): Promise<readonly WorktreeEntry[]> {
   const entries: WorktreeEntry[] = [];
   for (const leftovers of await readLeftovers(repository, await readRunRefs({ repository }))) {
-    entries.push(...(await describeRun(repository, leftovers)).map(({ record: _, risk: _risk, ...entry }) => entry));
+    entries.push(
+      ...(await inspectLeftovers(repository, leftovers)).map(({ record: _, risk: _risk, ...entry }) => entry),
+    );
   }
   return entries;
 }
@@ -115,14 +117,14 @@ function isOfResult(ref: string, run: string): boolean {
   return isPrivate(ref) || ref === `refs/heads/${resultBranch(run)}`;
 }
 
-type Located = Omit<FoundEntry, 'state' | 'landed'>;
+type Located = Omit<InspectedEntry, 'state' | 'landed'>;
 
 /** The entries of one run with their states. `landed` is a commit that is known to have landed. */
-export async function describeRun(
+export async function inspectLeftovers(
   repository: string,
   leftovers: Leftovers,
   landed?: string,
-): Promise<readonly FoundEntry[]> {
+): Promise<readonly InspectedEntry[]> {
   const { refs, run } = leftovers;
   const results = distinctNames(resultRefs(run).map((ref) => refs.get(ref)));
   let isLanded = true;

@@ -22,7 +22,7 @@ import { distinctNames, resultRefs } from './run-refs.ts';
 import { hasUnmerged, inspectFolder } from './task-state.ts';
 
 /** The reason for keeping a worktree whose branch or HEAD has unmerged work. */
-export const UNMERGED = 'it has unmerged commits';
+export const UNMERGED_REASON = 'it has unmerged commits';
 
 /** The outcome of an attempt to remove a folder. */
 export interface FolderRemoval {
@@ -48,10 +48,10 @@ export async function closeWorktree(
     const folder = force ? undefined : await inspectFolder(place.repository, worktree);
     if (folder !== undefined && 'risk' in folder) return `${path} was not removed: ${folder.risk}`;
     if (folder !== undefined && (await isUnmerged(worktree, folder.head))) {
-      return `${path} was not removed: ${UNMERGED}`;
+      return `${path} was not removed: ${UNMERGED_REASON}`;
     }
     const recycle = spare && ((trash: string) => recycleCheckout(worktree, trash, spare));
-    const { reason } = await removeFolder(place.repository, record, folder?.ignored, recycle);
+    const { reason } = await removeWorktreeFolder(place.repository, record, folder?.ignored, recycle);
     return reason && `${path} was not removed: ${reason}`;
   } finally {
     worktree.release();
@@ -72,7 +72,7 @@ async function isUnmerged({ branch, place, record }: TaskWorktree, head: string 
  * Archives the agent's files, then removes the folder of a worktree, what git knows of it, and its record: after a crash the
  * same call continues. It stays if archiving fails, or something else is in its place.
  */
-export async function removeFolder(
+export async function removeWorktreeFolder(
   repository: string,
   record: string,
   ignored?: readonly string[],

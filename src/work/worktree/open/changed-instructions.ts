@@ -6,7 +6,13 @@ import { type Entry, LINK_MODE, Objects } from '../../git/objects.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { statIn, textOf } from '../../git/versions.ts';
 import { pathsBelow, readFileVersion } from '../../sandbox/paths.ts';
-import { CLIENT_TEXTS, DOCUMENT, instructionNames, realPathIn, withImports } from '../checkout/instruction-files.ts';
+import {
+  CLIENT_TEXTS,
+  DOCUMENT_FILE,
+  instructionNames,
+  realPathIn,
+  withImports,
+} from '../checkout/instruction-files.ts';
 import { findLocalInstructions } from '../checkout/local-instructions.ts';
 import { uncommittedWork } from '../files/provenance.ts';
 import { type Substitute, substituteFiles } from '../files/substitutes.ts';
@@ -23,7 +29,7 @@ export async function listChangedInstructions(
   if (changed.length === 0) return [];
   const tree = await readTree(worktree, start);
   const { found, loaded } = selectInstructions(worktree, { changed, roots: [...tree.keys(), ...changed], tree });
-  const imported = withImports(worktree.path, loaded, (path) => DOCUMENT.test(path));
+  const imported = withImports(worktree.path, loaded, (path) => DOCUMENT_FILE.test(path));
   return changed.filter((path) => found.includes(path) || imported.has(path));
 }
 
@@ -45,7 +51,9 @@ export async function substituteInstructions(
   const changed = new Set([...diff.stdout.split('\0').slice(0, -1), ...untracked].filter((path) => !isExempt(path)));
   const { isInstruction } = instructionNames(repository);
   const substitutes = new Map<string, Substitute>();
-  for (const path of local.filter((one) => isInstruction(one) || (DOCUMENT.test(one) && !CLIENT_TEXTS.test(one)))) {
+  for (const path of local.filter(
+    (one) => isInstruction(one) || (DOCUMENT_FILE.test(one) && !CLIENT_TEXTS.test(one)),
+  )) {
     const version = tree.has(path) || isExempt(path) ? undefined : readFileVersion(join(repository, path));
     if (version === undefined) continue;
     substitutes.set(path, { kind: 'file', ...version, realPath: realPathIn(repository, path) });

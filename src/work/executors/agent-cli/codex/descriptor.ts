@@ -7,7 +7,7 @@ import { allExcept, COMMON, SECRET } from '../../../clients/variables.ts';
 /** The logins in the directory of Codex besides `auth.json`: those to MCP servers, and the encrypted ones. */
 export const CODEX_LOGINS: readonly string[] = ['.credentials.json', 'secrets'];
 
-/** A call in a `.rules` file that forbids or prompts. It ends with the first `)` at the end of a line. */
+/** Matches a call in a `.rules` file that forbids or prompts. It ends with the first `)` at the end of a line. */
 export const RESTRICTING_RULE: RegExp =
   /^[ \t]*\w+\((?:(?!\)[ \t]*$).)*?["'](?:forbidden|prompt|deny)["'].*?(?:\)[ \t]*$|(?!.))/gms;
 

@@ -9,7 +9,7 @@ import type { Environment } from '../client.ts';
 import { filesIn, readSettingsText, type Settings, table } from '../settings-files.ts';
 import { directoriesOf } from './descriptor.ts';
 
-/** A task's place in the user's checkout, and the one whose files are `loaded`: the same, or that in its mirror. */
+/** The two places of a task's configuration: the user's `checkout`, and the one that is `loaded`, which is that or its mirror. */
 export type ConfigPlaces = Readonly<Record<'checkout' | 'loaded', ScriptPlace>>;
 
 /** Where the client looks for configuration, in the order in which it reads it. */
