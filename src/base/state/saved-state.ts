@@ -2,12 +2,12 @@
  * The saved state: hard links to the files of a running swarm's `.raft-manager/`, in the git directory, where
  * `git clean -x` and `git stash --all` do not reach. A link is the file itself, so it has every acknowledged write.
  */
-import { existsSync, lstatSync, readdirSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { ifCode, ifMissing, ifSwarmError, ifSystemError, isSystemError, orElse } from '../errors/errors.ts';
 import { fileIdentity } from '../shell/file-identity.ts';
 import { linkSync, mkdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from '../shell/files.ts';
-import { gitFolderOf, sharedFolder } from '../shell/git.ts';
+import { gitFolderOf } from '../shell/git.ts';
 import type { Millis } from '../values/ids.ts';
 
 /** An empty file that is linked while the saved state is complete. Its link count shows whether the original was deleted. */
@@ -21,9 +21,10 @@ const DELETION_GRACE_MS: Millis = 10_000;
 /** The directory of the saved state; undefined unless `state` is the `.raft-manager` at the top of a checkout. */
 export function savedStatePath(state: string): string | undefined {
   if (basename(state) !== '.raft-manager') return undefined;
+  // The common git directory would not do: `--dir` can give a linked worktree a state directory of its own.
   const gitFolder = orElse(() => gitFolderOf(dirname(state)), ifSystemError);
-  const common = gitFolder && orElse(() => sharedFolder(gitFolder), ifSystemError);
-  return common && join(common, 'raft-manager', 'saved', basename(state));
+  const real = gitFolder && orElse(() => realpathSync.native(gitFolder), ifSystemError);
+  return real && join(real, 'raft-manager', 'saved', basename(state));
 }
 
 /** The directory of the saved state, if that is complete and `state` was deleted rather than moved. */

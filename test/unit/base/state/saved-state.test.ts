@@ -34,7 +34,8 @@ function openState(...files: readonly string[]) {
     writeFileSync(join(state, file), 'first');
   }
   saveState(state);
-  return { clean: () => git('clean', '-fdx'), isSaved: (file: string) => existsSync(join(saved, file)), saved, state };
+  const isSaved = (file: string) => existsSync(join(saved, file));
+  return { clean: () => git('clean', '-fdx'), git, isSaved, saved, state };
 }
 
 test('a deletion loses no write, and a copy in its place changes nothing that is saved', () => {
@@ -96,4 +97,17 @@ test.each([
 test('a sandbox hides the links, which include the token', () => {
   const { saved, state } = openState();
   expect(stateSecrets(join(state, 'swarm'))).toContain(saved);
+});
+
+test('a state directory in a linked worktree does not replace the saved state of the main checkout', () => {
+  const { clean, git, saved, state } = openState();
+  const linked = join(dirname(state), '..', 'linked');
+  git('commit', '--allow-empty', '--message=first');
+  git('worktree', 'add', '--detach', linked);
+  mkdirSync(join(linked, '.raft-manager', 'swarm', 'supervisor'), { recursive: true });
+  saveState(join(linked, '.raft-manager'));
+  clean();
+  expect(findSavedState(state)).toBe(saved);
+  expect(readFileSync(join(saved, 'log'), 'utf8')).toBe('first');
+  expect(findSavedState(join(linked, '.raft-manager'))).toBeUndefined();
 });
