@@ -79,6 +79,20 @@ export function withLocatedScripts(launch: ClientLaunch, locate: ScriptLocator):
   return { ...launch, command, args };
 }
 
+/** The shell script `text` with the directory that `move` gives for each absolute one after a `cd`, if it gives one. */
+export function withMovedDirectories(text: string, move: ScriptLocator): string {
+  const changes = listCommands(nodesOf(text) ?? [], '.').flatMap(({ base, values, words: [, word] }) => {
+    const directory = values[0] === 'cd' && /^~?\/[^$`]*$/.test(base) ? move(base) : undefined;
+    return directory && word && text.slice(word.pos, word.end) === word.text ? { directory, word } : [];
+  });
+  return changes
+    .sort((one, other) => other.word.pos - one.word.pos)
+    .reduce(
+      (result, { directory, word }) => result.slice(0, word.pos) + shellWord(directory) + result.slice(word.end),
+      text,
+    );
+}
+
 /**
  * The directory of hooks that contains the script at `path`, which is relative to the top of the repository: `hooks` in a
  * client's directory, or else the script's own, if that is below a client's directory, or at or below one named for hooks.

@@ -141,7 +141,7 @@ export interface Execution extends TaskFacts {
   /** Where the executor records the task's transcript. Absent if no history is kept. */
   readonly history?: TaskHistory;
   /** Finds the files that the hooks of a client write. Absent without a worktree. */
-  readonly hookWatch?: Pick<HookWatch, 'begin' | 'listHookFiles' | 'onCall' | 'onProgress'>;
+  readonly hookWatch?: Pick<HookWatch, 'begin' | 'listHookFiles' | 'onCall' | 'onHookWrites' | 'onProgress'>;
   readonly swarm: SwarmTools;
   readonly environment: Readonly<Record<string, string>>;
   /** The directory that corresponds to `cwd` in the user's checkout. Default: that in the main checkout. */

@@ -48,11 +48,11 @@ export function homeOf(environment: Environment): string {
  * @throws SwarmError BAD_INPUT when it cannot be read, because its restrictions are then unknown.
  */
 export async function readSettingsFile(path: string): Promise<Readonly<Record<string, unknown>>> {
-  return parseSettings(await readSettingsText(path), path);
+  return parseSettingsFile(await readSettingsText(path), path);
 }
 
 /** Like `readSettingsFile`, for the `text` of the file at `path`. */
-export function parseSettings(text: string, path: string): Settings {
+export function parseSettingsFile(text: string, path: string): Settings {
   try {
     return table.parse(path.endsWith('.toml') ? parseToml(text, { integersAsBigInt: 'asNeeded' }) : parseJsonc(text));
   } catch (error) {

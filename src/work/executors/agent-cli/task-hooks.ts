@@ -6,6 +6,7 @@
 import { join, relative } from 'node:path';
 import { isWithin, writeFile } from '#base/shell/files.ts';
 import { shellWord } from '#base/values/shell-word.ts';
+import { asPath, listText } from '#base/values/text.ts';
 import type { ClientLaunch } from '#definitions/agents/client-keys.ts';
 import {
   findHookScripts,
@@ -13,6 +14,7 @@ import {
   type HookScripts,
   hookDirectory,
   withLocatedScripts,
+  withMovedDirectories,
 } from '../../clients/hook-scripts.ts';
 import { canonical, isFile } from '../../sandbox/paths.ts';
 import { HookSubstitutes } from '../../worktree/checkout/hook-substitutes.ts';
@@ -20,7 +22,9 @@ import { RunFiles } from '../../worktree/checkout/run-files.ts';
 import type { Execution } from '../port.ts';
 import { candidatePaths, type ScriptPlace } from './checkout-scripts.ts';
 import { behindGate, openGate } from './hook-gate.ts';
-import { parseSettings, type Settings } from './settings-files.ts';
+import { parseSettingsFile, type Settings } from './settings-files.ts';
+
+const MAX_NAMED_FILES = 3;
 
 type Checkout = NonNullable<Execution['checkout']> & { readonly files: RunFiles };
 
@@ -34,20 +38,22 @@ interface Candidate {
 /** The hooks of one call. Without a worktree, the task works in the user's own files, and nothing is substituted. */
 export class TaskHooks {
   readonly #checkout: Checkout | undefined;
+  readonly #watch: Execution['hookWatch'];
   /** The scripts of the hooks, relative to the top of the worktree. */
   readonly #scripts = new Set<string>();
   readonly #pinned = new Set<string>();
   readonly #added = new Map<string, string>();
 
-  private constructor(checkout: Checkout | undefined) {
+  private constructor(checkout?: Checkout, watch?: Execution['hookWatch']) {
     this.#checkout = checkout;
+    this.#watch = watch;
   }
 
   /** @throws SwarmError as `RunFiles.open`. */
-  static async open({ checkout }: Pick<Execution, 'checkout'>): Promise<TaskHooks> {
-    if (checkout === undefined) return new TaskHooks(undefined);
+  static async open({ checkout, hookWatch }: Pick<Execution, 'checkout' | 'hookWatch'>): Promise<TaskHooks> {
+    if (checkout === undefined) return new TaskHooks();
     const files = await RunFiles.open({ base: checkout.base, repository: checkout.worktree.place.repository });
-    return new TaskHooks({ ...checkout, files });
+    return new TaskHooks({ ...checkout, files }, hookWatch);
   }
 
   /** A directory that exists while the client runs, and that no sandbox may write. Undefined without a worktree. */
@@ -59,12 +65,12 @@ export class TaskHooks {
    * The base's version of the settings file at `path` in the user's checkout. Empty unless a switch of branches has
    * removed or changed that file.
    *
-   * @throws SwarmError as `parseSettings` and `runGit`.
+   * @throws SwarmError as `parseSettingsFile` and `runGit`.
    */
   async readLostSettings(path: string): Promise<Settings> {
     const name = this.#inRepository(path);
     const text = name === undefined ? undefined : await this.#checkout?.files.readLostText(name);
-    return text === undefined ? {} : parseSettings(text, path);
+    return text === undefined ? {} : parseSettingsFile(text, path);
   }
 
   /** The scripts of `hook`, as the task runs them. */
@@ -73,7 +79,11 @@ export class TaskHooks {
   }
 
   /** The hook as the client must run it. If it has a script of the project, it becomes a command for a shell. */
-  protect(hook: ClientLaunch, place: ScriptPlace): ClientLaunch {
+  protect(written: ClientLaunch, place: ScriptPlace): ClientLaunch {
+    const inWorktree = (path: string) => this.#listCandidates(path, place).find(({ name }) => name !== undefined)?.path;
+    const hook = written.args
+      ? written
+      : { ...written, command: withMovedDirectories(written.command ?? '', inWorktree) };
     const located = withLocatedScripts(hook, (path) => this.#choose(path, place)?.path);
     if (this.#register(hook, place).length === 0) return findRelativeScript(hook) === undefined ? hook : located;
     const { args: _args, ...rest } = located;
@@ -114,10 +124,10 @@ export class TaskHooks {
       return undefined;
     const substitutes = await HookSubstitutes.read(checkout.worktree, checkout.files, [...this.#scripts]);
     const close = await openGate(directory, {
-      onEnter: () => substitutes.apply(),
-      onEmpty() {
-        substitutes.keepState();
-        return substitutes.restore(pinned);
+      onEnter: async () => replacedFilesNotice(await substitutes.beginHook()),
+      onEmpty: async () => {
+        const written = await substitutes.endHooks(pinned);
+        this.#watch?.onHookWrites(written);
       },
     });
     const stop = (): Promise<void> => close().finally(() => substitutes.restore());
@@ -167,6 +177,12 @@ export class TaskHooks {
     );
     return names[0]?.split('/').includes('.git') ? undefined : names[0];
   }
+}
+
+/** What the agent, and the user of a parked task, are told if a hook fails while the task's versions of `paths` are set aside. */
+function replacedFilesNotice(paths: readonly string[]): string {
+  if (paths.length === 0) return '';
+  return `This hook ran without the task's edits of ${listText(paths.map(asPath), MAX_NAMED_FILES)}. It gets them only if the user copies them to their checkout.\n`;
 }
 
 /** The command of a hook for a shell. A hook with `args` has none, so its client would have replaced the placeholder. */

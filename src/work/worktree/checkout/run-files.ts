@@ -4,6 +4,7 @@ import { existsSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { Objects } from '../../git/objects.ts';
+import { listIndex } from '../../git/omitted-paths.ts';
 import { isAncestor } from '../../git/place.ts';
 import { withIndexOf } from '../../git/temporary-index.ts';
 import { statIn } from '../../git/versions.ts';
@@ -93,29 +94,39 @@ async function listLostPaths({ base, repository }: Source): Promise<readonly str
     (await runGit(args, { cwd: repository, exitCodes: [1, 128] })).stdout;
   const head = gitFolderOf(repository) && (await git('rev-parse', '--verify', '--quiet', 'HEAD')).trim();
   if (!head) return (await objects.tree(base)).map(({ path }) => path);
-  const sparse = (await git('ls-files', '-t', '-z'))
-    .split('\0')
-    .flatMap((line) => (line.startsWith('S ') && !existsSync(join(repository, line.slice(2))) ? line.slice(2) : []));
+  const sparse = (await listIndex(repository)).flatMap(({ isSkipped, path }) =>
+    isSkipped && !existsSync(join(repository, path)) ? path : [],
+  );
   if (head === base) return sparse;
-  if (await isAncestor({ repository }, base, head)) {
-    const left = firstBranchLeft(await git('log', '--walk-reflogs', '--format=%H %gs', 'HEAD', '--'), base);
-    // The user has committed on the branch of the base, and so has chosen what it lacks.
-    if (left === undefined || left === (await git('symbolic-ref', '--short', 'HEAD')).trim()) return sparse;
-  }
-  const edited = new Set((await git('diff', '--name-only', '--no-renames', '-z', head, '--')).split('\0'));
+  const moves = listMovesSince(base, await git('log', '--walk-reflogs', '--format=%H %gs', 'HEAD', '--'));
+  const branch = (await git('symbolic-ref', '--short', 'HEAD')).trim();
+  // On the branch of the base, the user has chosen what the checkout lacks.
+  if (moves === undefined ? await isAncestor({ repository }, base, head) : (moves[0] ?? branch) === branch)
+    return sparse;
+  // Unlike `git diff`, this command does not rewrite the user's index.
+  const status = await git('status', '--porcelain', '--no-renames', '--untracked-files=no', '-z');
+  const edited = new Set(status.split('\0').map((line) => line.slice(3)));
   const changed = (await objects.changes(base, head)).filter(
     ({ before, path }) => before.length > 0 && !edited.has(path),
   );
   return [...sparse, ...changed.map(({ path }) => path)];
 }
 
-/** The first branch that HEAD has left since it came to `base`, by its `reflog`, which has the newest entry first. */
-function firstBranchLeft(reflog: string, base: string): string | undefined {
+/**
+ * The branches that HEAD has left since it came to `base`, oldest first; undefined if it was never there. `reflog` has the
+ * newest entry first.
+ */
+function listMovesSince(base: string, reflog: string): readonly string[] | undefined {
   const entries = reflog.split('\n').map((line) => ({
     isAtBase: line.startsWith(base),
     left: /^\w+ checkout: moving from (\S+)/.exec(line)?.[1],
   }));
   // A switch to a new branch stays at the same commit.
   const arrival = entries.findIndex(({ isAtBase, left }, at) => isAtBase && !(left && entries[at + 1]?.isAtBase));
-  return entries.slice(0, arrival).findLast(({ left }) => left !== undefined)?.left;
+  return arrival === -1
+    ? undefined
+    : entries
+        .slice(0, arrival)
+        .flatMap(({ left }) => left ?? [])
+        .reverse();
 }

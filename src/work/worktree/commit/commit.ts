@@ -11,6 +11,7 @@ import { writeConflicts } from '../conflicts/conflict-record.ts';
 import { leftMarkers } from '../conflicts/resolution.ts';
 import { grantWorktreeAccess } from '../files/access.ts';
 import { refuseNestedWork } from '../files/nested-repositories.ts';
+import { wasSubstituted } from '../files/substitutes.ts';
 import { cargoVariables } from '../isolation/cargo.ts';
 import type { Confinement } from '../isolation/confinement.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
@@ -168,7 +169,7 @@ async function commitStaged(
 
 /**
  * Stages the agent's latest commits again if the user has a pre-commit hook: the agent may have bypassed it, and it sees
- * only staged changes. `message` is stored in their place. Returns whether there were any.
+ * only staged changes. Does so too if they may have substituted files. `message` is stored in their place. Returns whether there were any.
  */
 async function undoUnchecked(
   worktree: Worktree,
@@ -177,7 +178,7 @@ async function undoUnchecked(
   const checked = own.findLastIndex((one) => one.parents.length > 1 || isFinal(one.message, trailer));
   const parent = own[checked + 1]?.parents[0];
   if (parent === undefined || existsSync(gitFile(worktree, 'MERGE_HEAD'))) return false;
-  if (!(await hasGitHook('pre-commit', worktree.place.repository))) return false;
+  if (!wasSubstituted(worktree) && !(await hasGitHook('pre-commit', worktree.place.repository))) return false;
   const state = (await readRecord(worktree.record))?.message;
   await changeRecord(worktree.record, { message: { ...state, accepted: state?.accepted ?? cleanMessage(message) } });
   await gitIn(worktree, ['reset', '--quiet', '--soft', parent], { environment: CHECKPOINT });

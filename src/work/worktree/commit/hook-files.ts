@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
+import { runGit } from '#base/shell/git.ts';
 import { escapeRegExp } from '#base/values/text.ts';
 import { Pauses } from '../../git/changes.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -63,6 +64,8 @@ export class HookWatch {
   readonly #running = new Map<string, Period>();
   readonly #edited: string[] = [];
   readonly #inputs: string[] = [];
+  /** The `FileState.writeStamp` of each file of `onHookWrites`. */
+  readonly #written = new Map<string, string>();
   /** The commands that have ended since the latest listing began; undefined unless another listing is due. */
   #ended: Period[] | undefined;
   #listedAt = Infinity;
@@ -90,6 +93,11 @@ export class HookWatch {
     this.#inputs.push(call.text);
     this.#periods.push(period);
     if (call.kind === 'command') this.#running.set(call.id, period);
+  }
+
+  /** Notes files that a hook has just written for certain. This needs no `begin`. */
+  onHookWrites(paths: readonly string[]): void {
+    for (const path of paths) this.#written.set(path, new FileState(this.#worktree, path).writeStamp);
   }
 
   /** Lists the files soon. `results` has the ids of the calls that have ended. */
@@ -141,7 +149,7 @@ export class HookWatch {
    * @throws SwarmError DATA_DAMAGED.
    */
   async end(): Promise<readonly string[]> {
-    if (this.#signs.length === 0) return [];
+    if (this.#signs.length + this.#written.size === 0) return [];
     const known = await readHookFiles(this.#worktree);
     const writers = await this.#findWriters(known);
     const added = (await markWriters(this.#worktree, writers)).filter((path) => !known.has(path));
@@ -151,7 +159,9 @@ export class HookWatch {
 
   /** The files that hooks have written so far. Records nothing. */
   async listHookFiles(): Promise<readonly string[]> {
-    return this.#signs.length === 0 ? [] : (await this.#findWriters(await readHookFiles(this.#worktree))).hook;
+    return this.#signs.length + this.#written.size === 0
+      ? []
+      : (await this.#findWriters(await readHookFiles(this.#worktree))).hook;
   }
 
   /** Sorts the files that may be a hook's by their writer. `known` are on record as a hook's. */
@@ -161,9 +171,11 @@ export class HookWatch {
     const edited = new Set(this.#edited.flatMap(namesOf));
     const inputs = this.#inputs.join('\n');
     const agent: string[] = [];
-    const hook: string[] = [];
+    const certain = await this.#listWritten();
+    const hook = [...certain];
     const pauses = new Pauses();
-    for (const path of new Set([...known, ...this.#seen.keys()])) {
+    for (const path of this.#signs.length === 0 ? [] : new Set([...known, ...this.#seen.keys()])) {
+      if (certain.includes(path)) continue;
       const name = basename(path);
       const isRewritten = this.#versions.get(path)?.rewrittenAt.some((at) => !this.#isOutsideCommands(at));
       if (edited.has(name.toLowerCase()) || (isRewritten && !this.#hasSignOfHook(path))) agent.push(path);
@@ -172,6 +184,26 @@ export class HookWatch {
       await pauses.take();
     }
     return { agent, hook };
+  }
+
+  /** The files of `onHookWrites` that have not changed since, and that the repository does not ignore. */
+  async #listWritten(): Promise<readonly string[]> {
+    const isUnchanged = ([path, stamp]: [string, string]) =>
+      stamp && stamp === new FileState(this.#worktree, path).writeStamp;
+    const paths = [...this.#written].filter(isUnchanged).map(([path]) => path);
+    if (paths.length === 0) return [];
+    // `gitIn` would also leave out the files of earlier calls.
+    const args = [
+      '--literal-pathspecs',
+      'ls-files',
+      '-z',
+      '--cached',
+      '--others',
+      '--exclude-standard',
+      '--',
+      ...paths,
+    ];
+    return (await runGit(args, { cwd: this.#worktree.path })).stdout.split('\0').slice(0, -1);
   }
 
   #isOutsideCommands(at: number | undefined): boolean {

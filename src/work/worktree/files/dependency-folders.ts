@@ -1,8 +1,6 @@
 /** Recognizes installed packages and caches. They are nobody's work: never committed, archived or recorded file by file. */
 import { parentsOf } from '#base/values/relative-path.ts';
 
-export { parentsOf };
-
 /** The directory in which an agent finds output that is too long for its prompt. It is treated as a cache. */
 export const OUTPUT_FOLDER = '.raft-manager-output';
 

@@ -9,12 +9,12 @@ import { dirname, join, relative } from 'node:path';
 import { ifMissing } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { cp, mkdir, rename, rm, symlink, writeFile } from '#base/shell/files.ts';
+import { parentsOf } from '#base/values/relative-path.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { type Git, MERGE_FILE_EXIT_CODES } from '../../git/temporary-index.ts';
 import { SYMLINK, statIn } from '../../git/versions.ts';
-import { canonical, entriesIn, readFileVersion } from '../../sandbox/paths.ts';
+import { canonical, entriesIn, readFileVersion, readSettings } from '../../sandbox/paths.ts';
 import { archiveEdit } from './archive.ts';
-import { parentsOf } from './dependency-folders.ts';
 
 type Checkout = Pick<Worktree, 'path' | 'record'>;
 
@@ -77,8 +77,17 @@ export async function restoreOwnFiles(
 
 /** The substituted paths, each with the copy of the task's version. The copy does not exist if the task has no such file. */
 export function listSubstituted({ record }: Pick<Checkout, 'record'>): ReadonlyMap<string, string> {
-  const entries = entriesIn(join(record, DIRECTORY)).map(({ name }) => entryFiles(join(record, DIRECTORY, name)));
-  return new Map(entries.flatMap(({ name, own }) => (existsSync(name) ? [[readFileSync(name, 'utf8'), own]] : [])));
+  const entries = entriesIn(join(record, DIRECTORY)).flatMap(({ name: digest }) => {
+    const { name, own } = entryFiles(join(record, DIRECTORY, digest));
+    const path = readSettings(name)?.toString();
+    return path !== undefined && sha256Of(path) === digest ? [[path, own] as const] : [];
+  });
+  return new Map(entries);
+}
+
+/** Whether any file of the worktree was ever substituted, so that a commit of its agent or a hook may have a substitute. */
+export function wasSubstituted({ record }: Pick<Checkout, 'record'>): boolean {
+  return existsSync(join(record, DIRECTORY));
 }
 
 /** Calls `read` again until no path was substituted or restored meanwhile. It needs no lock. */
@@ -138,11 +147,13 @@ function entryDirectory({ record }: Checkout, path: string): string {
 async function setAside(checkout: Checkout, path: string): Promise<ReturnType<typeof entryFiles>> {
   const [entry, file] = [entryDirectory(checkout, path), join(checkout.path, path)];
   const files = entryFiles(entry);
-  if (existsSync(files.name)) await putBack(checkout, path);
+  if (readSettings(files.name)?.toString() === path) await putBack(checkout, path);
   await rm(entry, REMOVE);
   await mkdir(entry, { recursive: true });
   if (statIn(checkout, path) !== undefined) await cp(file, files.own, COPY);
-  await writeFile(files.name, path, { flush: true });
+  // A partial name would stand for another path.
+  await writeFile(`${files.name}.draft`, path, { flush: true });
+  await rename(`${files.name}.draft`, files.name);
   await rm(file, REMOVE);
   return files;
 }

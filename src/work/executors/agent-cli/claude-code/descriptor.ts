@@ -41,7 +41,8 @@ export const CLAUDE_CODE: ClientDescriptor = {
     { path: /\/\.claude\/hooks(\/|$)/ },
     {
       path: /\/\.claude\/settings(\.local)?\.json$/,
-      hooks: /^(hooks|disableAllHooks|allowedHttpHookUrls|enabledPlugins|env\.CLAUDE_CODE_(SAFE_MODE|SIMPLE))\b/,
+      hooks:
+        /^(hooks|disableAllHooks|allowedHttpHookUrls|enabledPlugins|env\.CLAUDE_CODE_(SAFE_MODE|SIMPLE|SHELL_PREFIX))\b/,
       denyRules: /^(permissions|sandbox\.\w+)\.den(y|ied)/,
     },
     {

@@ -38,7 +38,7 @@ test('follows links to guards, and finds a changed mode or link', async () => {
   const from = await commitAfter(
     'ln -s shared .claude; mkdir tools; cd tools; touch a.sh d e; ln -s d b.sh; ln -s e c.sh',
   );
-  const to = await commitAfter('cd tools; chmod +x a.sh; echo exit >d; ln -sf /bin/true c.sh; echo 1 >f');
+  const to = await commitAfter('cd tools; chmod +x a.sh; echo exit >d; ln -sf /dev/null c.sh; echo 1 >f');
   const found = await findChangedGuards(await compareLinkedTrees(place, { from, to }, new Set()));
   expect(found.map(({ text }) => text.split(':')[0])).toEqual(['tools/a.sh', 'tools/b.sh', 'tools/c.sh']);
   worktree.release();

@@ -2,17 +2,20 @@
 import { chmodSync, existsSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { scriptPlace } from '#work/executors/agent-cli/checkout-scripts.ts';
 import { checkoutHooks } from '#work/executors/agent-cli/claude-code/checkout-hooks.ts';
 import { readSettingsLayers } from '#work/executors/agent-cli/claude-code/settings.ts';
 import { TaskHooks } from '#work/executors/agent-cli/task-hooks.ts';
+import { HookWatch } from '#work/worktree/commit/hook-files.ts';
+import { listSubstituted, restoreOwnFiles } from '#work/worktree/files/substitutes.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
-import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
+import { committed, read, startedRun, write } from '../../../../support/worktree/repository.ts';
 
 const FILES = {
   'hooks/a.sh': 'cd "$(dirname "$0")"; for one in *.part; do . "./$one"; done',
   'hooks/rule.part': 'echo user',
+  'hooks/names.jsonl': 'user',
   'top.sh': 'echo user',
 };
 
@@ -23,13 +26,15 @@ async function openCall({ more = {}, user = () => undefined } = {}) {
   onTestFinished(() => worktree.release());
   const base = repository.git('rev-parse', 'HEAD');
   user(repository);
-  const hooks = await TaskHooks.open({ checkout: { worktree, base } });
+  const hookWatch = new HookWatch(worktree);
+  const openHooks = () => TaskHooks.open({ checkout: { worktree, base }, hookWatch });
+  const hooks = await openHooks();
   const environment = { HOME: repository.folder, CLAUDE_CODE_MANAGED_SETTINGS_PATH: repository.folder };
   const place = { ...scriptPlace(repository.top, environment), cwd: worktree.path, hooks };
   const shell = (command, options) =>
     execa('/bin/sh', ['-c', command], { cwd: worktree.path, reject: false, ...options });
   const status = () => repository.in(worktree.path, 'status', '--porcelain', '--untracked-files=all');
-  return { environment, hooks, place, repository, shell, status, worktree };
+  return { environment, hooks, hookWatch, openHooks, place, repository, shell, status, worktree };
 }
 
 const switchBranch = ({ git }, ...change) => {
@@ -42,6 +47,11 @@ test.each([
   { why: 'an edited script', command: 'sh top.sh', task: 'echo "echo task" >top.sh' },
   { why: 'a deleted script', command: 'sh top.sh', task: 'rm top.sh' },
   { why: 'an edited file beside it', task: 'echo "echo task" >hooks/rule.part' },
+  {
+    why: 'tracked data like a log',
+    command: 'sh hooks/a.sh >/dev/null; cat hooks/names.jsonl',
+    task: 'echo task >hooks/names.jsonl',
+  },
   { why: 'a new file beside it', task: 'echo "echo task" >hooks/new.part' },
   { why: 'a link for the directory', task: 'mv hooks own; ln -s own hooks; echo "echo task" >own/rule.part' },
   { why: 'a link out of the worktree', task: 'rm -r hooks; ln -s "$TOP/hooks" hooks' },
@@ -85,6 +95,14 @@ test.each([
     },
     says: 'new',
   },
+  {
+    why: 'an amended commit',
+    user({ git, top }) {
+      write(top, { 'hooks/rule.part': 'echo new' });
+      git('commit', '--all', '--amend', '--no-edit');
+    },
+    says: 'new',
+  },
   { why: 'a sparse checkout', user: ({ git }) => git('sparse-checkout', 'set', 'none') },
 ])("a hook runs the user's code, and the task keeps its own: $why", async (row) => {
   const { command = 'sh hooks/a.sh', says = 'user', task = ':', user } = row;
@@ -112,49 +130,105 @@ test.each([
   expect((await shell(command).finally(stop)).stdout).toBe(worktree.path);
 });
 
-test('a hook keeps its input, its exit code and its state, and blocks once the call has ended', async () => {
-  const more = { 'hooks/count.sh': 'cat >>hooks/count; cat hooks/count; exit 7' };
-  const { hooks, place, shell } = await openCall({ more });
-  const { command } = hooks.protect({ command: 'exec sh hooks/count.sh # counts' }, place);
+test("a hook that changes to the user's checkout works in the worktree instead", async () => {
+  const { hooks, place, repository, shell, worktree } = await openCall();
+  const { command } = hooks.protect({ command: `cd "${repository.top}/hooks" && pwd -P; cd / && pwd` }, place);
+  expect((await shell(command)).stdout).toBe(`${worktree.path}/hooks\n/`);
+});
+
+test('a hook keeps its input and its exit code, says which edits it lacked, and blocks once the call has ended', async () => {
+  const { hooks, place, shell, worktree } = await openCall({ more: { 'hooks/b.sh': 'cat; exit 7' } });
+  const { command } = hooks.protect({ command: 'exec sh hooks/b.sh # echoes' }, place);
   const stop = await hooks.start();
-  await shell(command, { input: 'a' });
-  expect(await shell(command, { input: 'b' })).toMatchObject({ exitCode: 7, stdout: 'ab' });
+  expect(await shell(command, { input: 'a' })).toMatchObject({ exitCode: 7, stdout: 'a', stderr: '' });
+  write(worktree.path, { 'hooks/rule.part': '' });
+  expect((await shell(command, { input: 'a' })).stderr).toMatch(/without the task's edits of hooks.rule.part/);
   await stop();
   expect(await shell(command, { input: 'c' })).toMatchObject({ exitCode: 2, stdout: '' });
 });
 
-test('edits of a script survive a hook that is killed, and disarm nothing', async () => {
-  const lines = (first, last) => `${first}\n:\n:\n:\n${last}\n`;
-  const more = { 'hooks/b.sh': lines('echo user', ':') };
-  const { hooks, place, shell, worktree } = await openCall({ more });
-  const [killed, hook] = ['sh hooks/b.sh; kill -9 $$', 'sh hooks/b.sh'].map((command) =>
-    hooks.protect({ command }, place),
-  );
+test.each([
+  { why: 'new', files: {}, count: 'abc' },
+  { why: "the user's", files: { 'hooks/count': '0' }, count: '0abc' },
+])('the state of a hook, $why, lasts through calls, and is not committed', async ({ count, files }) => {
+  const { hooks, hookWatch, openHooks, place, repository, shell, worktree } = await openCall({
+    more: { 'hooks/count.sh': 'tee -a hooks/count >>hooks/count.log; cat hooks/count' },
+    user: ({ top }) => write(top, files),
+  });
+  let said: string;
+  for (const [call, inputs] of [
+    [hooks, 'ab'],
+    [await openHooks(), 'c'],
+  ]) {
+    const { command } = call.protect({ command: 'sh hooks/count.sh' }, place);
+    const stop = await call.start();
+    for (const input of inputs) said = (await shell(command, { input })).stdout;
+    await stop();
+    await hookWatch.end();
+  }
+  expect(said).toBe(count);
+  write(worktree.path, { work: '' });
+  expect(repository.git('show', '--name-only', '--format=', await committed(worktree))).toBe('work');
+});
+
+test("a hook's commit leaves no supplied script in the task's history", async () => {
+  const user = ({ top }) => write(top, { 'local.sh': 'git add --all; git commit --message=checkpoint' });
+  const { hooks, place, repository, shell, worktree } = await openCall({ user });
+  const { command } = hooks.protect({ command: 'sh local.sh' }, place);
   const stop = await hooks.start();
-  write(worktree.path, { 'hooks/b.sh': lines('echo first', ':') });
+  write(worktree.path, { work: '' });
+  expect((await shell(command).finally(stop)).stdout).toContain('local.sh');
+  expect(repository.git('log', '--name-only', '--format=', `main..${await committed(worktree)}`)).toBe('work');
+});
+
+test('the task has its files back after a hook is killed, and its answer lets no other hook pass', async () => {
+  const { hooks, place, shell, worktree } = await openCall();
+  const [killed, hook] = ['sh top.sh; kill -9 $$', 'sh top.sh'].map((command) => hooks.protect({ command }, place));
+  const stop = await hooks.start();
+  write(worktree.path, { 'top.sh': 'echo first' });
   await shell(killed.command);
-  write(worktree.path, { 'hooks/b.sh': lines('echo user', 'echo second') });
-  expect((await shell(hook.command)).stdout).toBe('user');
-  await stop();
-  expect(read(worktree.path, 'hooks/b.sh')).toBe(lines('echo first', 'echo second'));
+  await shell('echo enter-1 1<>"$GATE/requests"', { env: { GATE: hooks.directory } });
+  await vi.waitFor(() => {
+    expect(existsSync(join(hooks.directory, 'enter-1'))).toBe(true);
+    expect([listSubstituted(worktree).size, read(worktree.path, 'top.sh')]).toEqual([0, 'echo first']);
+  }, 20_000);
+  write(worktree.path, { 'top.sh': 'echo second' });
+  expect((await shell(hook.command).finally(stop)).stdout).toBe('user');
+  expect(read(worktree.path, 'top.sh')).toBe('echo second');
+});
+
+test('an edit during a hook is merged into the earlier one', async () => {
+  const lines = (first, last) => `${first}\n:\n:\n:\n${last}\n`;
+  const { hooks, place, shell, worktree } = await openCall({ more: { 'b.sh': lines('echo user', ':') } });
+  const { command } = hooks.protect({ command: 'sh b.sh; cp next b.sh' }, place);
+  const stop = await hooks.start();
+  write(worktree.path, { 'b.sh': lines('echo first', ':'), next: lines('echo user', 'echo second') });
+  expect((await shell(command).finally(stop)).stdout).toBe('user');
+  expect(read(worktree.path, 'b.sh')).toBe(lines('echo first', 'echo second'));
 });
 
 test("after a crash within a hook, the next attempt has the task's files", async () => {
-  const { hooks, place, repository, shell, status, worktree } = await openCall({
+  const { hooks, place, repository, status, worktree } = await openCall({
     user: ({ top }) => write(top, { 'hooks/local.part': '' }),
   });
-  const { command } = hooks.protect({ command: 'sh hooks/a.sh; kill -9 $$' }, place);
-  const stop = await hooks.start();
   rmSync(join(worktree.path, 'hooks/rule.part'));
   symlinkSync('../top.sh', join(worktree.path, 'hooks/new.part'));
   chmodSync(join(worktree.path, 'hooks/a.sh'), 0o755);
   const before = status();
-  await shell(command);
+  hooks.pin({ command: 'sh', args: ['hooks/a.sh'] }, place);
+  const stop = await hooks.start();
   expect(existsSync(join(worktree.path, 'hooks/local.part'))).toBe(true);
   worktree.release();
   (await openWorktree(repository.place, 'a')).release();
   expect([status(), readlinkSync(join(worktree.path, 'hooks/new.part'))]).toEqual([before, '../top.sh']);
   await stop();
+});
+
+test('an entry whose name was not written completely restores nothing', async () => {
+  const { worktree } = await openCall();
+  write(worktree.record, { 'substituted/a/path': '', 'substituted/b/path': 'hooks' });
+  await restoreOwnFiles(worktree);
+  expect(read(worktree.path, 'hooks/rule.part')).toBe('echo user');
 });
 
 const settings = (command, more = {}) =>
