@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { FINDING_LEVEL } from '../findings/finding.ts';
+import { FINDING_LEVEL, ONE_REPAIR_LEVEL } from '../findings/finding.ts';
 import { areasOf } from '../goal/areas.ts';
 import {
   type AgentChoice,
@@ -109,11 +109,11 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 11 are released, and therefore closed. The first change
- * that needs it opens level 12: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes
- * depend on `state.level`, as `session.ts` does.
+ * The highest level that this release understands. Levels up to 11 are released, and therefore closed. Level 12 is
+ * open: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
+ * `session.ts` does.
  */
-export const LATEST_LEVEL = FINDING_LEVEL;
+export const LATEST_LEVEL = ONE_REPAIR_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach

@@ -5,6 +5,9 @@ import { bareId } from '../task/task-id.ts';
 /** First level at which the log keeps what agents say about findings, and gives each finding its id. */
 export const FINDING_LEVEL = 11;
 
+/** First level at which a `low` finding decides nothing, and a result that meets its criteria gets only one repair. */
+export const ONE_REPAIR_LEVEL = 12;
+
 export const FINDING_KINDS = ['regression', 'defect', 'older-fault', 'behavior-change', 'unclassified'] as const;
 
 /**
