@@ -66,32 +66,38 @@ export function typicalPlan(): Workload {
 
 /**
  * A backlog as the planner divides it: one task for each of four agents, with second passes that end 2 s apart. Each task
- * outdates an existing test, so each is held and reviewed. The ideal is the slowest task alone: its two rounds, a run of its
- * earlier tests, the review, and one `verify`.
+ * outdates an existing test, so each is held and reviewed. The two that finish first conflict in the changelog, and the resolution
+ * joins their entries, which changes the reviewed diff. The ideal is the slowest task alone (its two rounds, a run of its earlier
+ * tests, the review and `verify`), one resolution, and a second `verify`.
  */
 export function backlogPlan(): Workload {
-  const [work, pass, step, review, verify] = [20, 10, 2, 4, 10];
+  const [work, pass, step, review, resolution, verify] = [20, 10, 2, 4, 4, 10];
   const tasks = [1, 2, 3, 4].map((number) => taskOf(number));
   return {
     tasks,
     agents: tasks.length,
-    idealSeconds: work + pass + step * tasks.length + verify + review + verify,
+    idealSeconds: work + pass + step * tasks.length + verify + review + verify + resolution + verify,
     secondPass: true,
     outdatesTests: true,
     verify: `${COUNT_VERIFY}; sleep ${verify}; node --test`,
     scripts: {
       agent: `
-        if grep -qx '# Second pass' "$1"; then
+        if grep -q '^<<<<<<<' CHANGELOG.md; then
+          sleep ${resolution}
+          printf '# Changelog\\n\\n- Fix t1 and t2.\\n' >CHANGELOG.md
+        elif grep -qx '# Second pass' "$1"; then
           sleep $((${pass} + ${step} * \${TASK_ID#t}))
           echo '// repaired' >>"$TASK_ID.js"
         else
           sleep ${work}
           sed -i s/old/right/ "$TASK_ID.js" "test/$TASK_ID.test.js"
+          case $TASK_ID in t1 | t2) echo "- Fix $TASK_ID." >>CHANGELOG.md ;; esac
         fi
         echo DONE`,
       reviewer: approvingReviewer(review),
     },
     writeBase(project) {
+      project.write('CHANGELOG.md', '# Changelog\n\n');
       for (const { id } of tasks) {
         project.write(`${id}.js`, "module.exports = 'old';\n");
         project.write(
