@@ -41,7 +41,7 @@ export interface CommittedChange {
 }
 
 /** What the checks have found in a change. */
-export interface GateFindings extends Pick<ReviewOrder, 'checked'> {
+export interface GateFindings extends Pick<ReviewOrder, 'acceptance' | 'checked'> {
   readonly holds: readonly Hold[];
   /** Whether some `weakened` holds are about the guards of a client. Only a user can accept those. */
   readonly changesGuards?: boolean;

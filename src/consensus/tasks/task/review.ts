@@ -11,10 +11,11 @@ import { accept, type Change, findHeld, type Held, putTask, refuse } from '../ma
 import { countUsage, updateTotals } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
-import type { Review } from './evidence.ts';
+import type { Hold, Review } from './evidence.ts';
 import { renewed } from './lease.ts';
+import { hasMessageAfter } from './note.ts';
 import type { SecondPass } from './second-pass-record.ts';
-import { type TaskRecord, withoutPendingReview, withoutSecondPass } from './task.ts';
+import { type TaskDetail, type TaskRecord, withoutPendingReview, withoutSecondPass } from './task.ts';
 import { applyUsageUpdate, NO_USAGE, type Usage, usageSince, usageUpdate } from './usage.ts';
 import type { WorktreeSpec } from './worktree.ts';
 
@@ -97,6 +98,13 @@ export function lacksPass(spec: WorktreeSpec | undefined, pass: SecondPass | und
 /** The narrowest review that may approve a task's work; undefined for a full one. */
 export function reviewScopeOf(spec: WorktreeSpec | undefined, pass: SecondPass | undefined): Review['scope'] {
   return spec?.review?.when === 'findings' && pass?.state === 'done' ? 'holds' : undefined;
+}
+
+/** Whether a reviewer has missed no later plan, no message of a user and none of the `holds`. */
+export function isReviewUpToDate(review: Review, task: TaskDetail, holds: readonly Hold[]): boolean {
+  if (review.index <= (task.unresolvedReviewIndex ?? 0) || hasMessageAfter(task.notes, review.index)) return false;
+  const isSeen = ({ kind, text }: Hold) => review.holds.some((seen) => seen.kind === kind && seen.text === text);
+  return holds.slice(0, MAX_EVIDENCE_ITEMS).every(isSeen);
 }
 
 /** Whether git's own revert may merge without a review. After a verdict it may not, or an agent could pass over requested changes. */

@@ -31,6 +31,7 @@ import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';
 import { countDeclaredTests } from '../../merge-queue/suite-files.ts';
+import type { Range } from '../../worktree/diff/review-diff.ts';
 import { makeClean } from '../../worktree/open/clean-checkout.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/record/record.ts';
@@ -63,7 +64,9 @@ type Options = Pick<
   readonly merger: Pick<ActiveAttempt['merger'], 'patiently' | 'showTurn' | 'showWait'>;
 };
 
-interface EarlierTestsOrder extends Record<'commit' | 'start', string> {
+interface EarlierTestsOrder extends Range {
+  /** An accepted version of the work that differs only in documentation, and whose stored result counts. */
+  readonly accepted?: Range | undefined;
   /** Whether the check may be left to the merge queue if the task has only added lines to test files. */
   readonly mayDefer?: boolean;
   /** Whether a reviewer agent will judge a failure, for which one run may be enough. */
@@ -87,7 +90,7 @@ const MAX_NAME_CHARS = 70;
  */
 export async function checkEarlierTests(
   options: Options,
-  { isForReviewer = false, mayDefer, ...work }: EarlierTestsOrder,
+  { accepted, isForReviewer = false, mayDefer, ...work }: EarlierTestsOrder,
 ): Promise<EarlierTestsCheck | undefined> {
   const { merger, spec, worktree } = options;
   const { verify } = spec;
@@ -101,8 +104,11 @@ export async function checkEarlierTests(
   );
   const stored = (await readRecord(worktree.record))?.earlierTests;
   // A finding must not vanish because the work is submitted again.
-  if (mayDefer && isAddition && stored?.finding === undefined) return { addedTests: files };
-  const result = await obtainResult(options, { ...edits, verify }, { isForReviewer, stored });
+  if (mayDefer && isAddition && (stored?.finding ?? accepted) === undefined) return { addedTests: files };
+  const acceptedEdits = accepted && (await merger.patiently(() => findTestEdits(worktree, accepted)));
+  const trial = acceptedEdits && (await merger.patiently(() => prepareTrial(options, acceptedEdits)));
+  const isKept = stored !== undefined && Object.values(trial?.keys ?? {}).includes(stored.key);
+  const result = isKept ? stored : await obtainResult(options, { ...edits, verify }, { isForReviewer, stored });
   if (!('key' in result)) return result;
   const { failing = [], finding, isUnconfirmed, outcome, output } = result;
   const onlyAdded = outcome === 'passed' && isAddition;
@@ -120,9 +126,8 @@ async function obtainResult(
   edits: TestEdits & { readonly verify: string },
   { isForReviewer, stored }: { readonly isForReviewer: boolean; readonly stored: Stored | undefined },
 ): Promise<Stored | { failure: Failure } | { machineFault: Failure }> {
-  const { merger, spec, worktree } = options;
-  const tree = await merger.patiently(() => writeEarlierTree(worktree, edits, `${spec.setup ?? ''}\n${edits.verify}`));
-  const keys = await keysOf(options, { ...edits, tree });
+  const { merger, worktree } = options;
+  const { keys, tree } = await merger.patiently(() => prepareTrial(options, edits));
   const validKeys = [keys.earlier, keys.all, ...(isForReviewer ? [keys.unconfirmed] : [])];
   if (stored !== undefined && validKeys.includes(stored.key)) return stored;
   const reviewed = isForReviewer ? reviewedChange(options, edits, stored) : undefined;
@@ -157,18 +162,20 @@ function reviewedChange(
 }
 
 /**
- * The keys under which a result is stored. An immediate pass depends on the earlier tree alone (`earlier`). Any other
- * result also depends on the task's commit and the base (`all`). A single failing run has a key of its own
- * (`unconfirmed`), because only a reviewer may get it.
+ * Writes the earlier tree, and returns it with the keys under which a result is stored. An immediate pass depends on that
+ * tree alone (`earlier`). Any other result also depends on the task's commit and the base (`all`). A single failing run has
+ * a key of its own (`unconfirmed`), because only a reviewer may get it.
  */
-async function keysOf(
+async function prepareTrial(
   { spec, worktree }: Options,
-  { baseline, commit, tree }: TestEdits & { readonly tree: string },
-): Promise<Record<'all' | 'earlier' | 'unconfirmed', string>> {
-  const trees = (await gitIn(worktree, ['rev-parse', `${commit}^{tree}`, `${baseline}^{tree}`])).stdout;
+  edits: TestEdits,
+): Promise<{ readonly tree: string; readonly keys: Record<'all' | 'earlier' | 'unconfirmed', string> }> {
+  const tree = await writeEarlierTree(worktree, edits, `${spec.setup ?? ''}\n${spec.verify}`);
+  const trees = (await gitIn(worktree, ['rev-parse', `${edits.commit}^{tree}`, `${edits.baseline}^{tree}`])).stdout;
   const parts = [tree, spec.setup, spec.verify, spec.directory, spec.testReport];
   const hash = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
-  return { earlier: hash(parts), all: hash([...parts, trees]), unconfirmed: hash([...parts, trees, 'unconfirmed']) };
+  const all = [...parts, trees];
+  return { tree, keys: { earlier: hash(parts), all: hash(all), unconfirmed: hash([...all, 'unconfirmed']) } };
 }
 
 async function runTrials(

@@ -1,13 +1,16 @@
 /** Runs the checks whose findings the gate decides on. */
 
+import { ifCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
-import { PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
+import type { Hold, Review } from '#consensus/tasks/task/evidence.ts';
+import { isReviewUpToDate, PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
+import { findResolvedDocuments } from '../../checks/documentation.ts';
 import type { RemovedTests } from '../../checks/weakened/author-tests.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
 import { holdOf } from '../endings/holds.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
-import type { AttemptEffect, GateFindings } from '../steps.ts';
+import type { AttemptEffect, CommittedChange, GateFindings } from '../steps.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
 import { lostTestsOf } from './lost-tests.ts';
 
@@ -29,24 +32,30 @@ export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'in
   const guards = weakened.filter(({ about }) => about === 'guards').map(({ text }) => text);
   // A user who approves a changed guard must have seen it, so those findings come first.
   const weakenings = [...new Set([...guards, ...removed.texts, ...weakened.map(({ text }) => text)])];
-  const isClean = lost === undefined && weakenings.length === 0;
+  const losses = lost === undefined ? [] : [holdOf('test-loss', lost.reason)];
+  const loosenings = weakenings.map((text) => holdOf('weakened', text));
+  const holds = [...losses, ...loosenings];
   const isForReviewer = guards.length === 0 && goesToReviewer(attempt, order);
+  const acceptance = await findKeptAcceptance(attempt, { change: order.change, holds, isForReviewer });
   const checked = await checkEarlierTests(attempt, {
     start,
     commit,
+    accepted: acceptance,
     isForReviewer,
-    mayDefer: order.mayDefer && isClean,
+    mayDefer: order.mayDefer && holds.length === 0,
   });
   if (checked !== undefined && 'addedTests' in checked) {
     return { ...checked, holds: [], details: '', checked: { earlierTests: 'deferred' } };
   }
   const earlier = checked !== undefined && 'evidence' in checked ? checked : undefined;
   return {
+    acceptance,
     checked: { earlierTests: earlier?.isUnconfirmed ? 'unconfirmed' : earlier?.evidence.outcome },
     holds: [
-      ...(lost === undefined ? [] : [holdOf('test-loss', lost.reason)]),
+      // Without an accepted loss, the merge queue would return the work for it again.
+      ...(acceptance?.holds.filter(({ kind }) => kind === 'test-loss') ?? losses),
       ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),
-      ...weakenings.map((text) => holdOf('weakened', text)),
+      ...loosenings,
     ],
     changesGuards: guards.length > 0,
     details: [lost?.output, earlier?.output, removed.output].filter((text) => text !== undefined).join('\n\n'),
@@ -56,6 +65,25 @@ export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'in
       machineFault: checked !== undefined && 'machineFault' in checked ? checked.machineFault : undefined,
     }),
   };
+}
+
+/**
+ * The task's latest review, if it has accepted `holds` and the work has changed since only by a resolution of conflicts in
+ * documentation. No hold or required change may be about those documents.
+ */
+async function findKeptAcceptance(
+  { lease, merger, spec, worktree }: ActiveAttempt,
+  { change, holds, isForReviewer }: { change: CommittedChange; holds: readonly Hold[]; isForReviewer: boolean },
+): Promise<Review | undefined> {
+  if (!isForReviewer) return undefined;
+  const task = await lease.task();
+  const reviews = task.evidence?.reviews ?? [];
+  const last = reviews.at(-1);
+  if (last?.verdict !== 'approve' || last.holds.length === 0 || !isReviewUpToDate(last, task, holds)) return undefined;
+  const resolution = { earlier: last, later: change, commands: [spec.setup, spec.verify].join('\n') };
+  const paths = await merger.patiently(() => findResolvedDocuments(worktree, resolution)).catch(ifCode('BAD_INPUT'));
+  const named = reviews.flatMap((one) => [one.holds.map(({ text }) => text), one.comments.map(({ file }) => file)]);
+  return paths?.every((path) => !named.join().includes(path)) ? last : undefined;
 }
 
 /** The author's tests that the second pass or a later round has removed, unless the task may remove tests. */

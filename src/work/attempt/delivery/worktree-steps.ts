@@ -255,11 +255,19 @@ export class WorktreeSteps implements AttemptSteps {
     return { ...findings, recordsApproval, reviews: spec.review && (await lease.task()).evidence?.reviews };
   }
 
-  review({ change: { commit, start }, findings: { checked, details, holds }, round, scope }: AttemptEffect<'review'>) {
-    const { reviewer } = this.#attempt;
+  async review({ change: { commit, start }, findings, round, scope }: AttemptEffect<'review'>) {
+    const { lease, reviewer } = this.#attempt;
     invariant(reviewer !== undefined, 'only a task with a reviewer is reviewed');
-    const { output, result, usage } = round;
-    return reviewer.review({ start, commit, checked, holds, details, output, result, scope, usage });
+    const [{ acceptance, checked, details, holds }, { output, result, usage }] = [findings, round];
+    const order = { start, commit, acceptance, checked, holds, details, output, result, scope, usage };
+    const outcome = await reviewer.review(order);
+    if (outcome.kind === 'approved' && outcome.review.index === acceptance?.index) {
+      const kept = `The reviewer's acceptance of the holds of ${acceptance.commit.slice(0, 12)} stays`;
+      await lease.note(
+        `${kept}: the resolution of conflicts in ${commit.slice(0, 12)} has changed only documentation.`,
+      );
+    }
+    return outcome;
   }
 
   forgetLostTests() {

@@ -8,6 +8,8 @@ import type { ReviewedWork } from '#prompts/reviewer.ts';
 /** One change to review: the difference between `start` and `commit`. */
 export interface ReviewOrder extends ReviewedWork {
   readonly commit: string;
+  /** The review that has accepted holds, if the work has changed since only by a resolution in documentation. */
+  readonly acceptance?: Review | undefined;
   /** The total usage of the task's agent in this attempt. */
   readonly usage?: Usage | undefined;
 }

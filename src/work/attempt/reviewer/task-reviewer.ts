@@ -1,7 +1,7 @@
 /** Reviews the work of one attempt: reuses or obtains a verdict, logs it, and limits the rounds. */
 
 import { hasCode } from '#base/errors/errors.ts';
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { isGitRefusal } from '#base/shell/git-errors.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
@@ -9,7 +9,7 @@ import { shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { usageAt } from '#consensus/tasks/commands/level.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
-import { lacksPass } from '#consensus/tasks/task/review.ts';
+import { isReviewRequired, isReviewUpToDate, lacksPass } from '#consensus/tasks/task/review.ts';
 import { markedSummary } from '#consensus/tasks/task/review-coverage.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -120,15 +120,13 @@ export class TaskReviewer implements Reviewer {
 
   /** The verdict on this change, unless its scope is too narrow, or its reviewer has missed later holds, comments or plans. */
   async #logged(task: TaskDetail, order: ReviewOrder, diff: string): Promise<Review | undefined> {
-    const { evidence, notes, unresolvedReviewIndex = 0 } = task;
-    const review = evidence?.reviews.findLast((one) => one.diff === diff && one.index > unresolvedReviewIndex);
-    if (review === undefined || notes.some(({ index, isAnswer }) => isAnswer && index > review.index)) return undefined;
+    // A review that even work without holds needs is about the documentation too.
+    const kept = isReviewRequired(this.#options.spec, task.secondPass) ? undefined : order.acceptance?.index;
+    const review = task.evidence?.reviews.findLast((one) => one.diff === diff || one.index === kept);
+    if (review === undefined || !isReviewUpToDate(review, task, order.holds)) return undefined;
     if (review.scope !== undefined && order.scope === undefined) return undefined;
     if (isTooPartial(review, task)) return undefined;
-    const hasSeenAll = order.holds
-      .slice(0, MAX_EVIDENCE_ITEMS)
-      .every(({ kind, text }) => review.holds.some((seen) => seen.kind === kind && seen.text === text));
-    return hasSeenAll && (await isRestackOf(this.#options.place, review, order)) ? review : undefined;
+    return review.index === kept || (await isRestackOf(this.#options.place, review, order)) ? review : undefined;
   }
 
   #outcomeOf(review: Review, { evidence, isPrompt, unresolvedReviewIndex }: TaskDetail): ReviewOutcome {

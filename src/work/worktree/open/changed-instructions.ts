@@ -26,7 +26,15 @@ export async function listChangedInstructions(
   { commit, start }: Readonly<Record<'commit' | 'start', string>>,
 ): Promise<readonly string[]> {
   const changed = (await new Objects(worktree.place, undefined).changes(start, commit)).map(({ path }) => path);
-  if (changed.length === 0) return [];
+  return changed.length === 0 ? [] : findInstructions(worktree, start, changed);
+}
+
+/** The instructions, their links and the documents that they import, among the paths that were `changed` since `start`. */
+export async function findInstructions(
+  worktree: Worktree,
+  start: string,
+  changed: readonly string[],
+): Promise<readonly string[]> {
   const tree = await readTree(worktree, start);
   const { found, loaded } = selectInstructions(worktree, { changed, roots: [...tree.keys(), ...changed], tree });
   const imported = withImports(worktree.path, loaded, (path) => DOCUMENT_FILE.test(path));
