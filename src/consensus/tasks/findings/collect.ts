@@ -23,10 +23,16 @@ export type ReportingTask = Pick<
   | 'submittedIndex'
 >;
 
-/** The findings of a run, in the order in which they were raised, except those about work that has left its result. */
-export function collectFindings(tasks: readonly ReportingTask[]): readonly Finding[] {
+/**
+ * The findings of a run, in the order in which they were raised, except those about work that has left its result. The state
+ * machine gives the `level` of the log.
+ */
+export function collectFindings(tasks: readonly ReportingTask[], level?: number): readonly Finding[] {
   const byId = new Map(tasks.map((task) => [bareId(task.id), task]));
-  const findings = replay(tasks.map((task) => (task.abandoned ? withoutRepair(task) : task)));
+  const findings = replay(
+    tasks.map((task) => (task.abandoned ? withoutRepair(task) : task)),
+    level,
+  );
   const originals = new Set(findings.map(({ state }) => state.of));
   return findings.filter(({ id, kind, raisedBy, state }) => {
     if (kind === 'behavior-change' && byId.get(raisedBy.task)?.revertedBy !== undefined) return false;
@@ -52,8 +58,8 @@ function withoutRepair(task: ReportingTask): ReportingTask {
   return { ...task, findingReports };
 }
 
-function replay(tasks: readonly ReportingTask[]): readonly Finding[] {
-  const findings = new FindingSet();
+function replay(tasks: readonly ReportingTask[], level?: number): readonly Finding[] {
+  const findings = new FindingSet([], level);
   const areas = new Map(tasks.map(({ area, id }) => [bareId(id), area]));
   const steps = tasks.flatMap((task): { index: number; task: ReportingTask; report?: LoggedReport }[] => [
     ...(task.findingReports === undefined && task.result?.check ? [{ index: task.submittedIndex, task }] : []),

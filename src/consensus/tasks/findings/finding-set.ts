@@ -1,14 +1,24 @@
 /** The rules by which reports change findings. Repairs depend on them, so a change needs a new log level. */
 import { present } from '#base/values/present.ts';
-import { bySeverity, deservesRepair, type Finding, type FindingReport, type Witness } from './finding.ts';
+import {
+  bySeverity,
+  type Finding,
+  type FindingReport,
+  isFaultOfWork,
+  ONE_REPAIR_LEVEL,
+  type Witness,
+} from './finding.ts';
 
 /** The findings of a run or a task, to which reports are applied in the order of the log. */
 export class FindingSet {
   readonly #findings = new Map<string, Finding>();
   /** The first id that a tester's summary has had. Released answers have no ids, and testers of one round do not see each other's. */
   readonly #testerIds = new Map<string, string>();
+  readonly #level: number;
 
-  constructor(findings: readonly Finding[] = []) {
+  /** `level` is that of the log. Only the state machine needs the rules of earlier levels. */
+  constructor(findings: readonly Finding[] = [], level = ONE_REPAIR_LEVEL) {
+    this.#level = level;
     for (const finding of findings) this.#add(finding);
   }
 
@@ -35,8 +45,12 @@ export class FindingSet {
     for (const other of [id, ...duplicates])
       if (other !== target) this.#markDuplicate({ id: other, of: target }, witness);
     const known = this.#findings.get(target);
-    if (known !== undefined && !isOverruled(report, witness, known))
-      this.#findings.set(target, updated(known, report, witness));
+    if (known === undefined) return;
+    const reported = updated(known, report, witness);
+    if (!isOverruled(report, witness, known)) this.#findings.set(target, reported);
+    // Severity decides, so the first of two testers must not hide the worse view of the second.
+    else if (is === 'reproduced' && this.#level >= ONE_REPAIR_LEVEL)
+      this.#findings.set(target, merged(known, reported));
   }
 
   #add(finding: Finding): void {
@@ -58,7 +72,7 @@ function isOverruled({ is }: FindingReport, { commit, task }: Witness, known: Fi
   const { state } = known;
   if (state.is !== 'reproduced' || is === 'not-reported-again') return false;
   const isRival = state.role === 'tester' && state.task !== task && state.commit === commit;
-  return is === 'suspected' || (isRival && (is !== 'reproduced' || deservesRepair(known)));
+  return is === 'suspected' || (isRival && (is !== 'reproduced' || isFaultOfWork(known)));
 }
 
 function updated(known: Finding, report: FindingReport, witness: Witness): Finding {
@@ -75,7 +89,7 @@ function updated(known: Finding, report: FindingReport, witness: Witness): Findi
 function merged(original: Finding, duplicate: Finding): Finding {
   const { evidence, isChangeRequest, isFromRepair, kind, state } = duplicate;
   const [worst = original] = bySeverity([original, duplicate].filter(({ severity }) => severity !== 'unrated'));
-  const isWorseKind = original.kind === 'unclassified' || (deservesRepair(duplicate) && original.kind !== 'regression');
+  const isWorseKind = original.kind === 'unclassified' || (isFaultOfWork(duplicate) && original.kind !== 'regression');
   return {
     ...present({ evidence, isChangeRequest, isFromRepair }),
     ...original,

@@ -13,8 +13,8 @@ export const FINDING_KINDS = ['regression', 'defect', 'older-fault', 'behavior-c
 /**
  * - `regression`: it worked in the run's base, and the work has broken it.
  * - `defect`: the requested work is wrong.
- * - `older-fault`: the base has it too, and the goal does not ask to fix it.
- * - `behavior-change`: an intended change that can affect existing users.
+ * - `older-fault`: the base has it too, and the goal does not ask for that use.
+ * - `behavior-change`: a change that the goal asks for or needs, and that can affect existing users.
  * - `unclassified`: no agent has given a kind.
  */
 export type FindingKind = (typeof FINDING_KINDS)[number];
@@ -98,6 +98,9 @@ export function formatFindingId(task: TaskId, number: number): string {
   return `${bareId(task)}#${number}`;
 }
 
+/** Matches what may be the id of a finding in a text. */
+export const FINDING_ID_PATTERN = /\w[\w.-]{0,63}#\d+/g;
+
 /** The reports with ids for the new findings, if these are the first of `task`. Equal summaries share an id. */
 export function withFindingIds(
   task: TaskId,
@@ -116,9 +119,19 @@ export function isOpenFinding({ state }: Finding): boolean {
   return state.is === 'suspected' || state.is === 'reproduced';
 }
 
-/** Whether the finding is worth a round of repairs when it occurs. A remote corner of new code is not. */
-export function deservesRepair({ isChangeRequest, kind, severity }: Finding): boolean {
-  return kind === 'regression' || (kind === 'defect' && (severity !== 'low' || isChangeRequest === true));
+/** Whether the finding is only reported, whatever its kind: it is a remote corner, and no one has required its repair. */
+export function isNegligible({ isChangeRequest, severity }: Finding): boolean {
+  return severity === 'low' && isChangeRequest !== true;
+}
+
+/** Whether the finding is worth a round of repairs when it occurs. */
+export function deservesRepair(finding: Finding): boolean {
+  return (finding.kind === 'regression' || finding.kind === 'defect') && !isNegligible(finding);
+}
+
+/** Whether the finding deserves a repair, or is a regression of any severity. Below `ONE_REPAIR_LEVEL`, both are repaired. */
+export function isFaultOfWork(finding: Finding): boolean {
+  return finding.kind === 'regression' || deservesRepair(finding);
 }
 
 /** Whether a goal check sends the finding to the planner. */

@@ -1,11 +1,10 @@
-/** Judges a repair that has broken something. The planner may correct it before a user is asked. */
+/** Decides whether the planner may correct a repair that has broken something, before a user is asked. */
 import { MAX_GOAL_ROUNDS } from '#base/limits/tasks.ts';
-import { collectFindings } from '../findings/collect.ts';
-import { type Finding, needsRepair } from '../findings/finding.ts';
+import { ONE_REPAIR_LEVEL } from '../findings/finding.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
-import { toJson } from '../task/task-json.ts';
 import type { CriterionVerdict, RunGoal } from './goal.ts';
+import { measureRepair } from './repair-effect.ts';
 import { type CheckRound, checkRounds, isCheck, roundOf } from './round.ts';
 import { verdictsIn } from './status.ts';
 import { verdictOf } from './verdict.ts';
@@ -13,8 +12,21 @@ import { verdictOf } from './verdict.ts';
 /** First level at which a repair that breaks something is corrected, or else removed. */
 export const CORRECTION_LEVEL = 11;
 
+/** The run of a check, and the level of its log. */
+interface CheckedRun {
+  readonly goal: RunGoal;
+  readonly level: number;
+  readonly tasks: readonly TaskRecord[];
+}
+
+/** Whether a repair of defects gets a correction, as a repair of criteria would. From `ONE_REPAIR_LEVEL`, it never does. */
+export function isCorrectionOfDefectsDue(check: TaskRecord, run: CheckedRun): boolean {
+  return run.level < ONE_REPAIR_LEVEL && isCorrectionDue(check, run);
+}
+
 /** Whether the round of `check` has confirmed a repair and found that it broke something new, and a round is left. */
-export function isCorrectionDue(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): boolean {
+export function isCorrectionDue(check: TaskRecord, { goal, level, tasks }: CheckedRun): boolean {
+  if (level < CORRECTION_LEVEL) return false;
   const round = roundOf(check, tasks);
   const earlier = checkRounds(tasks).filter(([first]) => first.id !== round[0].id);
   const previous = earlier.at(-1);
@@ -23,31 +35,10 @@ export function isCorrectionDue(check: TaskRecord, goal: RunGoal, tasks: readonl
   if (!previous?.some(({ referral }) => referral) || plans.length >= MAX_GOAL_ROUNDS) return false;
   const having = (status: CriterionVerdict['status'], of: CheckRound): readonly string[] =>
     verdictsIn(goal, verdictOf(of, goal)).flatMap((one) => (one.status === status ? one.id : []));
-  const changed = changedFindings(tasks, (task) => round.includes(task));
-  const isConfirmed =
-    changed.some(({ state }) => state.is === 'repaired') ||
-    having('unmet', previous).some((id) => having('met', round).includes(id));
+  const { cured, damage } = measureRepair(tasks, { isOfRepair: (task) => round.includes(task), level });
+  const isConfirmed = cured.length > 0 || having('unmet', previous).some((id) => having('met', round).includes(id));
   // A criterion that fails for the second time shows that the repairs undo each other.
   const isBroken = (id: string): boolean =>
     having('met', previous).includes(id) && !earlier.some((one) => having('unmet', one).includes(id));
-  return isConfirmed && (changed.some(isDamage) || having('unmet', round).some(isBroken));
-}
-
-/** A finding that the repair has caused and that remains. `isOfRepair` selects its tasks, with their checks. */
-export function findDamage(
-  tasks: readonly TaskRecord[],
-  isOfRepair: (task: TaskRecord) => boolean,
-): Finding | undefined {
-  return changedFindings(tasks, isOfRepair).find(isDamage);
-}
-
-function isDamage(finding: Finding): boolean {
-  return finding.isFromRepair === true && needsRepair(finding);
-}
-
-/** The findings that the tasks for which `isLater` holds have raised, or have moved to another state. */
-function changedFindings(tasks: readonly TaskRecord[], isLater: (task: TaskRecord) => boolean): readonly Finding[] {
-  const before = collectFindings(tasks.filter((task) => !isLater(task)).map(toJson));
-  const states = new Map(before.map(({ id, state }) => [id, state.is]));
-  return collectFindings(tasks.map(toJson)).filter(({ id, state }) => states.get(id) !== state.is);
+  return isConfirmed && (damage.length > 0 || having('unmet', round).some(isBroken));
 }

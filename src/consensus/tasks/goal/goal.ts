@@ -164,7 +164,7 @@ export interface GoalMarks {
     readonly index: number;
     readonly state: 'completed' | 'failed' | 'parked';
     readonly reason: string;
-    /** Present if it is a check of a repair of defects, which has broken something. From log level 11. */
+    /** Present if it is a check of a repair of defects, which has broken something. Only at log level 11. */
     readonly isCorrection?: true;
   };
   /**

@@ -19,7 +19,7 @@ import { newRecord } from '../task/submission.ts';
 import { isPrompt, leaseOf, type TaskRecord, withoutSecondPass } from '../task/task.ts';
 import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
-import { CORRECTION_LEVEL, isCorrectionDue } from './correction.ts';
+import { isCorrectionDue, isCorrectionOfDefectsDue } from './correction.ts';
 import { type AgentChoice, type GoalMarks, LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
 import { checkRounds, isCheck, roundOf } from './round.ts';
@@ -102,11 +102,11 @@ function referCheckIfDue(
   const others = tasks.filter(({ id }) => id !== check.id).map(toJson);
   const startedAt = check.last?.fence ?? 0;
   if (!isFinal(others) || others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt)) return;
-  const mayCorrect = level >= CORRECTION_LEVEL && isCorrectionDue(check, goal, tasks);
-  // A repair of defects that breaks a criterion is corrected, or else abandoned.
+  const run = { goal, level, tasks };
+  // A repair of defects that breaks a criterion is abandoned, unless it is corrected.
   if (queues.get(check.runId ?? '')?.fallback !== undefined) {
-    if (mayCorrect) refer(change, check, { ...referral, isCorrection: true });
-  } else if (mayCorrect || hasRoundLeft(check, goal, tasks)) refer(change, check, referral);
+    if (isCorrectionOfDefectsDue(check, run)) refer(change, check, { ...referral, isCorrection: true });
+  } else if (isCorrectionDue(check, run) || hasRoundLeft(check, goal, tasks)) refer(change, check, referral);
 }
 
 /** Whether fewer criteria are open than before, and a round is left. A user's new message allows an extra round. */

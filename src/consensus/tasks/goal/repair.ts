@@ -1,12 +1,12 @@
 /**
  * The repair of the defects of a result that meets its criteria. The merge queue remembers that result as its `fallback`,
- * and returns to it unless the repair ends with a check that passes and finds no damage.
+ * and returns to it unless the repair ends with a check that passes, and finds no damage or less than it has cured.
  */
 
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip, counted, oneLine } from '#base/values/text.ts';
-import type { Finding } from '../findings/finding.ts';
+import { type Finding, ONE_REPAIR_LEVEL } from '../findings/finding.ts';
 import { type Change, keepNetChanges, putQueue, putTask } from '../machine/change.ts';
 import { isInQueue, type QueueRecord } from '../queue/queue-record.ts';
 import { canProgress, isActive, isFinal } from '../run/completion.ts';
@@ -16,15 +16,18 @@ import { finishTask } from '../task/lease.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
-import { CORRECTION_LEVEL, findDamage, isCorrectionDue } from './correction.ts';
+import { CORRECTION_LEVEL, isCorrectionOfDefectsDue } from './correction.ts';
 import { isGoalOpen } from './goal.ts';
 import { dismiss, refer } from './referral.ts';
+import { findOutweighingCure, measureRepair, type RepairEffect } from './repair-effect.ts';
 import { hasArea, isCheck, latestCheck, roundOf } from './round.ts';
 import { verdictOf } from './verdict.ts';
 
 type Repairing = QueueRecord & Required<Pick<QueueRecord, 'fallback'>>;
 
-/** Sends the defects that the round of `check` has found to the planner, once in a run and for each correction. The round has just passed. */
+const NO_EFFECT: RepairEffect = { cured: [], damage: [] };
+
+/** Sends the defects that the round of `check` has found to the planner, once in a run. The round has just passed. */
 export function startRepairIfDue(change: Change, check: TaskRecord): void {
   const { state } = change;
   const [run, queue] = [state.runs.get(check.runId ?? ''), state.queues.get(check.runId ?? '')];
@@ -33,7 +36,7 @@ export function startRepairIfDue(change: Change, check: TaskRecord): void {
   const { commit, defects = [] } = verdictOf(roundOf(check, tasks), run.plan.goal) ?? {};
   const isFirst = !tasks.some(({ replannedFor }) => replannedFor === 'defects');
   if (defects.length === 0) return;
-  if (!isFirst && (state.level < CORRECTION_LEVEL || !isCorrectionDue(check, run.plan.goal, tasks))) return;
+  if (!isFirst && !isCorrectionOfDefectsDue(check, { goal: run.plan.goal, level: state.level, tasks })) return;
   // Other work changes the result, and the check is repeated after it.
   if (queue === undefined || queue.head !== commit || !isFinal(tasks.map(toJson))) return;
   const { fallback = { head: queue.head, verified: queue.verified, index: change.index } } = queue;
@@ -76,8 +79,15 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   const isDropped = latestCheck(tasks)?.phase.state === 'cancelled';
   const { fallback: _ended, ...ended } = queue;
   const hasPassed = stopped === undefined && !isGoalOpen(goalOfRun(state, run));
-  const damage = hasPassed && state.level >= CORRECTION_LEVEL ? findDamage(tasks, isOfRepair) : undefined;
+  const { level } = state;
+  const effect = hasPassed && level >= CORRECTION_LEVEL ? measureRepair(tasks, { isOfRepair, level }) : NO_EFFECT;
+  const [damage] = effect.damage;
   if (isDropped || (hasPassed && damage === undefined)) return putQueue(change, ended);
+  const cure = level >= ONE_REPAIR_LEVEL ? findOutweighingCure(effect) : undefined;
+  if (cure !== undefined) {
+    const notice = `the repair of the defects stays in the result: it has cured ${cure.id}, and its damage is less severe`;
+    return putQueue(change, ended, { notice });
+  }
   const cause = whyAbandoned({ damage, exhausted, stopped });
   // Without a cause, the host has yet to add the second check.
   if (cause === undefined) return;

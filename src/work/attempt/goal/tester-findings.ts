@@ -21,17 +21,18 @@ import {
   reportOmissions,
 } from './released-answer.ts';
 
+const mark = {
+  fromRepair: z.boolean().describe('True only if a repair since an earlier check has caused it.').optional(),
+};
 const finding = newFindingSchema
-  .extend({
-    kind: z.enum([...ANSWER_KINDS, 'unbuilt']),
-    fromRepair: z.boolean().describe('True only if a repair since an earlier check has caused it.'),
-  })
-  .partial({ fromRepair: true, kind: true, severity: true });
+  .extend({ kind: z.enum([...ANSWER_KINDS, 'unbuilt']), ...mark })
+  .partial({ kind: true, severity: true });
+const answer = findingAnswerSchema.extend(mark);
 
 /** The fields that a client's structured output offers. They are open, so that it does not reject a released format. */
 export const OFFERED_FIELDS = {
   findings: z.array(finding.loose()).optional(),
-  answers: z.array(findingAnswerSchema).optional(),
+  answers: z.array(answer).optional(),
 };
 
 const findingOfAnyFormat = finding
@@ -45,7 +46,7 @@ const findingOfAnyFormat = finding
 /** The fields of an answer besides `criteria`, in any format. */
 export const findingFieldsSchema = releasedListsSchema.extend({
   findings: z.array(z.preprocess(withoutNulls, findingOfAnyFormat)).default([]),
-  answers: z.array(z.preprocess(withoutNulls, findingAnswerSchema)).optional(),
+  answers: z.array(z.preprocess(withoutNulls, answer)).optional(),
 });
 
 /** What decides how the findings in an answer are read. */
@@ -81,7 +82,7 @@ export function readFindings(fields: z.output<typeof findingFieldsSchema>, conte
   }
   const isReleasedFormat = fields.answers === undefined && fields.findings.every(({ status }) => status !== undefined);
   const converted = convertReleasedFindings(withStatus, given);
-  const raised = [...drafts.map(withCorrectedKind), ...converted.filter(({ id }) => id === undefined)];
+  const raised = [...drafts, ...converted.filter(({ id }) => id === undefined)];
   const reports = [
     ...(isReleasedFormat ? reportOmissions(context.findings, context) : []),
     ...converted.filter(({ id }) => id !== undefined).map(toReport),
@@ -89,9 +90,4 @@ export function readFindings(fields: z.output<typeof findingFieldsSchema>, conte
     ...reportNewFindings(isProven ? raised : raised.map((one) => ({ ...one, is: 'suspected' }))),
   ];
   return { reports, unbuilt: withStatus.filter(({ status }) => status === 'unbuilt'), isReleasedFormat };
-}
-
-/** What a repair has broken worked before it, so it is a regression even if the run's base has the same fault. */
-function withCorrectedKind(draft: DraftReport): DraftReport {
-  return draft.isFromRepair && draft.kind === 'older-fault' ? { ...draft, kind: 'regression' } : draft;
 }

@@ -31,7 +31,8 @@ export const findingAnswerSchema = z.object({
   severity: severity.optional(),
 });
 
-type FindingAnswer = z.output<typeof findingAnswerSchema>;
+/** An answer. Only that of a tester has `fromRepair`. */
+type FindingAnswer = z.output<typeof findingAnswerSchema> & { readonly fromRepair?: boolean | undefined };
 
 /** A report as an agent has written it, before its texts are limited. */
 export type DraftReport = Pick<FindingReport, 'is'> & {
@@ -75,11 +76,19 @@ export function reportAnswers(answers: readonly FindingAnswer[], given: readonly
   return ANSWER_ORDER.flatMap((is) =>
     valid
       .filter(({ state }) => state === is)
-      .map(({ evidence, id, kind: corrected, of, severity: rated }) => {
+      .map(({ evidence, fromRepair, id, kind: corrected, of, severity: rated }) => {
         if (is === 'duplicate') return toReport({ id, is, of });
         // The command that has shown a finding stays, so that a later tester can try it again.
         const isNew = is === 'reproduced' || given.find((one) => one.id === id)?.evidence === undefined;
-        return toReport({ id, is, kind: corrected, severity: rated, evidence: isNew ? evidence : undefined });
+        const isFromRepair = (is === 'reproduced' && fromRepair) || undefined;
+        return toReport({
+          id,
+          is,
+          isFromRepair,
+          kind: corrected,
+          severity: rated,
+          evidence: isNew ? evidence : undefined,
+        });
       }),
   );
 }

@@ -85,7 +85,9 @@ test('findings keep their ids through an upgrade and through an attempt without 
 });
 
 test.each([
-  { kind: 'regression', severity: 'low', planner: 'queued' },
+  { kind: 'regression', severity: 'low' },
+  { kind: 'regression', severity: 'medium', planner: 'queued' },
+  { kind: 'defect', severity: 'low', status: 'defect', planner: 'queued' },
   { kind: 'defect', severity: 'medium', planner: 'queued' },
   { kind: 'defect', severity: 'high', evidence: '' },
   { kind: 'defect', severity: 'low' },
@@ -114,6 +116,19 @@ test('no duplicates, and no answers of another tester of the same commit, hide a
       expect(set.all.filter(needsRepair)).toHaveLength(1);
     }),
   );
+});
+
+test.each([
+  { level: 12, ratings: ['low', 'high'], severity: 'high' },
+  { level: 12, ratings: ['high', 'low'], severity: 'high' },
+  { level: 11, ratings: ['low', 'high'], severity: 'low' },
+])('at level $level, a regression that two testers rate $ratings is $severity', ({ level, ratings, severity }) => {
+  const set = new FindingSet([], level);
+  for (const [at, rated] of ratings.entries()) {
+    const report = { id: `t${at}#1`, is: 'reproduced', ...found('Lost', { kind: 'regression', severity: rated }) };
+    set.apply(report, { task: `t${at}`, role: 'tester', commit: 'c' });
+  }
+  expect(set.original('t1#1').severity).toBe(severity);
 });
 
 test('a revert takes the changes of behavior with it, but not an older fault or what a tester has reproduced', () => {

@@ -1,9 +1,11 @@
+/** The corrections of repairs: those of defects at log level 11, and those of criteria at any later level too. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
 
 const repaired = (...ids) => ({ answers: ids.map((id) => ({ id, state: 'repaired' })) });
 const broke = (summary) => ({ findings: [found(summary, { kind: 'regression', fromRepair: true })] });
+const LOW_DAMAGE = { kind: 'regression', severity: 'low', fromRepair: true };
 const BREAKS_USE = { ...repaired('check#1'), ...broke('Second') };
 const BREAKS_CRITERION = { ...repaired('check#1'), unmet: ['c1'] };
 
@@ -32,6 +34,10 @@ test.each([
 
 test.each([
   { why: 'the repair only breaks something', answers: [broke('Second')] },
+  {
+    why: 'the repair causes a low regression',
+    answers: [{ findings: [found('Second', LOW_DAMAGE)] }],
+  },
   { why: 'the regression remains', answers: [BREAKS_USE, { answers: [{ id: 'check-2#1', state: 'reproduced' }] }] },
   { why: 'the tester is silent about the regression', answers: [BREAKS_USE, repaired('check#1')] },
   { why: 'the criterion stays broken', answers: [BREAKS_CRITERION, BREAKS_CRITERION] },
@@ -83,13 +89,19 @@ test('a correction after work of the user is removed alone', () => {
 test.each([
   { why: 'breaks another criterion', answers: [{ unmet: ['c2'] }], state: 'queued' },
   { why: 'breaks the same one in another way', answers: [{ ...BREAKS_USE, unmet: ['c1'] }], state: 'queued' },
+  {
+    why: 'only causes a low regression',
+    answers: [{ ...BREAKS_USE, findings: [found('Corner', LOW_DAMAGE)], unmet: ['c1'] }],
+    state: 'parked',
+  },
+  { why: 'only cures a low finding', answers: [{ ...repaired('check#2'), unmet: ['c1', 'c2'] }], state: 'parked' },
   { why: 'does so at level 10', answers: [{ unmet: ['c2'] }], level: 10, state: 'parked' },
   { why: 'repairs nothing', answers: [{ ...broke('Second'), unmet: ['c1', 'c2'] }], state: 'parked' },
   { why: 'undoes the one before', answers: [{ unmet: ['c2'] }, { unmet: ['c1'] }], state: 'parked' },
   { why: 'is the third', answers: [{ unmet: ['c2'] }, { unmet: ['c3'] }, { unmet: ['c4'] }], state: 'parked' },
 ])('after a repair of a criterion that $why, the check is $state', ({ answers, level, state }) => {
   const log = new CheckedLog({ level });
-  log.answer({ unmet: ['c1'], findings: [found('First')] });
+  log.answer({ unmet: ['c1'], findings: [found('First'), found('Minor', { kind: 'regression', severity: 'low' })] });
   for (const answer of answers) log.repair().answer(answer);
   expect(log.states[`check-${answers.length + 1}`]).toBe(state);
 });
@@ -117,13 +129,4 @@ test('whatever follows a check that has met the criteria, a checked result witho
     }),
     { numRuns: 40 },
   );
-});
-
-test('a fault of the base that a repair has brought back is a regression', () => {
-  const findings = [found('Back', { kind: 'older-fault', fromRepair: true }), found('Old', { kind: 'older-fault' })];
-  const { log } = afterRepairs([{ ...repaired('check#1'), findings }]);
-  expect(log.findings.slice(1)).toMatchObject([
-    { summary: 'Back', kind: 'regression', isFromRepair: true },
-    { summary: 'Old', kind: 'older-fault' },
-  ]);
 });

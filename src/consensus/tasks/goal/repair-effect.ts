@@ -1,0 +1,49 @@
+/** Compares the findings before a repair with those after its check. */
+import { collectFindings } from '../findings/collect.ts';
+import {
+  bySeverity,
+  type Finding,
+  isFaultOfWork,
+  isNegligible,
+  needsRepair,
+  ONE_REPAIR_LEVEL,
+} from '../findings/finding.ts';
+import type { TaskRecord } from '../task/task.ts';
+import { toJson } from '../task/task-json.ts';
+
+/** What a repair has done to the findings that count. */
+export interface RepairEffect {
+  /** The findings that no longer occur, as they were before it. */
+  readonly cured: readonly Finding[];
+  /** The findings that it has caused or made worse, and that remain. From `ONE_REPAIR_LEVEL`, the most severe is first. */
+  readonly damage: readonly Finding[];
+}
+
+/** The effect of the tasks of a run for which `isOfRepair` holds, in a log at `level`. */
+export function measureRepair(
+  tasks: readonly TaskRecord[],
+  { isOfRepair, level }: { readonly isOfRepair: (task: TaskRecord) => boolean; readonly level: number },
+): RepairEffect {
+  const earlier = collectFindings(tasks.filter((task) => !isOfRepair(task)).map(toJson), level);
+  const before = new Map(earlier.map((one) => [one.id, one]));
+  const after = collectFindings(tasks.map(toJson), level);
+  const movedTo = (is: Finding['state']['is']): readonly Finding[] =>
+    after.filter(({ id, state }) => state.is === is && before.get(id)?.state.is !== is);
+  const cured = movedTo('repaired').map((one) => before.get(one.id) ?? one);
+  if (level < ONE_REPAIR_LEVEL)
+    return { cured, damage: movedTo('reproduced').filter((one) => one.isFromRepair && isFaultOfWork(one)) };
+  const damage = after.filter((one) => one.isFromRepair && weigh(one) > weigh(before.get(one.id)));
+  return { cured: cured.filter((one) => !isNegligible(one)), damage: bySeverity(damage) };
+}
+
+/** How much a finding calls for a repair: 0 if not at all, 2 if it is `high`, and otherwise 1. */
+function weigh(finding: Finding | undefined): number {
+  if (finding === undefined || !needsRepair(finding)) return 0;
+  return finding.severity === 'high' ? 2 : 1;
+}
+
+/** A `high` finding that a repair has cured, if all its damage is less severe. Such a repair stays in the result. */
+export function findOutweighingCure({ cured, damage }: RepairEffect): Finding | undefined {
+  if (damage.some(({ severity }) => severity === 'high')) return undefined;
+  return cured.find(({ severity, state }) => severity === 'high' && state.is === 'reproduced');
+}
