@@ -9,6 +9,7 @@ import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
 import { CONCERN_LABEL } from './findings.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, type SandboxFacts, sandboxLimits } from './passages.ts';
+import { repairParagraphs } from './repair-task.ts';
 import { type PassBrief, passParagraphs, passResultRules } from './second-pass.ts';
 
 /** The facts about a task and its attempt that both a prompt and an executor need. */
@@ -152,7 +153,7 @@ function resultRules({ isStructured, needsMarker }: Reader, { secondPass, worktr
     : 'try it once, by itself, so that the user sees it and can grant it, and report that you are blocked';
   const concerns = secondPass
     ? 'problems that you suspect but have not shown'
-    : 'problems that remain but do not block your task, such as a bug elsewhere or features that do not work together, and intended changes that can affect existing users,';
+    : 'problems that remain but do not block your task, such as a bug elsewhere or features that do not work together, and behavior changes,';
   const rules = [
     `${how.result} state what you did and the outcome. ${when} report the task as done, ${how.done}.`,
     `Make ordinary decisions yourself and state them. If only the user can make a decision that you need, ask a question: ${how.question}. The task waits, and the answer continues this conversation.`,
@@ -273,9 +274,10 @@ function placeLines({ branch, cwd, worktree }: CoderBrief): readonly string[] {
   ];
 }
 
-/** The task, and for a second pass what its author has done. */
+/** The task, what it repairs, and for a second pass what its author has done. */
 function workLines(brief: CoderBrief, reader: Reader): readonly string[] {
-  return [taskText(brief, reader), ...(brief.secondPass ? passParagraphs(brief.secondPass) : [])];
+  const pass = brief.secondPass ? passParagraphs(brief.secondPass) : [];
+  return [taskText(brief, reader), ...repairParagraphs(brief), ...pass];
 }
 
 /**

@@ -18,6 +18,14 @@ export interface RoleFacts {
   readonly checkout: string;
 }
 
+/**
+ * Introduces the base. All roles use the same words for commits: the *base* of the run, the *start* of a task, and the *result*
+ * with the work of all merged tasks.
+ */
+export function baseText(commit: string): string {
+  return `The run's base is commit ${commit}, which has none of its work.`;
+}
+
 /** The sentence between the method of a role and the instructions of a user's own agent file. */
 export const EXPERTISE_NOTICE =
   'The following instructions add expertise and conventions to the method above. Where they describe another job, or tools that you do not have, follow the method.';

@@ -90,7 +90,7 @@ export function planningMessage(brief: PlanningBrief): string {
   return [
     revision === undefined ? 'Plan the tasks that achieve this goal.' : 'Revise the plan for this goal.',
     isProgram ? `goal: ${asData(request)}` : asBlock('goal', request),
-    `The repository is checked out in ${asPath(checkout)}, at the commit from which the tasks start. Each task gets its own agent and worktree, with the merged work of its dependencies. Use no absolute paths: this checkout will be gone.`,
+    `The repository is checked out in ${asPath(checkout)}, at the run's base. Each task gets its own agent and worktree, with the merged work of its dependencies. Use no absolute paths: this checkout will be gone.`,
     ...(directory === undefined ? [] : [`The tasks work in the directory ${asPath(directory)} of the repository.`]),
     'An agent receives the whole goal, the assumptions, its criteria, its own task, the titles of the other tasks and the summaries of its dependencies. A file that the goal came from may be missing from its worktree.',
     abilitiesText(abilities),

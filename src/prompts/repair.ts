@@ -2,13 +2,7 @@
 
 import { asPath, shortened } from '#base/values/text.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import {
-  bySeverity,
-  type Finding,
-  isOpenFinding,
-  isTriedAgain,
-  needsRepair,
-} from '#consensus/tasks/findings/finding.ts';
+import { bySeverity, isOpenFinding, isTriedAgain, needsRepair } from '#consensus/tasks/findings/finding.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
@@ -23,6 +17,7 @@ import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { findingsBlock } from './findings.ts';
 import {
   ASSUMPTIONS_NOTICE,
+  baseText,
   commentText,
   OUTDATED_TESTS,
   type RoleFacts,
@@ -32,6 +27,7 @@ import {
   type Specialist,
   specialistParagraphs,
 } from './passages.ts';
+import { REMEDY_RULES } from './repair-task.ts';
 
 interface RepairBrief extends RoleFacts {
   readonly agents: readonly Specialist[];
@@ -62,16 +58,16 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
       : `${id} (${status}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`,
   );
   const messages = tasks.filter((task) => task === subject || isCheck(task)).flatMap(({ notes }) => notes);
-  const findings = bySeverity(collectFindings(tasks.map(toJson)));
+  const base = subject.spec.worktree?.base;
   const purpose = purposeOf(subject);
   const failedHooks = (subject.last?.hooks ?? []).filter(
     ({ outcome }) => outcome === 'failed' || outcome === 'timed-out',
   );
   const opening = {
     criteria:
-      'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair the findings in the block "defects", with tests. Those in the block "concerns" are only reported to the user: plan nothing for one unless it keeps a criterion from being met. The tester then checks all criteria again.',
+      'A tester has run the result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair the findings in the block "defects", with tests. The tester then checks all criteria again.',
     defects:
-      'A tester has run the merged result. It meets all criteria, but has defects. Find their causes in the code, and add the fewest tasks that repair them, with tests. Change nothing else, and leave older faults alone. If a task fails, or the repair breaks something for good, the result lands without any of these tasks.',
+      'A tester has run the result. It meets all criteria, but has defects. Find their causes in the code, and add the fewest tasks that repair them, with tests. Change nothing else. The run has one round for this, and cannot correct it: if a task fails, or the repair breaks something, the result may land without any of these tasks.',
     task: `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, and keeps its changes so far. Tasks that you add run first, unless they depend on it.`,
   };
   return [
@@ -81,7 +77,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ),
     ...block('goal', [wholeGoal(goal) ?? ''], Number.POSITIVE_INFINITY),
     ...block('criteria', criteria),
-    ...findingBlocks(findings),
+    ...findingBlocks(subject, tasks),
     ...block('assumptions of the plan', goal.assumptions).map((text) => `${ASSUMPTIONS_NOTICE}\n${text}`),
     ...resultComments(resultMessages(work.map(toJson))),
     ...block(
@@ -96,24 +92,31 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
       ...new Set(messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : []))),
     ]),
     ...block('command that must pass after each task', [planner.spec.worktree?.verify ?? '']),
-    'Plan the least change that removes each cause where it lies, not a workaround elsewhere, and do not enlarge the goal. Where an earlier repair has broken something, undoing it may be the least change. One fault has one owner: never split it between tasks. Every task starts cold and has its own checks, so give all faults to one task, unless several are large and lie in separate code. Plan no rewrite, and no task that unifies code which the tasks of this run have written twice; name such code in your summary.',
+    ...(base && isCheck(subject) ? [`${baseText(base)} ${REMEDY_RULES} ${TO_CODER}`] : []),
+    'Plan the least change that removes each cause where it lies, not a workaround elsewhere, and do not enlarge the goal. One fault has one owner: never split it between tasks. Every task starts cold and has its own checks, so give all faults to one task, unless several are large and lie in separate code. Plan no rewrite, and no task that unifies code which the tasks of this run have written twice; name such code in your summary.',
     OUTDATED_TESTS,
-    `The merged work is checked out in ${asPath(checkout)}. Use no absolute paths: this checkout will be gone. A coder receives the goal, the criteria and its own prompt, but not the findings above.`,
+    `The result is checked out in ${asPath(checkout)}. Use no absolute paths: this checkout will be gone. A coder receives the goal, the criteria and its own prompt.`,
     'Return only new tasks, and under the same id those marked as replaceable that need another prompt. Keep the restrictions in the prompts unless they make the goal impossible, and name in your summary any that you lift. Return none if only the user can help, as when a criterion is wrong or access is missing, or if the user has dropped the work that is needed.',
     ...specialistParagraphs(agents),
     ...runtimeParagraphs(runtimes),
   ].join('\n\n');
 }
 
-/** The defects to repair, the repairs that must not be undone, and the findings that are only reported. */
-function findingBlocks(findings: readonly Finding[]): readonly string[] {
-  const lists = {
-    defects: findings.filter(needsRepair),
-    'earlier defects, which must not return': findings.filter((one) => isTriedAgain(one) && !needsRepair(one)),
-    concerns: findings.filter((one) => isOpenFinding(one) && !needsRepair(one)),
-  };
+/** The defects to repair and the repairs that must not be undone, or for a failed task the open findings that bear on it. */
+function findingBlocks(subject: TaskRecord, tasks: readonly TaskRecord[]): readonly string[] {
+  const findings = bySeverity(collectFindings(tasks.map(toJson)));
+  const related = [subject.id, ...subject.spec.dependsOn].map(bareId);
+  const lists = isCheck(subject)
+    ? {
+        defects: findings.filter(needsRepair),
+        'earlier defects, which must not return': findings.filter((one) => isTriedAgain(one) && !needsRepair(one)),
+      }
+    : { concerns: findings.filter((one) => isOpenFinding(one) && related.includes(one.raisedBy.task)) };
   return Object.entries(lists).flatMap(([label, list]) => (list.length === 0 ? [] : findingsBlock(label, list)));
 }
+
+const TO_CODER =
+  'Each coder gets these rules too, and can compare with the base; if you cannot, prescribe no remedy for a regression. Name in each prompt the ids of the defects that it repairs. Its coder then gets their reproductions, and no other finding.';
 
 const CORRECTION_OPENING =
   'The result met all criteria before its defects were repaired. A tester has now confirmed a repair, but found that it broke something: an unmet criterion, or a defect that is marked as caused by a repair. Add the fewest tasks that correct or undo the part that did the damage, with tests. Change nothing else. If you return no task, or the damage remains, the result lands without any of the repairs.';

@@ -13,6 +13,7 @@ import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText } from './blocks.ts';
 import { CONCERN_LABEL, findingsBlock } from './findings.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, COMMENTS_NOTICE } from './passages.ts';
+import { repairParagraphs } from './repair-task.ts';
 
 /** What is known about a change besides its diff. */
 export interface ReviewedWork {
@@ -64,6 +65,7 @@ export interface ReviewBrief {
     | 'unresolvedReviews'
     | 'otherTasks'
     | 'prompt'
+    | 'repair'
     | 'run'
     | 'specification'
     | 'title'
@@ -148,6 +150,7 @@ export function reviewMessage(brief: ReviewBrief): string {
     ...baseMessageLines(task.baseMessages),
     ...(messagesTo(task).length === 0 ? [] : [COMMENTS_NOTICE]),
     ...contextLines(brief),
+    ...repairParagraphs(task),
     ...unresolvedReviewLines(brief),
     checksText(brief),
     ...wholeDiffLines(brief),
@@ -159,10 +162,10 @@ export function reviewMessage(brief: ReviewBrief): string {
 }
 
 function earlierVersionLines({ copies, isProgram, order }: ReviewBrief): readonly string[] {
-  if (isProgram) return [`\`git show ${order.start}:PATH\` prints a file as it was before the change.`];
+  if (isProgram) return [`\`git show ${order.start}:PATH\` prints a file as it was at the task's start.`];
   if (copies === undefined) return [];
   return [
-    `${asPath(copies)} is not part of the change. It has the changed files as they were before, under their paths from the top of the repository, except binary, very large and restricted ones.`,
+    `${asPath(copies)} is not part of the change. It has the changed files as they were at the task's start, under their paths from the top of the repository, except binary, very large and restricted ones.`,
   ];
 }
 

@@ -11,7 +11,7 @@ const MAX_LIST_CHARS = 32 * 1024;
 export function searchParagraphs(tasks: readonly TaskJson[], searched: GoalCheck | undefined): readonly string[] {
   if (searched !== undefined) {
     return [
-      `An earlier check has covered commit ${searched.commit}, so do not search again. Read what has changed since that commit, and try what those changes should repair or may have broken. For a criterion that was met and that they do not reach, one short case is enough. If something worked in that commit and fails now, report it as a new finding with "fromRepair": true, even if the base has the fault too or it is listed as an older fault. Test in depth only what that check could not try, because it was blocked or not yet built.`,
+      `An earlier check has covered commit ${searched.commit}, so do not search again. Read what has changed since that commit, and try what those changes should repair or may have broken. For a criterion that was met and that they do not reach, one short case is enough. If something worked in that commit and fails now, give it "fromRepair": true, in your answer if it is listed and otherwise in a new finding, and try it on the base. A repair may take back a change that the goal did not need. So if the base has the same fault, its kind is "older-fault", or "defect" if the goal asks for that very use. Test in depth only what that check could not try, because it was blocked or not yet built.`,
     ];
   }
   const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined);
@@ -21,7 +21,7 @@ export function searchParagraphs(tasks: readonly TaskJson[], searched: GoalCheck
   const list = (label: string, items: readonly string[]) =>
     asBlock(label, items.join('\n'), { maxChars: MAX_LIST_CHARS });
   return [
-    `A second pass has run each of these tasks beside its base, and repaired it. Do not repeat that search. Show each criterion with a few cases, and look for unbuilt parts. Then search only what no pass could see or has searched: the places where tasks meet, the code that was written after the author's commit, and what is listed as not searched. \`git diff AUTHOR PASS\` shows the code of the pass. \`git diff PASS MERGED\` shows that of later rounds, along with other tasks, so limit it to the task's files. If this clone lacks a commit, search around the listed repairs.\n${list('searched tasks', passes)}`,
+    `A second pass has run each of these tasks beside its start, and repaired it. Do not repeat that search. Show each criterion with a few cases, and look for unbuilt parts. Then search only what no pass could see or has searched: the places where tasks meet, the code that was written after the author's commit, and what is listed as not searched. \`git diff AUTHOR PASS\` shows the code of the pass. \`git diff PASS MERGED\` shows that of later rounds, along with other tasks, so limit it to the task's files. If this clone lacks a commit, search around the listed repairs.\n${list('searched tasks', passes)}`,
     ...(rest.length === 0
       ? []
       : [`No one has searched these tasks. Search all of their work.\n${list('unsearched tasks', rest)}`]),

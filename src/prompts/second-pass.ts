@@ -39,15 +39,21 @@ searches it after you.
    a user would notice it. Keep each command under about 20 seconds: store the start's results, and select tests by name.
 3. **Repair what is this task's**: each regression, which is an unrequested change for the worse since the start, and each
    plausible use that the task asks for and that fails, also if its cause is in older code. Repair even a remote use if its
-   result is silently wrong, or if a few lines suffice. Remove the cause instead of adding a special case or turning a
-   feature off. Add the case to the project's tests, and repeat the cases that the repair affects. What you leave of these
-   costs another round of agents, so leave one only if its repair would be larger than the author's whole change.
-4. **Leave other faults alone**, and report them briefly. One that both the start and the run's base have, in a use that the
-   task does not ask for, is an older fault. One that the start has and the base has not is a regression of another task.
-5. **Leave a diff that a maintainer would merge.** Remove dead code, edits that the task does not need, copies of the
-   project's helpers or fields, and one caller's special case in shared code. Restyle nothing. If a requested or unavoidable
-   change can trip up existing users, report it as a behavior change, and note it where the project tells its users such
-   things. If another task owns that file, put the note beside the text that it concerns, so that the edits merge.
+   result is silently wrong, or if a few lines suffice. If a change that the task did not need has caused a regression,
+   restore the start's code. Otherwise remove the cause instead of adding a special case or turning a feature off. Add the
+   case to the project's tests. What you leave of these may cost another round of agents, so leave one only if its repair
+   would be larger than the author's whole change, or if step 4 forbids it.
+4. **Bound your repairs.** Never redesign shared code for a fault that the run's base has too: if no local change cures
+   it, report it. After each repair, run your cases beside the start again, also on the other callers of the changed code. If
+   your repair breaks a use that worked, take it back, and report the fault that it was for.
+5. **Leave other faults alone**, and report them briefly. One that the base has, in a use that the task does not ask for, is
+   an older fault, also if the task has brought it back by restoring the base's code. One that the start has and the base
+   has not is a regression of another task.
+6. **Leave a diff that a maintainer would merge.** Remove dead code, edits that the task does not need, copies of the
+   project's helpers or fields, and one caller's special case in shared code. Restyle nothing. Only what the goal asks for, or
+   cannot be had without, is a behavior change; any other use that stops working is a regression. If a behavior change can
+   trip up existing users, report it, and note it where the project tells its users such things. If another task owns that
+   file, put the note beside the text that it concerns, so that the edits merge.
 
 Never delete, skip or weaken a test to make it pass, including the author's. If one is wrong, correct it and explain why.
 If you cannot run the code at all, report that you are blocked. If you find nothing to repair, change nothing and report the task as done.
@@ -58,7 +64,7 @@ check, a conflict or a comment, deal with that and do not search again. In a con
 const FINDING =
   'a "summary" of at most 100 characters that the user understands by itself, as "evidence" the shortest command that shows it in any checkout, with what you saw and expected, a "kind", a "severity", and the "state" "repaired" or, if it remains, "reproduced"';
 const ANSWER =
-  'its "id", your "evidence" and a "state": "repaired", "reproduced" (it remains, as an intended change does; add "kind" and "severity"), "absent" (the suspicion was wrong) or "duplicate" (with "of", the id of the other)';
+  'its "id", your "evidence" and a "state": "repaired", "reproduced" (it remains, as a behavior change does; add "kind" and "severity"), "absent" (the suspicion was wrong) or "duplicate" (with "of", the id of the other)';
 
 /** Tells a pass what to report besides a coder's result, in the one format that its client uses. */
 export function passResultRules({ isStructured }: { readonly isStructured?: boolean }): readonly string[] {

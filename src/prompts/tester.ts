@@ -15,6 +15,7 @@ import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { ANSWERS_FIELD, FINDINGS_FIELD, findingsBlock } from './findings.ts';
 import {
   ASSUMPTIONS_NOTICE,
+  baseText,
   defectText,
   type RoleFacts,
   resultComments,
@@ -55,7 +56,7 @@ const MAX_VERDICTS_CHARS = 64 * 1024;
 /** The rules for every tester. They must suffice alone, because a project's own `tester.md` is often about writing tests. */
 export function testerRules(sandbox: SandboxFacts | undefined): readonly string[] {
   return [
-    'You check whether finished work reaches its goal, by running it as its user would. These rules take precedence over your agent instructions.',
+    'You check whether the result of a run reaches its goal, by running it as its user would. These rules take precedence over your agent instructions.',
     'Your checkout is disposable, and nothing in it is kept. Do not fix anything, and do not add tests to the project. Put your own scripts and data into new files.',
     'No criterion counts as met if you have changed a file that git tracks, or added instructions such as AGENTS.md, which packages may contain. Run a build, installation or other command that writes such files in a copy under $TMPDIR.',
     'A criterion is met only if you have executed commands that show it. Code, documentation and commit messages are no evidence of behavior.',
@@ -74,10 +75,10 @@ export function testerMessage(brief: TesterBrief): string {
   const { base, directory, setup, verify } = record.spec.worktree ?? {};
   const goalText = wholeGoal(goal);
   return [
-    `Check each criterion in ${asPath(checkout)}, a checkout of the finished work.`,
+    `Check each criterion in ${asPath(checkout)}, a checkout of the result.`,
     directory && `Commands run in its directory ${asPath(directory)}.`,
     base &&
-      `Its base is commit ${base}, so \`git diff\` against that shows the change. To compare with the earlier behavior, extract the base under $TMPDIR with \`git archive\`.`,
+      `${baseText(base)} \`git diff\` against it shows the change. To compare behavior, extract the base under $TMPDIR with \`git archive\`.`,
     goalText && asBlock('goal', goalText),
     asBlock('criteria', brief.criteria.map(({ id, text }) => `- ${id}: ${text}`).join('\n')),
     ...teamParagraphs(brief),
@@ -167,7 +168,8 @@ const FINDING_BLOCKS = {
   concerns: 'Other agents suspect these problems, and later tasks may have fixed some. Try each, and answer it.',
   defects:
     'These defects were reproduced earlier. Try each and answer it, also a repaired one: later work may have brought it back.',
-  repairs: 'Second passes have repaired these. Try the cases next to them, and answer one only if it still occurs.',
+  repairs:
+    'Second passes have repaired these. Try the cases next to them, or after an earlier check only those whose code has changed since. Answer one only if it occurs.',
   'earlier findings':
     'These findings stay in the report, so do not try or repeat them. Answer one only if it is a duplicate, if its kind is wrong, or if your other cases show that a change has fixed it or made it worse. A behavior change that the goal neither asks for nor needs is a regression.',
 } as const;
@@ -203,6 +205,6 @@ function blockOf(finding: Finding): keyof typeof FINDING_BLOCKS | undefined {
 const FIELDS = `Your answer has three fields. The user does not know the ids of findings, so keep them out of texts.
 - "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a use that it covers and that the goal asks for fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it.
 ${FINDINGS_FIELD}
-  - All regressions are sent for repair, and so are defects of high or medium severity. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
+  - Regressions and defects of high or medium severity are sent for repair. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
   - A further kind is "unbuilt": the goal explicitly asks for a part that no criterion covers, and the result lacks it altogether. The plan may have missed some, so go through the goal item by item, unless another tester does. The summary names the part. It counts as an unmet criterion. What the user has taken out, or calls optional or future work, is no finding.
 ${ANSWERS_FIELD}`;

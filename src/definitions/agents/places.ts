@@ -114,6 +114,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '93a26ec21c1a4138eda2c31e930d4d790d4b0a62f9b0fa461dd83eb92307e59e',
     'a05aa8ba63232dc98ed31e3bc0c35d084f092369c9f11d394134a760c8577e8c',
     '6f11215e34a3133e143d9d4d184a900f4c0190ccecfeeb710b29821598a1eabb',
+    'df26f419e1d8dc519898fbde00f4503362cdb472bb184394961e479024ee58af',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',

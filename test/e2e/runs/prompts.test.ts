@@ -16,7 +16,7 @@ const DEFECT = { summary: 'A surname is lost', evidence: 'sh cli.sh Ada King', c
 const CORNER = { summary: 'A backslash is lost', evidence: 'Tried with dash', status: 'outside-goal', severity: 'low' };
 const COMMENT = { file: 'cli.sh', line: 1, text: 'The name is not printed.' };
 const APPROVAL = { verdict: 'approve', summary: 'It does what was asked.', comments: [] };
-const REPAIR = { id: 'surname', title: 'Keep the surname', prompt: 'Print all arguments.' };
+const REPAIR = { id: 'surname', title: 'Keep the surname', prompt: 'Print all arguments, to repair check#1.' };
 
 const coding = (script: string) => ({ files: { 'cli.sh': `${script}\n` }, answer: 'I have changed cli.sh.\n\nDONE' });
 

@@ -3,8 +3,8 @@
 import { withoutMarkers } from '#base/values/markers.ts';
 import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
-import { findingsOfTask } from '../findings/collect.ts';
-import { isOpenFinding } from '../findings/finding.ts';
+import { collectFindings, findingsOfTask } from '../findings/collect.ts';
+import { bySeverity, FINDING_ID_PATTERN, type Finding, isOpenFinding, needsRepair } from '../findings/finding.ts';
 import { LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
 import { unresolvedTasks } from '../goal/unresolved-review.ts';
 import type { PlanContext, ResultMessage } from '../task/planned.ts';
@@ -15,7 +15,7 @@ import { toJson } from '../task/task-json.ts';
 import { resultMessages } from '../task/user-messages.ts';
 import type { TaskMachine } from './machine.ts';
 
-/** The most dependencies, and the most other tasks, that an agent is told about. */
+/** The most dependencies, other tasks or defects that an agent is told about. */
 const MAX_LISTED_TASKS = 50;
 
 /** The longest summary of one dependency, in UTF-16 code units. Its concerns together get as much again. */
@@ -60,7 +60,25 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),
     dependencies: dependencies.length === 0 ? undefined : dependencies,
     unresolvedReviews: task.replannedFor && unresolvedReviewsFor(task, machine),
+    repair: task.replannedFor && repairFor(task, machine),
   });
+}
+
+/** What a task of the planner repairs: the defects that its prompt names by id, or all if no task of its proposal names one. */
+function repairFor(task: TaskRecord, machine: TaskMachine): PlanContext['repair'] {
+  const { replannedFor, runId = '', spec, submittedIndex } = task;
+  if (spec.role !== undefined || spec.worktree === undefined) return undefined;
+  const tasks = machine.tasksOfRun(runId);
+  const earlier = tasks.filter((other) => other.submittedIndex < submittedIndex);
+  const open = bySeverity(collectFindings(earlier.map(toJson)).filter(needsRepair));
+  const namedBy = (other: TaskRecord): readonly Finding[] => {
+    const ids = new Set(other.spec.prompt?.match(FINDING_ID_PATTERN));
+    return open.filter(({ id }) => ids.has(id));
+  };
+  // A task that was rewritten after a failure may have been a repair.
+  if (replannedFor === 'task' && namedBy(task).length === 0) return undefined;
+  const isDivided = tasks.some((other) => other.submittedIndex === submittedIndex && namedBy(other).length > 0);
+  return { base: spec.worktree.base, defects: (isDivided ? namedBy(task) : open).slice(0, MAX_LISTED_TASKS) };
 }
 
 function unresolvedReviewsFor(

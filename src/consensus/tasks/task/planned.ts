@@ -1,5 +1,6 @@
 import type { BareId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
+import type { Finding } from '../findings/finding.ts';
 import type { UnresolvedReview } from './evidence.ts';
 
 /** The plan around a task, as its agent receives it. Contains text by others. */
@@ -20,6 +21,8 @@ export interface PlanContext {
   readonly baseMessages?: readonly ResultMessage[];
   /** The open requests for changes that apply to a task which the planner wrote during the run. Absent if there are none. */
   readonly unresolvedReviews?: readonly (UnresolvedReview & { readonly task: BareId })[];
+  /** Present if the planner has added it after a goal check: the commit id of the run's base, and its first 50 defects. */
+  readonly repair?: { readonly base: string; readonly defects: readonly Finding[] };
 }
 
 /** The plan around a task, without the other fields of `task`. */
@@ -35,6 +38,7 @@ export function planContextIn(task: PlanContext): PlanContext {
     dependencies,
     baseMessages,
     unresolvedReviews,
+    repair: task.repair,
   });
 }
 

@@ -1,10 +1,13 @@
 /** Keeps commit messages from closing unrelated issues when they reach the default branch on GitHub or GitLab. */
+import { FINDING_ID_PATTERN } from '#consensus/tasks/findings/finding.ts';
 
 /** What decides which issues the commits of a task may close. A command has no `prompt`. */
 export interface IssueScope {
   readonly prompt?: string | undefined;
   /** Where the task was imported from, as `ORIGIN#KEY`. */
   readonly source?: string | undefined;
+  /** Present if a planner has written the prompt during the run. Such a prompt names findings, as in `check#1`. */
+  readonly replannedFor?: string | undefined;
 }
 
 const KEYWORD = '(?:clos(?:e[sd]?|ing)|fix(?:e[sd]|ing)?|resolv(?:e[sd]?|ing)|implement(?:s|ed|ing)?)';
@@ -49,7 +52,7 @@ export function withoutClosing(message: string, allows: Allows = () => false): s
  * imported task does not count, because others wrote it. The messages of a command are the user's own, and are
  * unchanged.
  */
-export function closingOnlyOwn(message: string, { prompt, source }: IssueScope): string {
+export function closingOnlyOwn(message: string, { prompt, replannedFor, source }: IssueScope): string {
   if (prompt === undefined) return message;
   if (source !== undefined) {
     const [, ownRepository, own] = ISSUE_SOURCE.exec(source.toLowerCase()) ?? [];
@@ -58,7 +61,7 @@ export function closingOnlyOwn(message: string, { prompt, source }: IssueScope):
       (repository = ownRepository, number) => number === own && repository === ownRepository,
     );
   }
-  const text = prompt.toLowerCase();
+  const text = (replannedFor === undefined ? prompt : prompt.replace(FINDING_ID_PATTERN, '')).toLowerCase();
   const named = new Set(
     [...text.matchAll(/(?:#|g[hl]-|(?:issue|work_item)s?[ /:]|(?:incident|pull)\/)(\d+)/g)].map(([, number]) => number),
   );

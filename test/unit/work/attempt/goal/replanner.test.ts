@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { specialistParagraphs } from '#prompts/passages.ts';
 import { MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
+import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 
-function questionAfter(end: (log: GoalLog) => void) {
-  const log = new GoalLog();
+function questionAfter(end, log = new GoalLog()) {
   log.work('done');
   end(log);
   const goal = log.run('r').plannedGoal ?? expect.unreachable();
@@ -24,6 +24,14 @@ test('the planner gets the evidence of unmet criteria', () => {
 test('the planner gets the evidence of defects', () => {
   const { message } = questionAfter((log) => log.findDefect());
   expect(message).toMatch(/has defects.*No default\..*\n {2}Evidence: ran it without a name/s);
+});
+
+test('the planner gets the base, and no finding that it is not to repair', () => {
+  const findings = [found('Wrong'), found('Corner', { kind: 'regression', severity: 'low' })];
+  const log = new CheckedLog({ concerns: ['Slow'] });
+  const { message } = questionAfter(() => log.answer({ findings }), log);
+  expect(message).toContain(`base is commit ${log.task('r/check').spec.worktree.base}`);
+  expect(message.match(/try Wrong|Corner|Slow/g)).toEqual(['try Wrong']);
 });
 
 test('the planner gets the output of a failed hook', () => {

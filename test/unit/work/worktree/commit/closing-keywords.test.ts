@@ -32,6 +32,11 @@ test.each([
     message: 'Fixes (#1), fixes:\n#12, fixes (other/app#12)',
   },
   {
+    why: "a planner's prompt that names a finding and an issue",
+    scope: { prompt: 'Repair check#1 of #12', replannedFor: 'defects' },
+    message: 'Fixes (#1), fixes:\n#12, fixes (other/app#12)',
+  },
+  {
     why: 'an imported issue that names others',
     scope: { prompt: MESSAGE, source: 'acme/app#12' },
     message: 'Fixes (#1), fixes:\n#12, fixes (other/app#12)',
