@@ -91,7 +91,7 @@ async function passAndReview(swarm: Swarm): Promise<void> {
   await swarm.execute(unchanged(lease));
 }
 
-/** The repair of a defect causes a regression. That remains after a correction, so both leave the result. */
+/** The repair of a defect causes a regression. That remains after any correction, so the repair leaves the result. */
 async function correctRepair(swarm: Swarm): Promise<void> {
   const found = { is: 'reproduced', severity: 'medium', evidence: 'followed it' } as const;
   await check(swarm, 'check', [{ ...found, kind: 'defect', summary: 'A link is broken.' }]);
@@ -100,8 +100,11 @@ async function correctRepair(swarm: Swarm): Promise<void> {
     { id: 'check#1', is: 'repaired' },
     { ...found, kind: 'regression', summary: 'An anchor is gone.', isFromRepair: true },
   ]);
-  await repair(swarm, { planner: 'replan-2', task: 'anchor', to: CORRECTED });
-  await check(swarm, 'check-3', [{ ...found, id: 'check-2#1' }]);
+  // Later levels have no correction.
+  if ((await swarm.query({ kind: 'overview' })).level === 11) {
+    await repair(swarm, { planner: 'replan-2', task: 'anchor', to: CORRECTED });
+    await check(swarm, 'check-3', [{ ...found, id: 'check-2#1' }]);
+  }
   await withQueue(swarm, (holder) => swarm.execute({ kind: 'record-merge', ...holder, head: BASE }));
 }
 
