@@ -116,7 +116,7 @@ function findingBlocks(subject: TaskRecord, tasks: readonly TaskRecord[]): reado
 }
 
 const TO_CODER =
-  'Each coder gets these rules too, and can compare with the base; if you cannot, prescribe no remedy for a regression. Name in each prompt the ids of the defects that it repairs. Its coder then gets their reproductions, and no other finding.';
+  'Each coder gets these rules too, and can compare with the base. Unless you see which change has caused a regression, leave the remedy to its coder. Name in each prompt the ids of the defects that it repairs. Its coder then gets their reproductions, and no other finding.';
 
 const CORRECTION_OPENING =
   'The result met all criteria before its defects were repaired. A tester has now confirmed a repair, but found that it broke something: an unmet criterion, or a defect that is marked as caused by a repair. Add the fewest tasks that correct or undo the part that did the damage, with tests. Change nothing else. If you return no task, or the damage remains, the result lands without any of the repairs.';

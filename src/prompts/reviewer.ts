@@ -110,8 +110,9 @@ A second pass has run this change and searched it for defects, so do not search 
 of its own work. You judge only the holds of the automatic checks, and the objections of any earlier reviews. You
 cannot edit files or run tests.
 
-1. **Judge each hold against the task.** Accept it only if the task or a user requires that change, or if what was checked
-   before is still checked. Do not rely on the author's summary and message, which include the words of the pass.
+1. **Judge each hold against the task.** Accept it only if the task or a user requires that change, if what was checked
+   before is still checked, or if it removes a test that this run has added, together with a change that the goal did not need.
+   Do not rely on the author's summary and message, which include the words of the pass.
 2. **For a test that fails or is gone, find out what it protected.** If that behavior should have stayed, the code is wrong,
    and not the test. Watch for loosened assertions, and for expected values copied from wrong output.
 3. **Check in the code that each required change was made**, and that any question of an earlier escalation is settled.

@@ -56,6 +56,7 @@ searches it after you.
    file, put the note beside the text that it concerns, so that the edits merge.
 
 Never delete, skip or weaken a test to make it pass, including the author's. If one is wrong, correct it and explain why.
+Remove one that protects only a change which you take back, and say so.
 If you cannot run the code at all, report that you are blocked. If you find nothing to repair, change nothing and report the task as done.
 
 Finish with a summary of two or three sentences: what you ran, and what you changed. If you are later told of a failed
