@@ -13,13 +13,15 @@ import { isTestFile } from './earlier-tests/test-files.ts';
 
 /** Formats of prose. `.txt` also has lists of packages and build scripts, and MDX has code. */
 const PROSE = /\.(?:md|markdown|rst)$/i;
-/** Where other tools, plugins and products keep texts for models. */
-const FOR_MODELS = /(?:^|\/)(?:(?:\.[^/]+|agents|prompts|rules|skills)\/|SKILL\.md$)/i;
+/** Where other tools, plugins and products keep texts for models, and the guidelines that coders are told to follow. */
+const FOR_MODELS = /(?:^|\/)(?:(?:\.[^/]+|agents|prompts|rules|skills)\/|(?:SKILL|CONTRIBUTING)\.\w+$)/i;
+/** Manifests and settings, which name documents to package them. */
+const SETTINGS = /(?:\.(?:json|toml|ya?ml|cfg|in|gemspec)|(?:^|\/)(?:\.\w+ignore|\.gitattributes|CODEOWNERS))$/;
 const DOCTEST = /^\s*>>> /m;
 
 /**
  * The files in which `later`, the worktree's commit, differs from git's merge of `earlier` with its start. Undefined unless that
- * merge has conflicts, and all these files are documentation that no agent, test or one of the `commands` uses.
+ * merge has conflicts, and all these files are documentation that no agent, test, code or one of the `commands` uses.
  *
  * @throws SwarmError BAD_INPUT if git no longer has the earlier commits.
  */
@@ -43,7 +45,7 @@ export async function findResolvedDocuments(
     const texts = await readTexts(worktree, ids);
     if (ids.some((id) => !texts.has(id) || DOCTEST.test(texts.get(id) ?? ''))) return undefined;
     const instructions = await findInstructions(worktree, later.start, paths);
-    return instructions.length > 0 || (await isNamedByTest(worktree, later.commit, paths)) ? undefined : paths;
+    return instructions.length > 0 || (await isUsedByCode(worktree, later, paths)) ? undefined : paths;
   } finally {
     await merger.close();
   }
@@ -53,11 +55,13 @@ function isDocumentPath(path: string): boolean {
   return PROSE.test(path) && !isTestFile(path) && !CLIENT_FILES.test(path) && !FOR_MODELS.test(path);
 }
 
-/** Whether a test in `commit` has the name of one of the files. Any Rust source may have tests, or include a document as one. */
-async function isNamedByTest(worktree: Worktree, commit: string, paths: readonly string[]): Promise<boolean> {
+/** Whether a test, other code or a setting for tests has the name of one of the files, before or after the change. */
+async function isUsedByCode(worktree: Worktree, { commit, start }: Range, paths: readonly string[]): Promise<boolean> {
   const omitted = await excludingOmitted(worktree.place.repository);
-  const args = ['grep', '-l', '-z', '--no-color', '--fixed-strings', '-f', '-', commit, '--', ...omitted];
+  const args = ['grep', '-I', '-z', '--no-color', '--no-line-number', '--no-column', '--fixed-strings', '-f', '-'];
   const input = paths.map((path) => posix.basename(path)).join('\n');
-  const found = (await gitIn(worktree, args, { input, exitCodes: [1] })).stdout.split('\0');
-  return found.map((name) => name.slice(commit.length + 1)).some((path) => isTestFile(path) || path.endsWith('.rs'));
+  const { stdout } = await gitIn(worktree, [...args, start, commit, '--', ...omitted], { input, exitCodes: [1] });
+  return [...stdout.matchAll(/^\w+:([^\0]+)\0(.*)/gm)].some(
+    ([, path = '', line = '']) => isTestFile(path) || (SETTINGS.test(path) ? /test/i.test(line) : !PROSE.test(path)),
+  );
 }

@@ -11,8 +11,9 @@ interface Row {
   readonly why: string;
   /** The file that both sides change. */
   readonly file?: string;
-  /** Further files of the base, of the other side and of the resolution. */
+  /** Further files of the base, of the task, of the other side and of the resolution. */
   readonly base?: Files;
+  readonly ours?: Files;
   readonly theirs?: Files;
   readonly writes?: Files;
   readonly edit?: (path: string) => void;
@@ -46,6 +47,15 @@ test.each<Row>([
   },
   { why: 'a document that a test names', base: { 'a.test.js': "read('../NEWS.md')" } },
   { why: 'a document that Rust includes', base: { 'src/lib.rs': '#![doc = include_str!("../NEWS.md")]' } },
+  { why: 'a document that Go embeds', base: { 'mail.go': '//go:embed NEWS.md' } },
+  { why: 'a document that a test script runs', base: { 'package.json': '{\n"test": "run NEWS.md"\n}' } },
+  { why: 'a document that is packaged', base: { 'package.json': '{"files": ["NEWS.md"]}' }, found: ['NEWS.md'] },
+  {
+    why: 'a document that a changed test no longer names',
+    base: { 'a.test.js': "read('NEWS.md')" },
+    ours: { 'a.test.js': 'nothing()' },
+  },
+  { why: "the coders' guidelines", file: 'CONTRIBUTING.md' },
   { why: 'a document that verify selects', commands: 'check *.md' },
   { why: 'a doctest', writes: { 'NEWS.md': '>>> 1 + 1\n2\n' } },
   { why: 'a mode', edit: (path) => chmodSync(path, 0o755) },
@@ -56,7 +66,8 @@ test.each<Row>([
       symlinkSync('a.js', path);
     },
   },
-])('a resolution with $why', async ({ base, commands = 'npm test', edit, file = 'NEWS.md', found, theirs, writes }) => {
+])('a resolution with $why', async (row) => {
+  const { base, commands = 'npm test', edit, file = 'NEWS.md', found, theirs, writes } = row;
   const repository = await startedRun({ [file]: 'base\n', 'a.js': '1\n2\n3\n4\n5\n', ...base });
   const worktree = await openWorktree(repository.place, 'a');
   onTestFinished(() => worktree.release());
@@ -69,7 +80,7 @@ test.each<Row>([
     git('commit', '--quiet', '--message', 'work');
     return { start, commit: git('rev-parse', 'HEAD') };
   };
-  const ours = { 'a.js': 'ours\n2\n3\n4\n5\n' };
+  const ours = { 'a.js': 'ours\n2\n3\n4\n5\n', ...row.ours };
   const earlier = change(git('rev-parse', 'HEAD'), { ...ours, [file]: 'ours\n' });
   const head = change(earlier.start, { [file]: 'theirs\n', 'other.js': 'code\n', ...theirs }).commit;
   const later = change(head, { ...ours, [file]: 'both\n', ...writes }, edit);
