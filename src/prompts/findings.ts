@@ -11,7 +11,7 @@ const MIN_ITEM_CHARS = 120;
 
 /** Defines the kinds and severities. */
 const FINDING_TERMS =
-  'The kind is "regression" (it worked before this work), "defect" (the requested work is wrong), "older-fault" (it fails in the run\'s base too, and the goal does not ask for that use) or "behavior-change" (it can affect existing users, and the goal asks for it or cannot be had without it). The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner).';
+  'The kind is "regression" (it works in the run\'s base), "defect" (the requested work is wrong), "older-fault" (it fails in the base too, and the goal does not ask for that use) or "behavior-change" (it can affect existing users, and the goal asks for it or cannot be had without it). The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner).';
 
 /** Tells a coder or reviewer how to classify a concern. */
 export const CONCERN_LABEL = `Begin each concern with its kind and severity, as in "[older-fault, low] ". ${FINDING_TERMS}`;

@@ -13,7 +13,7 @@ export function repairParagraphs({ repair }: Pick<PlanContext, 'repair'>): reado
   const notice =
     'These are the reproductions of the defects, of which the task covers those that it names or describes. Keep their ids out of code and commit messages.';
   return [
-    `The task repairs what a tester has found in the result. ${baseText(repair.base)} ${REMEDY_RULES}`,
+    `The task repairs what a tester has found in the result. ${baseText(repair.base)} The following overrides your method, whether you write or judge the repair. ${REMEDY_RULES}`,
     ...(repair.defects.length === 0 ? [] : [`${notice}\n${findingsBlock('defects', repair.defects)}`]),
   ];
 }
