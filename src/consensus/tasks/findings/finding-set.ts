@@ -2,6 +2,7 @@
 import { present } from '#base/values/present.ts';
 import {
   bySeverity,
+  deservesRepair,
   type Finding,
   type FindingReport,
   isFaultOfWork,
@@ -50,7 +51,7 @@ export class FindingSet {
     if (!isOverruled(report, witness, known)) this.#findings.set(target, reported);
     // Severity decides, so the first of two testers must not hide the worse view of the second.
     else if (is === 'reproduced' && this.#level >= ONE_REPAIR_LEVEL)
-      this.#findings.set(target, merged(known, reported));
+      this.#findings.set(target, this.#merge(known, reported));
   }
 
   #add(finding: Finding): void {
@@ -62,8 +63,16 @@ export class FindingSet {
   #markDuplicate({ id, of }: Readonly<Record<'id' | 'of', string>>, witness: Witness): void {
     const [duplicate, original] = [this.#findings.get(id), this.original(of)];
     if (duplicate === undefined || original === undefined || duplicate === original) return;
-    this.#findings.set(original.id, merged(original, duplicate));
+    this.#findings.set(original.id, this.#merge(original, duplicate));
     this.#findings.set(id, { ...duplicate, state: { is: 'duplicate', of: original.id, ...witness } });
+  }
+
+  /** As `merged`. The kind of one finding and the severity of the other must not call for a repair that neither does. */
+  #merge(original: Finding, duplicate: Finding): Finding {
+    const both = merged(original, duplicate);
+    const pair = bySeverity([original, duplicate]);
+    if (this.#level < ONE_REPAIR_LEVEL || !deservesRepair(both) || pair.some(deservesRepair)) return both;
+    return { ...both, kind: (pair[0] ?? original).kind };
   }
 }
 

@@ -98,8 +98,20 @@ export function formatFindingId(task: TaskId, number: number): string {
   return `${bareId(task)}#${number}`;
 }
 
-/** Matches what may be the id of a finding in a text. */
-export const FINDING_ID_PATTERN = /\w[\w.-]{0,63}#\d+/g;
+/** Matches what may be the id of a finding, with the further numbers of a list such as `check#1, #2 and #3`. */
+const ID_LIST = /(\w[\w.-]{0,63})(#\d+(?:(?:[\s,/]|and){1,5}#\d+)*)/g;
+
+/** What may be the ids of findings in a text. */
+export function readFindingIds(text: string): readonly string[] {
+  return [...text.matchAll(ID_LIST)].flatMap(
+    ([, task, list = '']) => list.match(/#\d+/g)?.map((at) => task + at) ?? [],
+  );
+}
+
+/** A text without what `readFindingIds` finds in it. */
+export function withoutFindingIds(text: string): string {
+  return text.replace(ID_LIST, '');
+}
 
 /** The reports with ids for the new findings, if these are the first of `task`. Equal summaries share an id. */
 export function withFindingIds(

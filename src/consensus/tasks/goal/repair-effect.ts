@@ -32,7 +32,14 @@ export function measureRepair(
   const cured = movedTo('repaired').map((one) => before.get(one.id) ?? one);
   if (level < ONE_REPAIR_LEVEL)
     return { cured, damage: movedTo('reproduced').filter((one) => one.isFromRepair && isFaultOfWork(one)) };
-  const damage = after.filter((one) => one.isFromRepair && weigh(one) > weigh(before.get(one.id)));
+  const reports = tasks.filter(isOfRepair).flatMap(({ findingReports = [] }) => findingReports);
+  const marked = new Set(reports.flatMap(({ id, isFromRepair }) => (isFromRepair ? id : [])));
+  const damage = after.filter((one) => {
+    const was = before.get(one.id);
+    // The mark of an earlier repair says nothing about this one.
+    const hasOldMark = was?.isFromRepair && was.state.is === 'reproduced';
+    return (hasOldMark ? marked.has(one.id) : one.isFromRepair) && weigh(one) > weigh(was);
+  });
   return { cured: cured.filter((one) => !isNegligible(one)), damage: bySeverity(damage) };
 }
 

@@ -4,7 +4,7 @@ import { withoutMarkers } from '#base/values/markers.ts';
 import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '../findings/collect.ts';
-import { bySeverity, FINDING_ID_PATTERN, type Finding, isOpenFinding, needsRepair } from '../findings/finding.ts';
+import { bySeverity, type Finding, isOpenFinding, needsRepair, readFindingIds } from '../findings/finding.ts';
 import { LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
 import { unresolvedTasks } from '../goal/unresolved-review.ts';
 import type { PlanContext, ResultMessage } from '../task/planned.ts';
@@ -72,7 +72,7 @@ function repairFor(task: TaskRecord, machine: TaskMachine): PlanContext['repair'
   const earlier = tasks.filter((other) => other.submittedIndex < submittedIndex);
   const open = bySeverity(collectFindings(earlier.map(toJson)).filter(needsRepair));
   const namedBy = (other: TaskRecord): readonly Finding[] => {
-    const ids = new Set(other.spec.prompt?.match(FINDING_ID_PATTERN));
+    const ids = new Set(readFindingIds(other.spec.prompt ?? ''));
     return open.filter(({ id }) => ids.has(id));
   };
   // A task that was rewritten after a failure may have been a repair.

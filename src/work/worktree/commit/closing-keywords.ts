@@ -1,5 +1,5 @@
 /** Keeps commit messages from closing unrelated issues when they reach the default branch on GitHub or GitLab. */
-import { FINDING_ID_PATTERN } from '#consensus/tasks/findings/finding.ts';
+import { withoutFindingIds } from '#consensus/tasks/findings/finding.ts';
 
 /** What decides which issues the commits of a task may close. A command has no `prompt`. */
 export interface IssueScope {
@@ -61,7 +61,7 @@ export function closingOnlyOwn(message: string, { prompt, replannedFor, source }
       (repository = ownRepository, number) => number === own && repository === ownRepository,
     );
   }
-  const text = (replannedFor === undefined ? prompt : prompt.replace(FINDING_ID_PATTERN, '')).toLowerCase();
+  const text = (replannedFor === undefined ? prompt : withoutFindingIds(prompt)).toLowerCase();
   const named = new Set(
     [...text.matchAll(/(?:#|g[hl]-|(?:issue|work_item)s?[ /:]|(?:incident|pull)\/)(\d+)/g)].map(([, number]) => number),
   );

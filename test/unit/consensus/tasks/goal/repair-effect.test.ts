@@ -52,6 +52,24 @@ test.each([
   expect([log.goal.status, log.close(), log.land()]).toEqual(['met', 'landing', 'ok']);
 });
 
+test.each([
+  { mark: {}, states: ['completed', 'completed'] },
+  { mark: { fromRepair: true }, states: ['completed', 'cancelled'] },
+])('the damage of an earlier repair counts again only with a new mark: $mark', ({ mark, states }) => {
+  const log = new CheckedLog();
+  log.answer({ unmet: ['c1'] });
+  log.repair().answer({ findings: [damage('medium')] });
+  log.repair().answer({ answers: [{ id: 'check-2#1', state: 'reproduced', severity: 'high', ...mark }] });
+  expect(Object.entries(log.states).flatMap(([id, state]) => (id.startsWith('fix') ? state : []))).toEqual(states);
+});
+
+test('a low regression starts no repair as the duplicate of a more severe older fault', () => {
+  const log = new CheckedLog({ concerns: ['[older-fault, medium] Old.', '[regression, low] New.'] });
+  const duplicate = { id: 'a#2', state: 'duplicate', of: 'a#1' };
+  log.answer({ answers: [duplicate, { id: 'a#1', state: 'reproduced', evidence: 'try it' }] });
+  expect([planners(log), log.findings[0]]).toMatchObject([0, { kind: 'older-fault', severity: 'medium' }]);
+});
+
 test('whatever its check finds, a repair is the last, and what lands has no new finding as severe as the worst old one', () => {
   const severities = fc.subarray(['high', 'medium', 'low']);
   const rank = (severity) => ['low', 'medium', 'high'].indexOf(severity);
@@ -84,6 +102,7 @@ test('whatever its check finds, a repair is the last, and what lands has no new 
 
 test.each([
   { why: 'the defects that they name', prompts: ['Fix check#2.', 'Fix (check#1), check#3.'], gets: [[2], [1]] },
+  { why: 'those of a short list', prompts: ['Fix check#1 and #2.', 'Meet c1.'], gets: [[1, 2], []] },
   { why: 'no defect that the planner has left', prompts: ['Fix check#2.', 'Meet c1.'], gets: [[2], []] },
   { why: 'all defects if none names one', prompts: ['Repair it.'], gets: [[1, 2]] },
 ])('the tasks of a repair get the base, and $why', ({ gets, prompts }) => {
