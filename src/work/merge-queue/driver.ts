@@ -144,6 +144,7 @@ class Driver {
       running.length < jobs && !this.#builds.some(({ end }) => end !== undefined && end.kind !== 'passed');
     const step = hasRoom ? this.#policy.next(view, running, this.#clock.now()) : undefined;
     if (step?.kind === 'reject') return this.#reject(step.request, step.rejection);
+    if (step?.kind === 'probe') return this.#probe(step.batch, view);
     const unable = step?.kind === 'verify' ? workspace.whyUnable(step.batch.task) : undefined;
     if (step?.kind === 'verify' && unable === undefined) return this.#start(step.batch, view);
     if (first !== undefined) return this.#wait(reading, step);
@@ -155,15 +156,31 @@ class Driver {
     return this.#wait(reading, step);
   }
 
-  async #start(batch: Batch, view: QueueView): Promise<undefined> {
-    const { onOutput, workspace } = this.#options;
-    const { signal, write } = this.#hold;
-    const ahead = this.#builds;
-    const parent = ahead.at(-1)?.commit ?? view.head;
-    const build = new Build({ batch, parent, signal, workspace, onWait: this.#showWait });
+  /** Adds a build on top of the others, stacks it, and rejects what conflicts with the head. */
+  async #stack(batch: Batch, { head }: QueueView): Promise<Build> {
+    const [{ workspace }, { signal }, ahead] = [this.#options, this.#hold, this.#builds];
+    const build = new Build({ batch, parent: ahead.at(-1)?.commit ?? head, signal, workspace, onWait: this.#showWait });
     this.#builds = [...ahead, build];
     await build.stack();
     if (ahead.length === 0) await this.#rejectConflicts(build);
+    return build;
+  }
+
+  /**
+   * Ends the wait of requests that conflict with each other, because the resolution needs the first of them merged. An error of
+   * git is left to the build that follows the wait.
+   */
+  async #probe(batch: Batch, view: QueueView): Promise<undefined> {
+    const position = this.#builds.length;
+    const { stacked } = await this.#stack(batch, view).finally(() => this.#abortFrom(position));
+    if (stacked.length < batch.requests.length) this.#policy.endWait(stacked);
+  }
+
+  async #start(batch: Batch, view: QueueView): Promise<undefined> {
+    const { onOutput } = this.#options;
+    const { write } = this.#hold;
+    const ahead = this.#builds;
+    const build = await this.#stack(batch, view);
     if (build.end !== undefined) return;
     const verifying = this.#builds.flatMap(({ stacked }) => stacked.map(({ taskId }) => taskId));
     await this.#hold.report({ verifying, ...(!isOutageReason(view.waitsFor) && { waitsFor: '' }) });

@@ -40,6 +40,8 @@ export interface Batch {
 
 export type PolicyStep =
   | { readonly kind: 'verify'; readonly batch: Batch }
+  /** Stack the batch only to find its conflicts, and call `endWait` if its requests conflict with each other. */
+  | { readonly kind: 'probe'; readonly batch: Batch }
   | { readonly kind: 'reject'; readonly request: RequestView; readonly rejection: Rejection }
   /** `forMs`: ask again after this time, even if the queue has not changed. */
   | { readonly kind: 'wait'; readonly forMs?: Millis };
@@ -108,8 +110,10 @@ export class MergePolicy {
   #ready: { readonly key: string; readonly since: Millis } | undefined;
   /** The groups whose base was verified since their work last failed. Rejecting that work needs no new run of the base. */
   readonly #recentBases = new Set<string>();
-  /** The head that the next three fields are about. */
+  /** The head that the next four fields are about. */
   #head: string | undefined;
+  /** The highest index of a request that needs no further probe for conflicts. */
+  #lastProbed = 0;
   #bases = new Map<string, Trial | 'passed'>();
   #trials = new Map<string, Trial>();
   /** Requests that fail together on the head. */
@@ -160,9 +164,27 @@ export class MergePolicy {
     const requests = batchFrom(waiting, this.#window);
     // Work that cannot join this batch would be delayed for nothing.
     const forMs = requests.length < waiting.length ? 0 : this.#longestWait(queue, requests) - waitedMs;
-    if (forMs > 0) return { kind: 'wait', forMs };
-    this.#lastBatched = Math.max(this.#lastBatched, ...requests.map(({ index }) => index));
+    if (forMs > 0) return this.#nextProbe(queue, requests) ?? { kind: 'wait', forMs };
+    this.endWait(requests);
     return verify(requests);
+  }
+
+  /** The probe of the next new request that can conflict, behind the earlier requests that share a file with it. */
+  #nextProbe({ head }: QueueView, requests: readonly RequestView[]): PolicyStep | undefined {
+    for (const [at, request] of requests.entries()) {
+      if (request.index <= this.#lastProbed) continue;
+      this.#lastProbed = request.index;
+      const files = new Set(request.work.files);
+      const earlier = requests.slice(0, at).filter(({ work }) => work.files?.some((file) => files.has(file)));
+      if (earlier.length > 0 || request.work.start !== head)
+        return { kind: 'probe', batch: batchOf(request, [...earlier, request]) };
+    }
+    return undefined;
+  }
+
+  /** Lets the batch with these requests start without waiting for further tasks. */
+  endWait(requests: readonly RequestView[]): void {
+    this.#lastBatched = Math.max(this.#lastBatched, ...requests.map(({ index }) => index));
   }
 
   /** How long a batch of `requests` may wait for tasks that could join it. */
@@ -320,6 +342,7 @@ export class MergePolicy {
   #moveTo(head: string): void {
     if (head === this.#head) return;
     this.#head = head;
+    this.#lastProbed = 0;
     this.#bases = new Map();
     this.#trials = new Map();
     this.#suspects = [];

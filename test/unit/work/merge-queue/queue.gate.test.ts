@@ -75,6 +75,30 @@ test('of two changes that fail only together, the later returns to its agent wit
   expect(subjectsOf(swarm)).toEqual(['do w', 'do x', 'do z', 'do y']);
 });
 
+test('a batch does not wait for a task in its review once work conflicts with the batch or the head', async () => {
+  const swarm = new WorktreeSwarm({ verify: 'echo "$TASK_IDS" >> ~/batches', level: 12, agents: 4, review: {} });
+  swarm.beforeCommand = (command) => {
+    if (command.verifyTime) command.verifyTime.durationMs = 3_600_000;
+  };
+  const until = (isSo: () => unknown) => expect.poll(isSo).toBeTruthy();
+  const isMerged = (id: string) => swarm.log.task(id).phase.state === 'completed';
+  const approvedWhen =
+    (isDue: () => unknown, file: string, text: string): Script =>
+    async ({ consultation, cwd }, round) => {
+      if (!consultation) return writes({ [file]: `${text} ${round}` })({ cwd }, 1);
+      await until(isDue);
+      return { structured: { verdict: 'approve', summary: 'seen', comments: [] } };
+    };
+  const view = () => swarm.log.machine.viewOfQueue('r1');
+  await swarm.work({
+    a: approvedWhen(() => view()?.verifyTime && view().checking.length === 4, 'a.txt', 'first'),
+    b: approvedWhen(() => swarm.log.task('a').merge ?? isMerged('a'), 'a.txt', 'second'),
+    c: approvedWhen(() => isMerged('b'), 'a.txt', 'third'),
+    slow: approvedWhen(() => isMerged('c'), 'own', ''),
+  });
+  expect(batchesOf(swarm)).toEqual(['a', 'b', 'c', 'slow']);
+});
+
 test('work that fails once and then passes is merged, and reported as flaky', async () => {
   const swarm = new WorktreeSwarm({ verify: 'test ! -e a || test -e ~/failed || { touch ~/failed; exit 3; }' });
   const { a } = await swarm.work(ownFiles('a'));

@@ -18,7 +18,7 @@ function queueWith({ checking = ['b', 'c'], timed = ['a'], waiting = ['a'], work
     const step = policy.next(log.view, [], now);
     return step.kind === 'verify' ? step.batch.requests.map(({ taskId }) => taskId) : step;
   };
-  return { log, stepAt };
+  return { log, policy, stepAt };
 }
 
 test('a batch waits for half the duration of verify, which arrivals do not extend', () => {
@@ -70,6 +70,29 @@ test.each([
     author: { start: BASE, result: { status: 'done', summary: '' }, commentsUpTo: 0 },
   });
   expect(stepAt(0)).toEqual(step);
+});
+
+test.each([
+  { why: 'with the request that shares a file', files: ['y', 'z'], probed: ['r/b', 'r/d'] },
+  { why: 'alone if it has started on an earlier head', files: ['z'], start: commitId(7), probed: ['r/d'] },
+])('work that joins a waiting batch is probed once, $why', ({ files, probed, start = BASE }) => {
+  const { log, policy, stepAt } = queueWith({ waiting: [] });
+  const join = (name, work) => {
+    const request = log.request(name);
+    log.ok({ ...request, requested: { ...request.requested, ...work } });
+  };
+  log.add('d');
+  join('a', { files: ['x'] });
+  join('b', { files: ['y'] });
+  expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 5_000 });
+  join('d', { files, start });
+
+  const probe = stepAt(1_000);
+
+  expect(probe).toMatchObject({ kind: 'probe', batch: { requests: probed.map((taskId) => ({ taskId })) } });
+  expect(stepAt(1_000)).toEqual({ kind: 'wait', forMs: 4_000 });
+  policy.endWait(probe.batch.requests);
+  expect(stepAt(1_000)).toEqual(['r/a', 'r/b', 'r/d']);
 });
 
 test('a batch waits from the time when it could start', () => {
