@@ -116,7 +116,7 @@ export class Project {
 
   /** The default run of the running swarm. @throws SwarmError NOT_RUNNING */
   async defaultRun(): Promise<Run> {
-    const folder = this.#connection?.folder ?? findSwarmOrJoined(this.context.project);
+    const folder = this.#swarmFolder();
     if (this.#connection === undefined) await expectRunning({ ...this.context.identity, folder });
     return new Run(this.context, new SwarmLog(this.context, folder, { client: this.#connection?.client }), undefined);
   }
@@ -143,9 +143,7 @@ export class Project {
    */
   async tasks({ run, view }: TaskLookup = {}): Promise<readonly TaskJson[]> {
     if (run !== undefined) return (await this.run(run)).tasks();
-    const { catalog, current } = await this.#open(view);
-    if (current === undefined || !hidesOtherLogs(current)) return catalog.tasks();
-    return current.markInterrupted(markReverted(await current.query({ kind: 'tasks' })));
+    return this.#search(view, tasksInCurrentRun, (catalog) => catalog.tasks());
   }
 
   /**
@@ -155,8 +153,11 @@ export class Project {
    */
   async task(name: string, { run, view }: TaskLookup = {}): Promise<FoundTask> {
     if (run !== undefined) return this.#taskInRun(await this.run(run), name, view);
-    const { catalog, current } = await this.#open(view);
-    return (current && (await taskInCurrentRun(current, name))) ?? this.#taskInCatalog(catalog, name);
+    return this.#search(
+      view,
+      (current) => taskInCurrentRun(current, name),
+      (catalog) => this.#taskInCatalog(catalog, name),
+    );
   }
 
   /** The full id of the task that has reverted `task`, if there is one. */
@@ -167,17 +168,32 @@ export class Project {
     return (await current.tasks()).find((other) => other.id === id)?.revertedBy;
   }
 
-  /** Where a lookup searches: first in `current`, if the view has one, and then in `catalog`. */
-  async #open(view: TaskLookup['view']): Promise<{ readonly catalog: Catalog; readonly current?: Run }> {
-    if (view !== 'caller') return { catalog: this.#catalog };
+  /**
+   * Searches the current run, if the view has one, and then all logs. The swarm may stop at any moment of the search,
+   * because a run is reported as stopped before its host has stopped the swarm.
+   */
+  async #search<T>(
+    view: TaskLookup['view'],
+    inCurrentRun: (current: CurrentRun) => Promise<T | undefined>,
+    inCatalog: (catalog: Catalog) => Promise<T>,
+  ): Promise<T> {
+    if (view !== 'caller') return inCatalog(this.#catalog);
+    let catalog = this.#catalog;
     try {
-      return { catalog: this.#catalog, current: (await this.current()).run };
+      const wasUp = isUp(this.#swarmFolder());
+      const { run } = await this.current();
+      const found = await inCurrentRun({ run, seesSwarm: wasUp || isUp(run.folder) });
+      if (found !== undefined) return found;
     } catch (error) {
       // Without runs, a stopped swarm is only an error, so its other problems are not reported.
-      const catalog = new Catalog({ ...this.context, warn: () => undefined });
+      catalog = new Catalog({ ...this.context, warn: () => undefined });
       if (!hasCode(error, 'NOT_RUNNING') || (await catalog.runs()).length === 0) throw error;
-      return { catalog };
     }
+    return inCatalog(catalog);
+  }
+
+  #swarmFolder(): SwarmFolder {
+    return this.#connection?.folder ?? findSwarmOrJoined(this.context.project);
   }
 
   async #taskInRun(run: NamedRun, name: string, view: TaskLookup['view']): Promise<FoundTask> {
@@ -206,19 +222,32 @@ export class Project {
   }
 }
 
-/** Whether lookups are limited to `current`: it is a named run, or the files of its swarm cannot be read here. */
-function hidesOtherLogs(current: Run): boolean {
-  return current.id !== null || !isUp(current.folder);
+/** The current run, and whether the caller can see the processes and files of its swarm. */
+interface CurrentRun {
+  readonly run: Run;
+  readonly seesSwarm: boolean;
+}
+
+/** Whether lookups are limited to the current run: it is a named run, or the other logs cannot be read here. */
+function hidesOtherLogs({ run, seesSwarm }: CurrentRun): boolean {
+  return run.id !== null || !seesSwarm;
+}
+
+/** Lists the tasks of the current run. Returns undefined if those of the other runs count too. */
+async function tasksInCurrentRun(current: CurrentRun): Promise<readonly TaskJson[] | undefined> {
+  if (!hidesOtherLogs(current)) return undefined;
+  return current.run.markInterrupted(markReverted(await current.run.query({ kind: 'tasks' })));
 }
 
 /** Looks for the task `name` in the current run. Returns undefined if the other runs must be searched. */
-async function taskInCurrentRun(current: Run, name: string): Promise<FoundTask | undefined> {
-  const { run: namedRun = current.id } = splitTaskId(name);
-  if (namedRun !== current.id && isUp(current.folder)) return undefined;
-  const task = await current.log.task(current.fullId(name));
-  if (!hidesOtherLogs(current)) return task === null || task.runId != null ? undefined : foundIn(current, task);
-  if (task === null) throw unknownTaskAmong(name, await current.query({ kind: 'tasks' }));
-  return foundIn(current, task);
+async function taskInCurrentRun(current: CurrentRun, name: string): Promise<FoundTask | undefined> {
+  const { run, seesSwarm } = current;
+  const { run: namedRun = run.id } = splitTaskId(name);
+  if (namedRun !== run.id && seesSwarm) return undefined;
+  const task = await run.log.task(run.fullId(name));
+  if (!hidesOtherLogs(current)) return task === null || task.runId != null ? undefined : foundIn(run, task);
+  if (task === null) throw unknownTaskAmong(name, await run.query({ kind: 'tasks' }));
+  return foundIn(run, task);
 }
 
 function foundIn(run: Run, task: TaskDetail): FoundTask {

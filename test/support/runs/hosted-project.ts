@@ -84,6 +84,7 @@ export class HostedProject {
   readonly #executions: Promise<unknown>[] = [];
   readonly #ending = new AbortController();
   #context!: RunContext;
+  #swarm!: { stop(): Promise<void> };
 
   private constructor() {}
 
@@ -108,6 +109,7 @@ export class HostedProject {
       await Promise.allSettled(this.#executions);
       await swarm.stop();
     });
+    this.#swarm = swarm;
     const { context } = await openHosting({ cwd, dir, onWarning: (text) => this.warnings.push(text) });
     const agent = await asAgent(executor);
     const embedWorkers: RunContext['embedWorkers'] = (launch) => {
@@ -175,6 +177,11 @@ export class HostedProject {
   /** Resumes the latest stopped run, until it stops again. */
   async resume(options: ResumeOptions & Partial<RunOptions> = {}): Promise<RunReport> {
     return (await this.host(await planResume({}, options, this.context), options)).report;
+  }
+
+  /** Stops the swarm, as the host of a run does that has started it. */
+  stopSwarm(): Promise<void> {
+    return this.#swarm.stop();
   }
 
   /** Waits until every host so far has stopped. */

@@ -1,10 +1,11 @@
 /** The runs of one project, side by side, and its default run. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { isSettled } from '#consensus/tasks/task/task.ts';
 import { cancelRun } from '#runs/act/cancel.ts';
 import { decideTask } from '#runs/act/decide.ts';
 import { addFollowUp } from '#runs/act/follow-up.ts';
 import { submitTasks } from '#runs/act/submit.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
 import { ASKS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
 import { until } from '../../../support/swarm/instances.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
@@ -69,4 +70,23 @@ test('the default run takes a task, an answer and a follow-up, and is not listed
   expect(await settled(added.taskId)).toBe('completed');
   expect(repository.git('ls-tree', '--name-only', 'raft/tasks/result')).toBe('ask-follow-up.txt\nask.txt\nbase.txt');
   expect(await services.runs()).toEqual([]);
+});
+
+// A run is reported as stopped before its host stops the swarm, so the user's next command can meet that moment.
+test.each(['before', 'after'])('a task is found if its swarm stops %s the first query', async (moment) => {
+  const project = await HostedProject.open();
+  project.work.set('ask', ASKS);
+  const { run } = await project.run(project.writePlan({ tasks: [task('ask')] }));
+  const { query } = ClusterClient.prototype;
+  const spy = vi.spyOn(ClusterClient.prototype, 'query');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementationOnce(async function (this: ClusterClient, asked) {
+    const answer = moment === 'after' ? await query.call(this, asked) : undefined;
+    await project.stopSwarm();
+    return answer ?? query.call(this, asked, { timeoutMs: 100 });
+  });
+
+  // Without the record of its run, a decision on the task would not start the swarm again.
+  const found = await project.services.task('ask', { view: 'caller' });
+  expect(found.run.record).toMatchObject({ id: run.id, state: 'needs-review' });
 });
