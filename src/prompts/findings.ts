@@ -16,8 +16,12 @@ const FINDING_TERMS =
 /** Tells a coder or reviewer how to classify a concern. */
 export const CONCERN_LABEL = `Begin each concern with its kind and severity, as in "[older-fault, low] ". ${FINDING_TERMS}`;
 
+/** Describes the texts of a new finding. The agents of a repair run its evidence. */
+export const FINDING_TEXTS =
+  'a "summary" of at most 100 characters that the user understands by itself, as "evidence" a short command that shows it in any checkout and that you have run exactly as you give it, with what you saw and expected';
+
 /** Explains the field `findings` to an agent that can run the code. */
-export const FINDINGS_FIELD = `- "findings": what you have found that is not listed above, one entry for each cause. Each has a "summary" of at most 100 characters that the user understands by itself, as "evidence" the shortest command that shows it in any checkout, with what you saw and expected, a "kind" and a "severity". ${FINDING_TERMS}`;
+export const FINDINGS_FIELD = `- "findings": what you have found that is not listed above, one entry for each cause. Each has ${FINDING_TEXTS}, a "kind" and a "severity". ${FINDING_TERMS}`;
 
 /** Explains the field `answers` to an agent that can run the code. */
 export const ANSWERS_FIELD =

@@ -84,6 +84,8 @@ export interface ReviewBrief {
   readonly checkout: string;
   /** The folder with the earlier versions of the changed files, if any were copied. */
   readonly copies?: string | undefined;
+  /** For a repair, the same with the base's versions of the files that the whole run has changed. */
+  readonly baseCopies?: string | undefined;
   /** The paths that the checkout has as in the base, although the commit has changed them. */
   readonly restored: readonly string[];
   /** Why the answer of the previous call was rejected. */
@@ -162,11 +164,17 @@ export function reviewMessage(brief: ReviewBrief): string {
   ].join('\n\n');
 }
 
-function earlierVersionLines({ copies, isProgram, order }: ReviewBrief): readonly string[] {
+function earlierVersionLines({ baseCopies, copies, isProgram, order }: ReviewBrief): readonly string[] {
   if (isProgram) return [`\`git show ${order.start}:PATH\` prints a file as it was at the task's start.`];
-  if (copies === undefined) return [];
+  const describe = (folder: string | undefined, files: string): readonly string[] => {
+    if (folder === undefined) return [];
+    return [
+      `${asPath(folder)} is not part of the change. It has ${files}, under their paths from the top of the repository, except binary, very large and restricted ones.`,
+    ];
+  };
   return [
-    `${asPath(copies)} is not part of the change. It has the changed files as they were at the task's start, under their paths from the top of the repository, except binary, very large and restricted ones.`,
+    ...describe(copies, "the changed files as they were at the task's start"),
+    ...describe(baseCopies, "the files of the run's base that differ in this checkout or are gone"),
   ];
 }
 

@@ -4,7 +4,7 @@ import { asData, firstItems } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import type { AuthorWork } from '#consensus/tasks/task/second-pass-record.ts';
 import { asBlock } from './blocks.ts';
-import { findingsBlock } from './findings.ts';
+import { FINDING_TEXTS, findingsBlock } from './findings.ts';
 
 const MAX_LISTED_PATHS = 30;
 
@@ -62,8 +62,7 @@ If you cannot run the code at all, report that you are blocked. If you find noth
 Finish with a summary of two or three sentences: what you ran, and what you changed. If you are later told of a failed
 check, a conflict or a comment, deal with that and do not search again. In a conflict, preserve the intent of both sides.`;
 
-const FINDING =
-  'a "summary" of at most 100 characters that the user understands by itself, as "evidence" the shortest command that shows it in any checkout, with what you saw and expected, a "kind", a "severity", and the "state" "repaired" or, if it remains, "reproduced"';
+const FINDING = `${FINDING_TEXTS}, a "kind", a "severity", and the "state" "repaired" or, if it remains, "reproduced"`;
 const ANSWER =
   'its "id", your "evidence" and a "state": "repaired", "reproduced" (it remains, as a behavior change does; add "kind" and "severity"), "absent" (the suspicion was wrong) or "duplicate" (with "of", the id of the other)';
 

@@ -171,7 +171,7 @@ const FINDING_BLOCKS = {
   repairs:
     'Second passes have repaired these. Try the cases next to them, or after an earlier check only those whose code has changed since. Answer one only if it occurs.',
   'earlier findings':
-    'These findings stay in the report, so do not try or repeat them. Answer one only if it is a duplicate, if its kind is wrong, or if your other cases show that a change has fixed it or made it worse. A behavior change that the goal neither asks for nor needs is a regression.',
+    'These findings stay in the report, so do not repeat them, and try only those whose code has changed since an earlier check. Answer one only if it is a duplicate, if its kind is wrong, or if a change has fixed it, brought it back or made it worse. A behavior change that the goal neither asks for nor needs is a regression.',
 } as const;
 
 function findingParagraphs({ findings, isModel }: TesterBrief): readonly string[] {

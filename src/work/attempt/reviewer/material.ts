@@ -41,9 +41,9 @@ export async function writeMaterial(
   { host: { environment }, place, spec }: ReviewPlace,
   { agent, id, order, task }: ReviewSubject,
   cwd: string,
-): Promise<Pick<ReviewBrief, 'copies' | 'diff' | 'isProgram' | 'revision' | 'whole'>> {
+): Promise<Pick<ReviewBrief, 'baseCopies' | 'copies' | 'diff' | 'isProgram' | 'revision' | 'whole'>> {
   const name = join(cwd, `review-${id}`);
-  const [file, folder] = [`${name}-diff.txt`, `${name}-before`];
+  const file = `${name}-diff.txt`;
   const isProgram = isPlainProgram(agent.executor.name);
   const paths = order.scope && (await findFilesForHolds(place, order));
   const whole = paths && (await readDiff(place, order, { file, maxChars: 0, prefix: `${name}-all` })).parts;
@@ -56,8 +56,13 @@ export async function writeMaterial(
   const rules = { agentFiles: [agent.definition.source.path], cwd: join(place.repository, spec.directory ?? '') };
   const reader = { ...rules, environment, executor: agent.executor.name };
   // A program can run git, and one that searches the checkout would take the copies for the task's work.
-  const hasCopies = !isProgram && (await copyEarlierFiles(place, order, { ...reader, folder })) > 0;
-  return { copies: hasCopies ? folder : undefined, diff, isProgram, revision, whole };
+  if (isProgram) return { diff, isProgram, revision, whole };
+  const copy = async ({ folder, start }: Record<'folder' | 'start', string>): Promise<string | undefined> =>
+    (await copyEarlierFiles(place, { ...order, start }, { ...reader, folder })) > 0 ? folder : undefined;
+  const copies = await copy({ folder: `${name}-before`, start: order.start });
+  // A repair may remove tests that the run has added, and only the base tells those from the user's.
+  const baseCopies = task.repair && (await copy({ folder: `${name}-base`, start: task.repair.base }));
+  return { baseCopies, copies, diff, isProgram, revision, whole };
 }
 
 /** The lines that the reviewer must read besides its message. */
