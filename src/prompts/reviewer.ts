@@ -169,7 +169,7 @@ function earlierVersionLines({ baseCopies, copies, isProgram, order }: ReviewBri
   const describe = (folder: string | undefined, files: string): readonly string[] => {
     if (folder === undefined) return [];
     return [
-      `${asPath(folder)} is not part of the change. It has ${files}, under their paths from the top of the repository, except binary, very large and restricted ones.`,
+      `${asPath(folder)} is not part of the change. It has ${files}, under their paths from the top of the repository, except binary, very large and restricted ones. A search of that folder finds nothing, so name a file.`,
     ];
   };
   return [
