@@ -16,7 +16,9 @@ import type { Project } from './project.ts';
 export async function runRaftManager(project: Project, checkout: string, keys: object = {}): Promise<string> {
   const { environment: env, folder, repository: cwd, workload } = project;
   const { dishonest = 0, scripts, secondPass, setup, verify } = workload;
-  const review = scripts.reviewer && { executor: `exec: ${project.command('reviewer')}` };
+  // As in a file of `plan`, the reviewer of work with a second pass judges only holds.
+  const when = secondPass && 'findings';
+  const review = scripts.reviewer && { executor: `exec: ${project.command('reviewer')}`, when };
   const tasks = workload.tasks.map((task) => ({ ...task, prompt: `Write ${task.id}` }));
   const plan = join(folder, 'plan.json');
   writeFileSync(
