@@ -28,8 +28,8 @@ export type ProjectName = (typeof SUITES)[number]['project'] | 'unit' | 'isolate
 /** Only the mutant runner starts it, with a bug planted. */
 export const MUTANT_TARGET = 'test/correctness/mutants/simulator.test.ts';
 
-/** Tests that replace modules or clocks, or compare objects that others change, cannot share modules with others. */
-const NEEDS_ISOLATION = /\bvi\.(mock|spyOn|useFakeTimers)\(|\bfreezeClock\(|message-codec/;
+/** Tests that replace modules, methods or clocks, or compare objects that others change, cannot share modules with others. */
+const NEEDS_ISOLATION = /\bvi\.(mock|spyOn|useFakeTimers)\(|\bfreezeClock\(|\bHostedStory\b|message-codec/;
 
 function suiteOf(path: string): (typeof SUITES)[number] | undefined {
   return SUITES.find((suite) => suite.path.test(path));

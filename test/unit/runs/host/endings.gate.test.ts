@@ -430,5 +430,7 @@ const CASES = ROWS.flatMap(({ endings, ...row }) =>
 test.each(CASES)('%s', async (_title, { ending, role, script }) => {
   const story = await HostedStory.open(role);
   script?.(story);
-  expect(await story.play()).toEqual(ending);
+  const played = await story.play();
+  // The summary of CI has the message of a failure, but not its diff.
+  expect(played, JSON.stringify({ ...played, warnings: story.project.warnings })).toEqual(ending);
 });
