@@ -85,7 +85,7 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   if (isDropped || (hasPassed && damage === undefined)) return putQueue(change, ended);
   const cure = level >= ONE_REPAIR_LEVEL ? findOutweighingCure(effect) : undefined;
   if (cure !== undefined) {
-    const notice = `the repair of the defects stays in the result: it has cured ${cure.id}, and its damage is less severe`;
+    const notice = `the repair stays despite its damage, because it has cured a more severe finding (${cure.id})`;
     return putQueue(change, ended, { notice });
   }
   const cause = whyAbandoned({ damage, exhausted, stopped });
