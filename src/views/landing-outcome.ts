@@ -48,8 +48,8 @@ export type Delivery = Readonly<
   | { kind: 'mismatched'; step: DeliveryStep; mismatch: Mismatch; merge: string; agent?: AgentFailure }
   /** The run has no target. `lacked` names the commits that the command `merge` would bring besides the work. */
   | { kind: 'kept'; isComplete: boolean; merge: string; lacked?: string }
-  /** The run has a target, but was stopped or cancelled. */
-  | { kind: 'stopped'; isCancelled: boolean }
+  /** The run has a target, but was stopped or cancelled. `hasOpenRepair`: a repair is merged, and may yet be removed. */
+  | { kind: 'stopped'; isCancelled: boolean; hasOpenRepair?: true }
   | { kind: 'empty' }
 >;
 

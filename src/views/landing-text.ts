@@ -117,14 +117,15 @@ function mergedText({ merged, reverted, total }: Tally, branch: string): string 
 }
 
 function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
-  const { isCancelled, result, run, tally, target } = outcome;
+  const { hasOpenRepair, isCancelled, result, run, tally, target } = outcome;
   const missed = target.pullRequest
     ? `no ${requestName(target.pullRequest)} was opened or updated`
     : `${target.into} was not updated`;
   const fact = `${mergedText(tally, result)}, but ${missed}`;
   const land = withFollowing(outcome, landCommand(run.id));
-  if (isCancelled) return [`${fact}: the run was cancelled`, `to land the merged work: ${land}`];
-  const advice = `to land only the merged work: raft-manager runs cancel ${run.id} && ${land}`;
+  const work = `the merged work${hasOpenRepair ? ', with a repair that has not passed a goal check' : ''}`;
+  if (isCancelled) return [`${fact}: the run was cancelled`, `to land ${work}: ${land}`];
+  const advice = `to land only ${work}: raft-manager runs cancel ${run.id} && ${land}`;
   return [`${fact}: the run lands when it finishes`, advice];
 }
 

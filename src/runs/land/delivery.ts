@@ -118,8 +118,11 @@ async function undelivered(options: StepOptions, { ending, tasks }: ClosedRun): 
     const merge = await port.mergeCommand(worktrees, into, resultBranch(run));
     return { kind: 'blocked', step: 'branch', refusal: { kind: 'task-open', task: open.id, state: open.state, merge } };
   }
-  if (into !== undefined || pullRequest !== undefined)
-    return { kind: 'stopped', isCancelled: (await store.run()).state === 'cancelled' };
+  if (into !== undefined || pullRequest !== undefined) {
+    const { fallback, head } = (await store.queue()) ?? {};
+    const repair = fallback !== undefined && fallback.head !== head && ({ hasOpenRepair: true } as const);
+    return { kind: 'stopped', isCancelled: (await store.run()).state === 'cancelled', ...repair };
+  }
   const lacked = await lackedByCheckout(options).catch(ifSwarmError);
   return {
     kind: 'kept',

@@ -149,6 +149,14 @@ test.each<{ why: string; outcome: Parameters<typeof outcomeOf>[0]; lines: readon
     ],
   },
   {
+    why: 'the advice names a repair that may yet be removed',
+    outcome: { kind: 'stopped', isCancelled: false, hasOpenRepair: true },
+    lines: [
+      `${MERGED}, but main was not updated: the run lands when it finishes`,
+      `to land only the merged work, with a repair that has not passed a goal check: raft-manager runs cancel r1 && ${LAND}`,
+    ],
+  },
+  {
     why: 'a cancelled run can land',
     outcome: { kind: 'stopped', isCancelled: true, ...AS_PULL_REQUEST },
     lines: [

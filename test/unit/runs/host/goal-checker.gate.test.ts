@@ -71,6 +71,20 @@ test('a repair that breaks a criterion is kept on its branch, and the rest lands
   expect(report.landing?.lines.join()).toContain('work that was not merged: connect');
 });
 
+test('the advice to land a run that has stopped during a repair names that repair', async () => {
+  const { project, writePlan } = await openGoal();
+  project.work.set('check', (assignment) => {
+    const [, marker] = /starts with `(VERDICT [^`]+)`/.exec(assignment.prompt ?? '') ?? [];
+    const defects = [{ summary: 'No default.', evidence: 'ran it' }];
+    return `${marker} ${JSON.stringify({ criteria: [{ id: 'c1', status: 'met', evidence: 'ran ls' }], defects })}`;
+  });
+  const checking = project.hold('check-2');
+  const host = await project.host(await project.plan(writePlan()));
+  await checking;
+  const { landing } = await host.interrupt();
+  expect(landing?.lines.join()).toContain('the merged work, with a repair that has not passed a goal check');
+});
+
 test('a blocked task continues with its uncommitted work and that of its new prerequisite in one file', async () => {
   const { filesOnMain, project, repository, writePlan } = await openGoal();
   project.work.set('connect', (assignment) => {
