@@ -64,7 +64,7 @@ test('a later tester gets a repaired defect with its command, and can open it ag
   log.repair().answer({ unmet: ['c1'], ...said('repaired') });
   const { message } = log.repair().answer(said('reproduced'));
   expect(message).toMatch(/BEGIN defects.*\n- check#1: Lost .*repaired\)\n {2}Evidence: try Lost\n=/);
-  expect(message).toMatch(/do not try.*\n.*BEGIN earlier findings.*\n- check#2: Old/);
+  expect(message).toMatch(/do not repeat them.*\n.*BEGIN earlier findings.*\n- check#2: Old/);
   expect(log.findings.filter(needsRepair)).toMatchObject([{ id: 'check#1', isFromRepair: true }]);
 });
 
