@@ -84,7 +84,7 @@ export interface ReviewBrief {
   readonly checkout: string;
   /** The folder with the earlier versions of the changed files, if any were copied. */
   readonly copies?: string | undefined;
-  /** For a repair, the same with the base's versions of the files that the whole run has changed. */
+  /** The folder with the base's versions of the files that the run has changed, if any were copied. Only a repair has one. */
   readonly baseCopies?: string | undefined;
   /** The paths that the checkout has as in the base, although the commit has changed them. */
   readonly restored: readonly string[];

@@ -158,7 +158,9 @@ class Driver {
 
   /** Adds a build on top of the others, stacks it, and rejects what conflicts with the head. */
   async #stack(batch: Batch, { head }: QueueView): Promise<Build> {
-    const [{ workspace }, { signal }, ahead] = [this.#options, this.#hold, this.#builds];
+    const { workspace } = this.#options;
+    const { signal } = this.#hold;
+    const ahead = this.#builds;
     const build = new Build({ batch, parent: ahead.at(-1)?.commit ?? head, signal, workspace, onWait: this.#showWait });
     this.#builds = [...ahead, build];
     await build.stack();
