@@ -10,11 +10,16 @@ import { TestRepository } from '../../../support/worktree/repository.ts';
 
 const pathIn = ({ worktree }: Assignment, name: string): string => join(worktree?.path ?? '/nonexistent', name);
 
-const TESTER: Work = (assignment) => {
-  const [, marker] = /starts with `(VERDICT [^`]+)`/.exec(assignment.prompt ?? '') ?? [];
-  const status = existsSync(pathIn(assignment, 'connect.txt')) ? 'met' : 'unmet';
-  return `${marker} ${JSON.stringify({ criteria: [{ id: 'c1', status, evidence: 'ran ls' }] })}`;
-};
+const DEFECTS = [{ summary: 'No default.', evidence: 'ran it' }];
+
+/** The answer of a tester who gives the only criterion this status. */
+function verdict({ prompt = '' }: Assignment, status: string, more: object = {}): string {
+  const [, marker] = /starts with `(VERDICT [^`]+)`/.exec(prompt) ?? [];
+  return `${marker} ${JSON.stringify({ criteria: [{ id: 'c1', status, evidence: 'ran ls' }], ...more })}`;
+}
+
+const TESTER: Work = (assignment) =>
+  verdict(assignment, existsSync(pathIn(assignment, 'connect.txt')) ? 'met' : 'unmet');
 
 /** A plan whose task `library` leaves its criterion unmet. The planner adds `connect`, which meets it. */
 async function openGoal() {
@@ -56,11 +61,9 @@ test('a repair that breaks a criterion is kept on its branch, and the rest lands
   const prompts: string[] = [];
   const tester: Work = (assignment) => {
     prompts.push(assignment.prompt ?? '');
-    const [, marker] = /starts with `(VERDICT [^`]+)`/.exec(assignment.prompt ?? '') ?? [];
     const status = existsSync(pathIn(assignment, 'connect.txt')) ? 'unmet' : 'met';
-    const defects = [{ summary: 'No default.', evidence: 'ran it' }];
     if (assignment.taskId === 'check') repository.commit({ 'mine.txt': 'mine\n' });
-    return `${marker} ${JSON.stringify({ criteria: [{ id: 'c1', status, evidence: 'ran ls' }], defects })}`;
+    return verdict(assignment, status, { defects: DEFECTS });
   };
   for (const id of ['check', 'check-2', 'check-3']) project.work.set(id, tester);
   const report = await project.run(writePlan());
@@ -73,11 +76,7 @@ test('a repair that breaks a criterion is kept on its branch, and the rest lands
 
 test('the advice to land a run that has stopped during a repair names that repair', async () => {
   const { project, writePlan } = await openGoal();
-  project.work.set('check', (assignment) => {
-    const [, marker] = /starts with `(VERDICT [^`]+)`/.exec(assignment.prompt ?? '') ?? [];
-    const defects = [{ summary: 'No default.', evidence: 'ran it' }];
-    return `${marker} ${JSON.stringify({ criteria: [{ id: 'c1', status: 'met', evidence: 'ran ls' }], defects })}`;
-  });
+  project.work.set('check', (assignment) => verdict(assignment, 'met', { defects: DEFECTS }));
   const checking = project.hold('check-2');
   const host = await project.host(await project.plan(writePlan()));
   await checking;
