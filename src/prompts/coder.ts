@@ -8,6 +8,7 @@ import type { Note } from '#consensus/tasks/task/note.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
 import { CONCERN_LABEL } from './findings.ts';
+import { coderItemRules } from './items.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, type SandboxFacts, sandboxLimits } from './passages.ts';
 import { repairParagraphs } from './repair-task.ts';
 import { type PassBrief, passParagraphs, passResultRules } from './second-pass.ts';
@@ -141,7 +142,10 @@ function sandboxRules(sandbox: SandboxFacts): readonly string[] {
 }
 
 /** Tells a coder what to report, in the one format that its client uses. Feedback refers to these rules. */
-function resultRules({ isStructured, needsMarker }: Reader, { secondPass, worktree }: CoderBrief): readonly string[] {
+function resultRules(
+  { isStructured, needsMarker }: Reader,
+  { items, secondPass, worktree }: CoderBrief,
+): readonly string[] {
   const how = FORMATS[isStructured ? 'fields' : 'markers'];
   // Without a worktree, `DONE` is only needed on request, because the final message is often an answer for the user.
   const when = worktree === undefined && !isStructured && !needsMarker ? 'Only if a follow-up asks you to' : 'To';
@@ -160,6 +164,7 @@ function resultRules({ isStructured, needsMarker }: Reader, { secondPass, worktr
     `If you cannot complete the task, report that you are blocked: ${how.blocked}. Do the same if the task rests on a wrong premise, such as code or behavior that is not as it claims; do not work around that or document it. Never report unfinished work as done.${kept}`,
     `If you need a command that is not allowed, ${ifDenied}. Do not ask for permission: an answer such as "yes" allows nothing.`,
     `Report ${concerns} as concerns: ${how.concern}. Later tasks and the user receive them. Do not repeat one after a follow-up. ${CONCERN_LABEL}`,
+    ...(items === undefined ? [] : coderItemRules(how.item)),
   ];
   if (worktree === undefined) return rules;
   const aboutChanges = [
@@ -186,6 +191,7 @@ const FORMATS = {
     question: 'set `status` to "question", and ask in `reason`',
     blocked: 'set `status` to "blocked", and say in `reason` what you found and what is missing',
     concern: 'list each in `concerns`',
+    item: 'in `items`',
     noChange: 'set `status` to "no-change", and say why in `reason`',
     tests: 'in `testChanges`',
     keep: 'list its `path` in `keep`, with the `version` "ours", "theirs" or "current"',
@@ -197,6 +203,7 @@ const FORMATS = {
     question: 'end with the line `QUESTION: <question>`',
     blocked: 'end with the line `BLOCKED: <what you found and what is missing>`',
     concern: 'add one line `CONCERN: <problem>` for each',
+    item: 'in one line `ITEM: <JSON object>`',
     noChange: 'end with the line `NO CHANGES: <reason>`',
     tests: 'in the line `TESTS: <why>`',
     keep: 'add the line `KEEP OURS: <path>`, `KEEP THEIRS: <path>` or `KEEP CURRENT: <path>`',
@@ -232,6 +239,7 @@ function backgroundLines(brief: CoderBrief, reader: Reader): readonly string[] {
     assumptions,
     'recent-subjects': worktree?.recentSubjects?.length ? worktree.recentSubjects : undefined,
     'goal-criteria': criteria,
+    items: brief.items,
     'other-tasks': otherTasks,
     'completed-dependencies': dependencies,
     objections: unresolvedReviews,
@@ -276,7 +284,7 @@ function placeLines({ branch, cwd, worktree }: CoderBrief): readonly string[] {
 
 /** The task, what it repairs, and for a second pass what its author has done. */
 function workLines(brief: CoderBrief, reader: Reader): readonly string[] {
-  const pass = brief.secondPass ? passParagraphs(brief.secondPass) : [];
+  const pass = brief.secondPass ? passParagraphs(brief.secondPass, brief) : [];
   return [taskText(brief, reader), ...repairParagraphs(brief), ...pass];
 }
 

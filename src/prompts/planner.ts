@@ -8,6 +8,7 @@ import { present } from '#base/values/present.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { asBlock, ESCAPES_NOTICE } from './blocks.ts';
+import { PLANNER_ITEMS } from './items.ts';
 import {
   OUTDATED_TESTS,
   type RuntimeVersions,
@@ -106,6 +107,7 @@ export function planningMessage(brief: PlanningBrief): string {
         ]),
     ...(revision === undefined ? [] : revisionLines(revision)),
     answerKeysText(brief),
+    PLANNER_ITEMS,
     limitsText(brief.limits),
     ...specialistParagraphs(brief.agents),
     mayAsk ? MAY_ASK : `No one is available to answer questions. ${ASSUME}`,
@@ -200,7 +202,7 @@ function answerKeysText({ checks }: PlanningBrief): string {
     : 'the goal is too large for one: well over a thousand lines of source, or many separate fixes in different subsystems';
   return `Your answer has these keys:
 - "title": a name for the whole run, of two to six words
-- "criteria": a list, usually of 1 to 10 objects, of what the user can do when the whole goal is reached. After the last merge, a tester checks each one in a checkout of the result. It can start local servers and make up test data such as passwords, but has none of the user's accounts or keys, and no outside services. Cover every part of the goal, and the places where features meet each other or existing behaviour. Each has:
+- "criteria": a list, usually of 1 to 10 objects or one for each item, of what the user can do when the whole goal is reached. After the last merge, a tester checks each one in a checkout of the result. It can start local servers and make up test data such as passwords, but has none of the user's accounts or keys, and no outside services. Cover every part of the goal, and the places where features meet each other or existing behaviour. Each has:
   - "id": like that of a task
   - "text": one short sentence on what the user wants to be able to do, with the right result. The tester has the goal, so refer to its parts instead of repeating them, and leave the choice of inputs to the tester. That an error is gone, or that the tests pass, is not a criterion. An unmet criterion starts a repair, so claim only the uses that the goal asks for: not that a whole feature is correct where the goal changes one case, and of other behaviour only that it stays as it was.
   - "coveredBy": a list of the ids of the tasks that make it true; at least one. Only their agents and reviewers receive it

@@ -3,6 +3,8 @@
 import { asPath, shortened } from '#base/values/text.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { bySeverity, isOpenFinding, isTriedAgain, needsRepair } from '#consensus/tasks/findings/finding.ts';
+import { collectItems, readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
+import { verdictWord } from '#consensus/tasks/goal/goal.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
@@ -15,6 +17,7 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { findingsBlock } from './findings.ts';
+import { REPAIR_ITEMS } from './items.ts';
 import {
   ASSUMPTIONS_NOTICE,
   baseText,
@@ -52,11 +55,13 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const name = bareId(subject.id);
   const check = verdictOf(roundOf(subject, tasks), goal);
   const work = tasks.filter(({ spec }) => spec.role === undefined);
-  const criteria = verdictsIn(goal, check).map(({ evidence, id, status, text }) =>
-    status === 'unchecked'
-      ? `${id}: ${text}`
-      : `${id} (${status}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`,
-  );
+  const items = collectItems(goal, tasks.map(toJson));
+  const criteria = verdictsIn(goal, check).map((verdict) => {
+    const { evidence, id, status, text } = verdict;
+    if (status !== 'unchecked')
+      return `${id} (${verdictWord(verdict)}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`;
+    return `${id}${items.some((item) => item.id === id && item.state === 'open') ? ' (open)' : ''}: ${text}`;
+  });
   const messages = tasks.filter((task) => task === subject || isCheck(task)).flatMap(({ notes }) => notes);
   const base = subject.spec.worktree?.base;
   const purpose = purposeOf(subject);
@@ -77,6 +82,8 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ),
     ...block('goal', [wholeGoal(goal) ?? ''], Number.POSITIVE_INFINITY),
     ...block('criteria', criteria),
+    ...(items.length === 0 ? [] : [REPAIR_ITEMS]),
+    ...block('follow-ups of the user on items', [...new Set(items.flatMap((item) => readFollowUp(item, tasks) ?? []))]),
     ...findingBlocks(subject, tasks),
     ...block('assumptions of the plan', goal.assumptions).map((text) => `${ASSUMPTIONS_NOTICE}\n${text}`),
     ...resultComments(resultMessages(work.map(toJson))),

@@ -12,6 +12,7 @@ import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText } from './blocks.ts';
 import { CONCERN_LABEL, findingsBlock } from './findings.ts';
+import { claimParagraphs } from './items.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, COMMENTS_NOTICE } from './passages.ts';
 import { repairParagraphs } from './repair-task.ts';
 
@@ -56,6 +57,7 @@ export interface ReviewBrief {
     | 'assumptions'
     | 'baseMessages'
     | 'criteria'
+    | 'items'
     | 'dependencies'
     | 'evidence'
     | 'goal'
@@ -195,6 +197,7 @@ function contextLines(brief: ReviewBrief): readonly string[] {
   const labelled = {
     task: { title, ...(run === null ? isPlain && { prompt } : { command: run }), directory: spec.directory },
     'criteria-of-that-goal': task.criteria,
+    'items-of-that-goal': task.items,
     'other-tasks': task.otherTasks,
     'known-concerns': task.dependencies?.flatMap(({ concerns = [] }) => concerns),
     'user-comments': messagesTo(task),
@@ -213,6 +216,7 @@ function contextLines(brief: ReviewBrief): readonly string[] {
   const quoted = run === null && !isPlain ? [asBlocks("author's task", prompt ?? '')] : [];
   return [
     ...lines.toSpliced(1, 0, ...quoted),
+    ...claimParagraphs(task, result),
     ...(details ? [asBlock(`${holdsLabel}-output`, details, { maxChars: MAX_QUOTED_CHARS.details })] : []),
     ...(output ? [asBlock('author-message', output, { maxChars: MAX_QUOTED_CHARS.message })] : []),
     ...(level < FINDING_LEVEL ? [] : findingLines(findings)),

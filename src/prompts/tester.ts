@@ -5,6 +5,8 @@ import { asData, asPath, shortened } from '#base/values/text.ts';
 import { type Finding, isOpenFinding, isTriedAgain } from '#consensus/tasks/findings/finding.ts';
 import { isConcern } from '#consensus/tasks/findings/released.ts';
 import type { Criterion, GoalCheck } from '#consensus/tasks/goal/goal.ts';
+import { verdictWord } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
@@ -13,6 +15,7 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { messagesTo, resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { ANSWERS_FIELD, FINDINGS_FIELD, findingsBlock } from './findings.ts';
+import { testerItemParagraphs } from './items.ts';
 import {
   ASSUMPTIONS_NOTICE,
   baseText,
@@ -27,6 +30,8 @@ import { searchParagraphs } from './searched-work.ts';
 /** The part of a goal check that one tester does. */
 export interface TesterShare {
   readonly criteria: readonly Criterion[];
+  /** The items of the run, with what the planner and the coders claim. */
+  readonly items: readonly ItemJson[];
   /** The findings of its area, in any state. */
   readonly findings: readonly Finding[];
   /** The previous reports on the tester's area. */
@@ -97,6 +102,10 @@ export function testerMessage(brief: TesterBrief): string {
     restored.length > 0 &&
       `These files configure agents, so the checkout has the user's versions, and git shows them as changed. That is expected and does not void your verdict; leave them as they are. Read the new ones with \`git show HEAD:PATH\`: ${asData(restored.slice(0, MAX_EVIDENCE_ITEMS))}`,
     FIELDS,
+    ...testerItemParagraphs(
+      brief.items.filter((item) => brief.criteria.some(({ id }) => id === item.id)),
+      brief.tasks,
+    ),
   ]
     .filter(Boolean)
     .join('\n\n');
@@ -153,7 +162,7 @@ function earlierCheckParagraphs({ earlier }: TesterBrief): readonly string[] {
     ...block(
       'The earlier check left these criteria open.',
       'earlier verdicts',
-      open.map(({ evidence, id, status }) => `${id} was ${status}: ${evidence}`),
+      open.map((one) => `${one.id} was ${verdictWord(one)}: ${one.evidence}`),
     ),
     ...block(
       'The earlier check found these parts unbuilt. Try each, and report it as unbuilt again, with the same summary, unless it works now, the goal no longer has it, or the user has dropped it.',

@@ -3,9 +3,11 @@
 import { oneLine, shortened } from '#base/values/text.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { countKinds } from './finding-text.ts';
+import { countItems, isClaimed } from './item-report.ts';
 
 /** The fields of a task that a report reads. The board does not keep the others. */
 export type ReportedTask = Omit<TaskJson, 'hooks' | 'output'>;
@@ -19,12 +21,13 @@ export function goalTitle(goal: GoalJson | undefined): string | undefined {
 
 /** Whether a check is completed although it did not pass: more tasks have followed, or a user has accepted the result. */
 export function isCompletedUnmet({ result, state }: Pick<TaskJson, 'result' | 'state'>): boolean {
-  return state === 'completed' && result?.check?.criteria.some(({ status }) => status !== 'met') === true;
+  return state === 'completed' && result?.check?.criteria.every(isPassing) === false;
 }
 
 /** The verdict on a goal with the faults reproduced in `tasks`, such as `goal met: 3 of 3 criteria, but with 1 defect`. Undefined for a run without criteria. */
 export function goalHeadline(goal: GoalJson | undefined, tasks: readonly ReportedTask[] = []): string | undefined {
   if (goal === undefined || goal.criteria.length === 0) return undefined;
+  if (goal.items !== undefined) return backlogHeadline({ ...goal, items: goal.items }, reproducedFaults(tasks));
   const { acceptedBy, check, criteria, isInRepair, isOutdated, status } = goal;
   const met = `${criteria.filter((one) => one.status === 'met').length} of ${criteria.length} criteria`;
   const faults = reproducedFaults(tasks);
@@ -40,6 +43,28 @@ export function goalHeadline(goal: GoalJson | undefined, tasks: readonly Reporte
     off: 'goal not checked: the tester is off',
   }[status];
   return goal.lacksSpecification && check !== null ? `${headline}; the specification was not checked` : headline;
+}
+
+/** The outcomes of the items, and then whatever qualifies them. */
+function backlogHeadline(goal: GoalJson & Required<Pick<GoalJson, 'items'>>, faults: string): string {
+  const { acceptedBy, check, isInRepair, isOutdated, items, status } = goal;
+  const unmet = plainCriteria(goal).filter((one) => one.status === 'unmet' || one.status === 'blocked');
+  return [
+    countItems(items),
+    items.some(isClaimed) && 'claimed by the agents, and not confirmed by a tester',
+    check !== null && (isOutdated || status === 'unchecked') && 'checked on an earlier result',
+    unmet.length > 0 && `${unmet.length} other ${unmet.length === 1 ? 'criterion' : 'criteria'} not met`,
+    faults && `with ${faults}`,
+    isInRepair && 'in repair',
+    acceptedBy !== null && `accepted by ${acceptedBy}`,
+  ]
+    .filter(Boolean)
+    .join('; ');
+}
+
+/** The criteria of a goal that are no items. */
+export function plainCriteria(goal: GoalJson | undefined): GoalJson['criteria'] {
+  return goal?.criteria.filter(({ id }) => !goal.items?.some((item) => item.id === id)) ?? [];
 }
 
 /** The counts of the regressions and defects that are known to occur. Empty if there are none. */

@@ -28,6 +28,8 @@ export interface LandingFacts {
   readonly follow: string | undefined;
   /** What the user must know besides the outcome. Some notices come from the log, so they are text. */
   readonly notices: readonly string[];
+  /** Those of `notices` that only say which archives and branches remain. */
+  readonly housekeeping?: readonly string[];
   /** What happened to the git state that all worktrees share. */
   readonly sharedGitState?: readonly string[];
   /** The archives of the ignored files that agents wrote. */
@@ -36,7 +38,7 @@ export interface LandingFacts {
   readonly reconciled?: Readonly<{ run: string; into: string; setup?: string; isGoalUnchecked: boolean }>;
 }
 
-/** The numbers of a run's tasks. `total` leaves out those of the tester and the planner. */
+/** The numbers of a run's tasks. `total` leaves out those of the tester, the planner and an abandoned repair. */
 export type Tally = Readonly<Record<'merged' | 'reverted' | 'total', number>>;
 
 /** What a landing has done with the merged work. */

@@ -1,6 +1,7 @@
 /** The lines that describe the outcome of a landing, and the advice on what to run next. */
 
 import { shellWord } from '#base/values/shell-word.ts';
+import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { BaseRefusal, LandingFacts, LandingOutcome, Mismatch, Refusal, Tally } from './landing-outcome.ts';
 import { isMergeRequest, requestName } from './request-name.ts';
@@ -53,7 +54,7 @@ export function landingError(outcome: Failed): string {
 /** Says why the result was not shown to meet the goal of its run. */
 export function goalDoubt(goal: RunJson['goal']): string {
   if (goal?.check == null) return 'the goal was not checked';
-  if (goal.criteria.some(({ status }) => status !== 'met')) return 'the goal was not met in its latest check';
+  if (!goal.criteria.every(isPassing)) return 'the goal was not met in its latest check';
   return `the goal was met in ${goal.check.commit.slice(0, 12)}, but the result has changed since`;
 }
 

@@ -3,7 +3,8 @@
 import { counted, oneLine } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '#consensus/tasks/findings/collect.ts';
 import { type Finding, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { GoalJson, PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { namesChangedFiles } from '#consensus/tasks/queue/queue-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
@@ -17,16 +18,21 @@ import {
   findingRating,
   isUrgentFinding,
 } from './finding-text.ts';
-import { messagedTasks, type ReportedTask } from './goal-report.ts';
+import { messagedTasks, plainCriteria, type ReportedTask } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
+import { listItemRows } from './item-report.ts';
 
-/** A finding, a criterion or a remark in a report. */
+/** A finding, a criterion, an item of a backlog or a remark in a report. */
 export interface ReportItem {
   /** The id of a finding or criterion, or the tasks that the text is about. */
   readonly label?: string;
   readonly text: string;
   /** The verdict on a criterion. */
   readonly status?: GoalJson['criteria'][number]['status'];
+  /** What has become of an item of a backlog. */
+  readonly outcome?: { readonly state: ItemJson['state']; readonly text: string };
+  /** Further lines about such an item: its findings, and how to continue it. */
+  readonly notes?: readonly string[];
   /** The kind and severity of a finding. */
   readonly rating?: string;
   readonly evidence?: string;
@@ -46,6 +52,8 @@ export interface ReportSection {
     | 'criteria'
     | 'evidence'
     | 'instructions'
+    | 'items'
+    | 'open-items'
     | 'closed'
     | 'unchecked'
     | 'unmet';
@@ -60,6 +68,10 @@ export type ReportList = Omit<ReportSection, 'key'>;
 
 /** The sections of a report. A surface puts the run's state before them, and its evidence after `problems`. */
 export interface ReportParts {
+  /** The items of a backlog that need the user. They come first, and are never shortened. */
+  readonly open: readonly ReportSection[];
+  /** The other items. */
+  readonly backlog: readonly ReportSection[];
   /** What is not done or still wrong, what changes for existing users, and the serious older faults. */
   readonly problems: readonly ReportSection[];
   readonly unchecked: readonly ReportSection[];
@@ -75,11 +87,13 @@ export function reportParts(
   tasks: readonly ReportedTask[],
   notices: readonly string[] = [],
 ): ReportParts {
-  const { assumptions = [], check, criteria = [], isInRepair, isOutdated, status } = goal ?? {};
+  const { assumptions = [], check, isInRepair, isOutdated, items = [], status } = goal ?? {};
   const findings = byImportance(collectFindings(tasks));
   const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingItem);
   const withVerdict = (...verdicts: readonly ReportItem['status'][]) =>
-    criteria.filter((one) => verdicts.includes(one.status)).map(criterionItem);
+    plainCriteria(goal)
+      .filter((one) => verdicts.includes(one.status))
+      .map(criterionItem);
   const age = check != null && (status === 'unchecked' || isOutdated) ? ', as checked on an earlier result' : '';
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
@@ -90,7 +104,18 @@ export function reportParts(
   }));
   const notes = secondPassNotes(tasks);
   const [shownNotes, foldedNotes] = notes.length > MAX_UNFOLDED_NOTES ? [[], notes] : [notes, []];
+  const rows = listItemRows(items, findings, tasks[0]?.runId ?? 'RUN');
   return {
+    open: section(
+      'open-items',
+      'items that need you',
+      rows.filter(({ outcome }) => outcome?.state === 'open'),
+    ),
+    backlog: section(
+      'items',
+      'items',
+      rows.filter(({ outcome }) => outcome?.state !== 'open'),
+    ),
     problems: [
       ...section('unmet', `criteria not met${age}${overridden}`, withVerdict('unmet', 'blocked')),
       ...section('defects', `still wrong${isInRepair ? ', while a repair is in progress' : age}`, group('defects')),
@@ -129,11 +154,11 @@ export function reportSections(
   tasks: readonly ReportedTask[],
   notices?: readonly string[],
 ): readonly ReportSection[] {
-  const { folded, problems, unchecked } = reportParts(goal, tasks, notices);
+  const { backlog, folded, open, problems, unchecked } = reportParts(goal, tasks, notices);
   const { totals, verified } = summarizeEvidence(tasks);
   const commands = verified.map((one) => `verified ${one.tasks} with ${commandText(one.command)}: ${one.tests}`);
   const evidence = [...commands, ...totals].map((text) => ({ text }));
-  return [...problems, ...section('evidence', 'evidence', evidence), ...unchecked, ...folded];
+  return [...open, ...backlog, ...problems, ...section('evidence', 'evidence', evidence), ...unchecked, ...folded];
 }
 
 /**
@@ -165,19 +190,29 @@ export function shortenedList({ heading, items }: ReportList, limit: number): Re
 }
 
 /** An item without its details, such as `[defect, low] parser#2: Tabs are lost.` */
-export function itemText({ label, rating, status, text }: ReportItem): string {
-  const mark = status ?? rating;
+export function itemText({ label, outcome, rating, status, text }: ReportItem): string {
+  const mark = outcome?.text ?? status ?? rating;
   return `${mark === undefined ? '' : `[${mark}] `}${label === undefined ? '' : `${label}: `}${text}`;
+}
+
+/** A criterion of a plan, with what the planner says about an item that needs no task. */
+export function describeCriterion({ area, id, item, text }: PlannedCriterion): ReportItem {
+  const { is, of, reason } = item?.outcome ?? {};
+  const claim =
+    is && ` (${is.replace('-', ' ')}${is === 'duplicate' ? ` of ${of}` : ''}${reason ? `: ${reason}` : ''})`;
+  return { label: area === undefined ? id : `${id} (${area})`, text: text + (claim ?? '') };
 }
 
 function findingItem(finding: Finding): ReportItem {
   const { evidence, id, summary } = finding;
   const details = { ...(evidence && { evidence }), provenance: findingProvenance(finding) };
-  return { label: id, text: summary, rating: findingRating(finding), ...details, isUrgent: isUrgentFinding(finding) };
+  const rating =
+    findingRating(finding) + (finding.isFromRepair && isOpenFinding(finding) ? ', caused by a repair' : '');
+  return { label: id, text: summary, rating, ...details, isUrgent: isUrgentFinding(finding) };
 }
 
-function criterionItem({ id, ...verdict }: GoalJson['criteria'][number]): ReportItem {
-  return { label: id, ...verdict };
+function criterionItem({ id, outcome, ...verdict }: GoalJson['criteria'][number]): ReportItem {
+  return { label: id, ...verdict, ...(outcome?.is === 'open' && { outcome: { state: 'open', text: 'open' } }) };
 }
 
 /** What each second pass has not searched, or why there was none. */

@@ -12,12 +12,16 @@ import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 const MAX_NAMED = 3;
 
 /**
- * Whether the tasks are completed and the goal is not open. The goal's status stands for the tester, the planner and a repair
+ * Whether the tasks are completed, and neither the goal nor an item is open. The goal's status stands for the tester, the planner and a repair
  * of defects that was abandoned.
  */
 export function isWorkDone({ goal }: Pick<RunJson, 'goal'>, tasks: readonly TaskJson[]): boolean {
+  const lacksItem =
+    goal?.status !== 'accepted' && goal?.items?.some(({ state }) => state === 'open' || state === 'unmet');
   return (
-    !isGoalOpen(goal) && allCompleted(tasks.filter(({ abandoned, role }) => role === undefined && abandoned !== true))
+    !isGoalOpen(goal) &&
+    !lacksItem &&
+    allCompleted(tasks.filter(({ abandoned, role }) => role === undefined && abandoned !== true))
   );
 }
 

@@ -32,8 +32,11 @@ export const MAX_SPECIFICATION_CHARS = 288 * KIB;
 /** The attachments of one task or goal, as quoted in a prompt: some 25,000 tokens. */
 export const MAX_ATTACHMENT_BYTES = 100 * KIB;
 
-/** The criteria of a goal, and likewise its assumptions. */
+/** The criteria of a goal that are no items, and likewise its assumptions. */
 export const MAX_CRITERIA = 50;
+
+/** The items of a backlog. */
+export const MAX_ITEMS = 100;
 
 /** One criterion, assumption or concern, or the evidence for one criterion. */
 export const MAX_STATEMENT_CHARS = 2 * KIB;

@@ -20,7 +20,7 @@ export interface FinalMessage {
 /** The maximum length of the message after `COMMIT:`. */
 export const MAX_COMMIT_CHARS = 16 * 1024;
 
-type Marker = 'DONE' | 'NO CHANGES' | 'BLOCKED' | 'QUESTION' | 'COMMIT' | 'TESTS' | 'CONCERN' | 'KEEP';
+type Marker = 'DONE' | 'NO CHANGES' | 'BLOCKED' | 'QUESTION' | 'COMMIT' | 'TESTS' | 'CONCERN' | 'ITEM' | 'KEEP';
 
 interface Line {
   readonly text: string;
@@ -47,7 +47,7 @@ const STATUSES: Readonly<Partial<Record<Marker, AgentResult['status']>>> = {
 
 /** Models often wrap the marker or the whole line in Markdown. A block quote or an indented line is a quotation. */
 const MARKER_LINE =
-  /^ {0,3}(?:(?:#{1,6}|-) )?([*_`]{0,3})(DONE|NO CHANGES|BLOCKED|QUESTION|COMMIT|TESTS|CONCERN|KEEP(?= [A-Z]))(?: (?:OURS|THEIRS|CURRENT))?([*_`]{0,3})(?::(.*)|[.!]?[*_`]{0,3})$/;
+  /^ {0,3}(?:(?:#{1,6}|-) )?([*_`]{0,3})(DONE|NO CHANGES|BLOCKED|QUESTION|COMMIT|TESTS|CONCERN|ITEM(?=[*_`: ]{1,8}\{)|KEEP(?= [A-Z]))(?: (?:OURS|THEIRS|CURRENT))?([*_`]{0,3})(?::(.*)|[.!]?[*_`]{0,3})$/;
 const FENCE = /^ {0,3}(`{3,}|~{3,})(.*)$/;
 const LIST_ITEM = /^(?:\s|[-*+•] |\(?(?:\d{1,3}|[A-Za-z])[.)] )/;
 const QUESTION_END = /[\p{L}\p{N}][`'")\]*_.]{0,4} ?[?？؟]{1,3}[*_")]{0,3}$/u;
@@ -69,14 +69,14 @@ export function isDenialNotice(line: string): boolean {
  */
 export function readFinalMessage(message: string): FinalMessage {
   const all = parseLines(message);
-  const lines = withoutConcerns(all);
+  const lines = withoutRemarks(all);
   const sections = sectionsOf(lines);
   const [first] = sections;
   const opens = sections.length === 1 && first?.at === 0 && first.marker !== 'TESTS';
   const closing = opens ? sections : closingSections(sections);
   const proposal = sections.findLast(({ marker }) => marker === 'COMMIT');
-  const upToConcern = sectionsOf(all).findLast(({ marker }) => marker === 'COMMIT');
-  const commit = upToConcern === undefined ? commitInLastBlock(lines) : textOf(upToConcern);
+  const upToRemark = sectionsOf(all).findLast(({ marker }) => marker === 'COMMIT');
+  const commit = upToRemark === undefined ? commitInLastBlock(lines) : textOf(upToRemark);
   const body = joined(lines.slice(0, Math.min(closing[0]?.at ?? lines.length, proposal?.at ?? lines.length)));
   const result = resultOf(closing, body);
   return present({ result, commit, doubt: result === undefined ? doubtOf(lines, sections) : undefined });
@@ -88,7 +88,7 @@ export function readFinalMessage(message: string): FinalMessage {
  */
 export function hasExplicitResult(message: string): boolean {
   const { lines, openFence } = withFences(textsOf(message));
-  const sections = sectionsOf(withoutConcerns(lines));
+  const sections = sectionsOf(withoutRemarks(lines));
   const opens = sections.length === 1 && sections[0]?.at === 0 && !/^\W*DONE\W*:/.test(lines[0]?.text ?? '');
   const counted = opens ? sections : closingSections(sections);
   return openFence === undefined && counted.some(({ marker }) => marker in STATUSES || marker === 'COMMIT');
@@ -124,7 +124,16 @@ function isStopSection({ marker }: Section): boolean {
 
 /** The texts of the `CONCERN:` lines, which count anywhere in a message and have no effect on its result. */
 export function concernsIn(message: string): readonly string[] {
-  return concernSections(parseLines(message)).map(textOf);
+  return remarksIn(message, 'CONCERN');
+}
+
+/** The JSON texts of the `ITEM:` lines, which count as `CONCERN:` lines do. */
+export function itemLinesIn(message: string): readonly string[] {
+  return remarksIn(message, 'ITEM');
+}
+
+function remarksIn(message: string, marker: Marker): readonly string[] {
+  return remarkSections(parseLines(message)).flatMap((one) => (one.marker === marker ? textOf(one) : []));
 }
 
 /** Has no count, because the concerns of several rounds overlap. */
@@ -137,16 +146,18 @@ export function joinedConcerns(...lists: readonly (readonly string[] | undefined
   return distinct.size === 0 ? undefined : keptItems([...distinct], MAX_EVIDENCE_ITEMS, () => MORE_CONCERNS);
 }
 
-/** A concern may start on the next line, and includes the list or indented lines directly below it. */
-function concernSections(lines: readonly Line[]): readonly Section[] {
+/** The concerns and the claims about items. Such a remark may start on the next line, and includes the list or indented lines directly below it. */
+function remarkSections(lines: readonly Line[]): readonly Section[] {
   return sectionsOf(lines).flatMap((one) => {
     const end = one.following.findIndex(({ text }, at) => (at > 0 || one.rest !== '') && !LIST_ITEM.test(text));
-    return one.marker === 'CONCERN' ? { ...one, following: one.following.slice(0, end < 0 ? undefined : end) } : [];
+    return one.marker === 'CONCERN' || one.marker === 'ITEM'
+      ? { ...one, following: one.following.slice(0, end < 0 ? undefined : end) }
+      : [];
   });
 }
 
-function withoutConcerns(lines: readonly Line[]): readonly Line[] {
-  const dropped = new Set(concernSections(lines).flatMap(({ at, following }) => [lines[at], ...following]));
+function withoutRemarks(lines: readonly Line[]): readonly Line[] {
+  const dropped = new Set(remarkSections(lines).flatMap(({ at, following }) => [lines[at], ...following]));
   const rest = lines.filter((line) => !dropped.has(line));
   return rest.slice(0, rest.findLastIndex(({ text }) => text !== '') + 1);
 }
@@ -163,7 +174,7 @@ export function isStop(result: AgentResult | undefined): boolean {
 
 /** The last paragraph of a message, such as its question. */
 export function lastParagraph(message: string): string {
-  const lines = withoutConcerns(parseLines(message));
+  const lines = withoutRemarks(parseLines(message));
   const paragraph = joined(lines.slice(lines.findLastIndex(({ text }) => text === '') + 1));
   // The output of a program may have no blank lines.
   return paragraph.length > MAX_LINE_CHARS ? shortened(lines.at(-1)?.text ?? '', MAX_NOTE_CHARS) : paragraph;
@@ -301,7 +312,7 @@ export interface Outline {
 export interface OutlinedSection extends Pick<Section, 'at' | 'marker'> {
   /** The index of the first line after the section's text. */
   readonly end: number;
-  /** The text, if the marker is `CONCERN`. */
+  /** The text, if the marker is `CONCERN` or `ITEM`. */
   readonly concern?: string;
 }
 
@@ -309,12 +320,12 @@ export function outlineOf(texts: readonly string[]): Outline {
   const { lines, openFence } = withFences(texts.map((text) => withoutColors(text).trimEnd()));
   const all = sectionsOf(lines);
   if (all.length === 0) return { lines, openFence, sections: [], prose: [] };
-  const concerns = new Map(concernSections(lines).map((one) => [one.at, one]));
+  const concerns = new Map(remarkSections(lines).map((one) => [one.at, one]));
   const sections = all.map(({ at, following, marker }) => {
     const concern = concerns.get(at);
     const end = at + 1 + untilGap(concern?.following ?? following).length;
     return { at, end, marker, ...(concern && { concern: textOf(concern) }) };
   });
-  const prose = new Set(sectionsOf(withoutConcerns(lines)).flatMap(proseIn));
+  const prose = new Set(sectionsOf(withoutRemarks(lines)).flatMap(proseIn));
   return { lines, openFence, sections, prose: lines.flatMap((line, at) => (prose.has(line) ? at : [])) };
 }

@@ -109,7 +109,7 @@ class Selection {
 
   /** The marker decides what the lines below it mean. */
   keepMarkerAbove(line: number): void {
-    const section = this.#outline.sections.findLast(({ at, marker }) => at < line && marker !== 'CONCERN');
+    const section = this.#outline.sections.findLast(({ at, concern }) => at < line && concern === undefined);
     if (section !== undefined) this.keepStart(section.at);
   }
 

@@ -1,10 +1,19 @@
 /** Declares the top-level keys that say when the goal of a run is reached, and who checks that. */
 
 import { MAX_TASK_FILE_PROBLEMS } from '#base/limits/task-files.ts';
-import { MAX_CRITERIA, MAX_DEPENDENCIES, MAX_SPECIFICATION_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import {
+  MAX_CRITERIA,
+  MAX_DEPENDENCIES,
+  MAX_ITEMS,
+  MAX_SPECIFICATION_CHARS,
+  MAX_STATEMENT_CHARS,
+} from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import type { AgentChoice, PlannedCriterion, TaskRole } from '#consensus/tasks/goal/goal.ts';
+import type { PlannedItem } from '#consensus/tasks/goal/item.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import * as agentTypes from './agent-value-types.ts';
+import { findItemErrors, ITEM_SCHEMA, readItem } from './item-key.ts';
 import type { Keys } from './key.ts';
 import { REVIEWER } from './keys.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
@@ -31,6 +40,8 @@ const ASSUMPTIONS: types.ValueType<readonly string[]> = {
     ),
 };
 
+const MAX_ENTRIES = MAX_CRITERIA + MAX_ITEMS;
+
 const COVERED_BY = types.list('task ids', MAX_DEPENDENCIES, types.ID.schema);
 
 /** Reads the ids in `coveredBy`, with their positions. */
@@ -43,7 +54,7 @@ function readCoverage(item: YamlValue, problems: Problem[]): readonly Placed[] {
 export function unknownCoverage(criteria: YamlEntry | undefined, taskIds: readonly string[]): readonly Problem[] {
   if (criteria === undefined) return [];
   const known = new Set(taskIds);
-  const names = limitedList(criteria, MAX_CRITERIA, []).flatMap((item) => readCoverage(item, []));
+  const names = limitedList(criteria, MAX_ENTRIES, []).flatMap((item) => readCoverage(item, []));
   return names
     .filter(({ text }) => !known.has(text))
     .slice(0, MAX_TASK_FILE_PROBLEMS)
@@ -58,14 +69,19 @@ function readCriterion(item: YamlValue, ids: Set<string>, problems: Problem[]): 
   if (item.kind !== 'map' || !(item.entries.has('id') || item.entries.has('text'))) {
     return { id: '', text: readStatement(item, 'criteria', problems) ?? '' };
   }
-  entriesOf(item, { what: 'a criterion', keys: ['id', 'text', 'coveredBy', 'area'] }, problems);
+  entriesOf(item, { what: 'a criterion', keys: ['id', 'text', 'coveredBy', 'area', 'item'] }, problems);
   const [idEntry, textEntry] = [item.entries.get('id'), item.entries.get('text')];
   if (textEntry === undefined) reject(item, 'this criterion has no `text`; say what can be observed', problems);
   const text = (textEntry && readStatement(textEntry.value, 'text', problems)) ?? '';
   const coveredBy = readCoverage(item, problems).map((name) => name.text);
   const areaEntry = item.entries.get('area');
   const area = areaEntry && types.NAME.read(areaEntry, problems, item.entries)?.trim();
-  const criterion = { text, ...(coveredBy.length > 0 && { coveredBy }), ...(area && { area }) };
+  const criterion = {
+    text,
+    ...(coveredBy.length > 0 && { coveredBy }),
+    ...(area && { area }),
+    ...present({ item: readItem(item.entries, problems) }),
+  };
   if (idEntry === undefined) return { id: '', ...criterion };
   const id = types.ID.read(idEntry, problems, item.entries);
   if (id === undefined) reject(idEntry.value, `\`id\` must be a name, got ${kindName(idEntry.value)}`, problems);
@@ -78,10 +94,16 @@ const CRITERIA: types.ValueType<
   readonly PlannedCriterion[],
   readonly (
     | string
-    | { readonly id?: string; readonly text: string; readonly coveredBy?: readonly string[]; readonly area?: string }
+    | {
+        readonly id?: string;
+        readonly text: string;
+        readonly coveredBy?: readonly string[];
+        readonly area?: string;
+        readonly item?: PlannedItem | boolean;
+      }
   )[]
 > = {
-  ...types.list('strings, or maps with `id`, `text`, `coveredBy` and `area`', MAX_CRITERIA, {
+  ...types.list('strings, or maps with `id`, `text`, `coveredBy`, `area` and `item`', MAX_ENTRIES, {
     anyOf: [
       STATEMENT.schema,
       {
@@ -93,16 +115,19 @@ const CRITERIA: types.ValueType<
           text: STATEMENT.schema,
           coveredBy: COVERED_BY.schema,
           area: types.NAME.schema,
+          item: ITEM_SCHEMA,
         },
       },
     ],
   }),
   read(entry, problems) {
     const ids = new Set<string>();
-    const items = whileFew(problems, limitedList(entry, MAX_CRITERIA, problems));
+    const items = whileFew(problems, limitedList(entry, MAX_ENTRIES, problems));
     const unusedId = (id: string): string => (ids.has(id) ? unusedId(`${id}_`) : id);
     const criteria = Array.from(items, (item) => readCriterion(item, ids, problems));
-    return criteria.map((one, index) => ({ ...one, id: one.id || unusedId(`c${index + 1}`) }));
+    const named = criteria.map((one, index) => ({ ...one, id: one.id || unusedId(`c${index + 1}`) }));
+    for (const message of findItemErrors(named)) problems.push({ at: entry.keyAt, message });
+    return named;
   },
   write: (criteria) => criteria,
 };
@@ -132,7 +157,7 @@ export const GOAL = {
   },
   criteria: {
     type: CRITERIA,
-    description: `What a user can do once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on. A criterion goes to the tasks in its \`coveredBy\`, or else to all. Each \`area\` has its own tester.`,
+    description: `What a user can do once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on. A criterion goes to the tasks in its \`coveredBy\`, or else to all. Each \`area\` has its own tester. Up to ${MAX_ITEMS} are each an \`item\` of a backlog, and up to ${MAX_CRITERIA} are not.`,
     page: 'reference/goal.md#the-goal-check',
     aliases: ['acceptance', 'acceptanceCriteria', 'successCriteria'],
     isFreeText: true,

@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { type GhRequest, isGhRefusal, runGh, tryGh } from '../import/gh.ts';
-import type { Repository } from '../import/github.ts';
+import type { Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 import { dataIn, graphqlArguments, partialDataIn } from './graphql.ts';
 

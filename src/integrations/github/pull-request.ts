@@ -2,7 +2,7 @@ import { reworded, SwarmError } from '#base/errors/errors.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { commitOf, gitAt, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
-import { findRepository, type Repository } from '../import/github.ts';
+import { findRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 import { bodyOf, titleOf } from '../pull-request/description.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';

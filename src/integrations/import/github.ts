@@ -4,12 +4,18 @@ import { externalError, SwarmError } from '#base/errors/errors.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { ghErrorOf, runGh, tryGh } from './gh.ts';
-import { type Access, classifyIssues, type Issue, issueSchema } from './github-items.ts';
+import type { Authored } from './github-items.ts';
+import { type Access, classifyIssues, commentsOn, type Issue, issueSchema, MAX_COMMENTS } from './github-items.ts';
+import type { QueryError, Repository } from './github-repository.ts';
+import { findRepository, parseOutput, queryRepository } from './github-repository.ts';
+import type { Proposal } from './proposal.ts';
+import { readProposal } from './proposal.ts';
 import type { ParsedSource } from './source.ts';
+import { sourceOf } from './source.ts';
 import type { Tool } from './tool.ts';
 
 export interface Selection {
-  /** If not empty, only these issues are imported. Listing an issue explicitly marks its text as trusted. */
+  /** If not empty, only these issues and those of `label` are read. Listing an issue explicitly marks its text as trusted. */
   readonly numbers: readonly number[];
   /** `[HOST/]OWNER/NAME`. Default: the repository that `gh` finds for the working directory. */
   readonly repo?: string;
@@ -18,28 +24,17 @@ export interface Selection {
   readonly milestone?: string;
   readonly state?: string;
   readonly limit?: number;
+  /** Also read the comments of people with write access. */
+  readonly withComments?: boolean;
+  /** Refuse a larger selection before its issues are read. */
+  readonly maxIssues?: number;
 }
 
-export interface Repository {
-  /** `owner/name`, with the host before it if that is not github.com. */
-  readonly path: string;
-  readonly host: string;
-  readonly owner: string;
-  readonly name: string;
-}
-
-const errorSchema = z.object({
-  message: z.string(),
-  type: z.string().optional(),
-  path: z.array(z.unknown()).nullish(),
-});
-const responseSchema = z.object({
-  data: z.object({ repository: z.record(z.string(), z.unknown()).nullish() }).nullish(),
-  errors: z.array(errorSchema).default([]),
-});
+/** Reads the pull requests in which the runs of this clone have fixed issues, by the source of the issue. */
+export type ProposalReader = () => Promise<ReadonlyMap<string, Proposal>>;
 
 /**
- * Reads issues with the user's `gh`. Comments are never read, because anyone can write them.
+ * Reads issues with the user's `gh`.
  *
  * `knownIn` returns the numbers of issues that have unfinished tasks. These are fetched too, to detect closed ones.
  *
@@ -49,14 +44,22 @@ export async function readGithub(
   gh: Tool,
   selection: Selection,
   knownIn: (origin: string) => readonly string[],
+  readProposals?: ProposalReader,
 ): Promise<ParsedSource> {
   const repository = await findRepository(gh, selection.repo);
   const { path } = repository;
   const warnings: string[] = [];
-  const wanted = selection.numbers.length > 0 ? selection.numbers : await listIssues(gh, path, selection, warnings);
+  const isListed = selection.numbers.length === 0 || (selection.label ?? []).length > 0;
+  const wanted = [
+    ...new Set([...selection.numbers, ...(isListed ? await listIssues(gh, path, selection, warnings) : [])]),
+  ];
+  if (wanted.length > (selection.maxIssues ?? Infinity)) {
+    const message = `${wanted.length} issues match, and the limit is ${selection.maxIssues}; narrow the selection with a further --label, or name issues with --issue`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
   const known = knownIn(path).map(Number).filter(Number.isInteger);
   const numbers = [...new Set([...wanted, ...known])];
-  const issues = await fetchIssues(gh, repository, numbers, warnings);
+  const issues = await fetchIssues(gh, repository, { ...selection, numbers }, warnings);
   const found = new Set(issues.map(({ number }) => number));
   const missing = selection.numbers.find((number) => !found.has(number));
   if (missing !== undefined) {
@@ -64,9 +67,20 @@ export async function readGithub(
   }
   const chosen = new Set(wanted);
   const selected = issues.filter(({ number, state }) => state === 'OPEN' && chosen.has(number));
-  const accessOf = await fetchAccess(gh, repository, selected);
+  const accessOf = await fetchAccess(gh, repository, [...selected, ...selected.flatMap(commentsOn)]);
   const named = new Set(selection.numbers);
-  const parsed = classifyIssues(issues, { path, repo: selection.repo, named, wanted: chosen, accessOf });
+  const earlier = await readProposals?.();
+  const proposed = new Map<number, string | undefined>();
+  for (const { number } of selected.filter((issue) => !named.has(issue.number))) {
+    const proposal = earlier?.get(sourceOf(path, String(number)));
+    const state = proposal && (await readProposal(gh, { ...proposal, issue: number }));
+    if (state === undefined || state.pullRequest === 'CLOSED') continue;
+    proposed.set(
+      number,
+      state.isReopened ? undefined : `is done in the ${state.pullRequest.toLowerCase()} pull request ${proposal?.url}`,
+    );
+  }
+  const parsed = classifyIssues(issues, { path, repo: selection.repo, named, wanted: chosen, proposed, accessOf });
   const vanished = wanted.filter((number) => !found.has(number));
   const why = 'was deleted or transferred during the import';
   return {
@@ -83,8 +97,8 @@ export async function readGithub(
 async function fetchAccess(
   gh: Tool,
   repository: Repository,
-  issues: readonly Issue[],
-): Promise<(issue: Issue) => Access> {
+  issues: readonly Authored[],
+): Promise<(issue: Authored) => Access> {
   const byLogin = new Map<string, Access>();
   for (const issue of issues) {
     const login = loginOf(issue);
@@ -96,7 +110,7 @@ async function fetchAccess(
 }
 
 /** Undefined for a deleted user, and for an app or a placeholder, whose login may be that of an unrelated user. */
-function loginOf({ author }: Issue): string | undefined {
+function loginOf({ author }: Authored): string | undefined {
   return author === null || ['Bot', 'Mannequin'].includes(author.__typename ?? '') ? undefined : author.login;
 }
 
@@ -114,22 +128,6 @@ export async function permissionOf(gh: Tool, { host, name, owner }: Repository, 
   const { data } = z.object({ permission: z.string() }).safeParse(parseJson(result.stdout));
   if (data === undefined) return { kind: 'unknown', cause: 'the response has no permission field' };
   return { kind: ['admin', 'write'].includes(data.permission) ? 'write' : 'no-write' };
-}
-
-/** Resolves `named`, or the repository of the working directory. @throws SwarmError if it is invalid or `gh` fails. */
-export async function findRepository(gh: Tool, named?: string): Promise<Repository> {
-  if (named !== undefined && !/^[\w.][^\s]*\/[\w.-]+$/.test(named)) {
-    throw new SwarmError('BAD_INPUT', `invalid repository "${named}"; expected --repo OWNER/NAME`);
-  }
-  const output = await runGh(gh, ['repo', 'view', ...(named === undefined ? [] : [named]), '--json', 'url']);
-  return repositoryAt(parseOutput(output, z.object({ url: z.url() })).url);
-}
-
-/** `url`: that of the repository's web page, or of one below it. */
-export function repositoryAt(url: string): Repository {
-  const { host, pathname } = new URL(url);
-  const [, owner = '', name = ''] = pathname.split('/');
-  return { host, owner, name, path: `${host === 'github.com' ? '' : `${host}/`}${owner}/${name}` };
 }
 
 /** The result limit of GitHub's search, which `gh` uses for labels and milestones. */
@@ -181,18 +179,28 @@ const OPTIONAL_FIELDS = [
   },
 ];
 
+const COMMENTS = {
+  name: 'comments',
+  selection: `(last: ${MAX_COMMENTS}) { nodes { body viewerDidAuthor author { __typename login } } }`,
+};
+
 /** Omits issues that do not exist. @throws SwarmError if any other issue cannot be read. */
 async function fetchIssues(
   gh: Tool,
   repository: Repository,
-  numbers: readonly number[],
+  { numbers, withComments }: Selection,
   warnings: string[],
 ): Promise<readonly Issue[]> {
+  const comments = withComments ? [COMMENTS] : [];
   const issues: Issue[] = [];
   let optional = OPTIONAL_FIELDS;
   for (let from = 0; from < numbers.length; ) {
     const batch = numbers.slice(from, from + ISSUES_PER_REQUEST);
-    const { error, errors, found } = await queryRepository(gh, repository, issueQuery(batch, optional));
+    const { error, errors, found } = await queryRepository(
+      gh,
+      repository,
+      issueQuery(batch, [...optional, ...comments]),
+    );
     if (found !== undefined) {
       issues.push(...batch.flatMap((number) => issueIn(found, number, errors) ?? []));
       from += batch.length;
@@ -226,41 +234,8 @@ function issueIn(
   throw externalError('service', `cannot read issue ${number} from GitHub: ${cause}`);
 }
 
-function issueQuery(numbers: readonly number[], optional: typeof OPTIONAL_FIELDS): string {
+function issueQuery(numbers: readonly number[], optional: readonly (typeof COMMENTS)[]): string {
   const relations = optional.map(({ name, selection }) => name + selection).join(' ');
   const fields = `number title body state viewerDidAuthor author { __typename login } ${relations}`;
   return numbers.map((number) => `i${number}: issue(number: ${number}) { ${fields} }`).join('\n');
-}
-
-type QueryError = z.infer<typeof errorSchema>;
-
-type QueryResult = { readonly errors: readonly QueryError[] } & (
-  | { readonly found: Readonly<Record<string, unknown>>; readonly error?: never }
-  | { readonly found?: never; readonly error: SwarmError }
-);
-
-/**
- * Queries `fields` of a repository with GraphQL. With `errors`, the result may be partial.
- *
- * @throws SwarmError if GitHub stays unavailable or the rate limit is used up.
- */
-export async function queryRepository(
-  gh: Tool,
-  { host, name, owner }: Repository,
-  fields: string,
-): Promise<QueryResult> {
-  const query = `query($owner: String!, $name: String!) { repository(owner: $owner, name: $name) { ${fields} } }`;
-  const body = JSON.stringify({ query, variables: { owner, name } });
-  const result = await tryGh(gh, ['api', 'graphql', `--hostname=${host}`, '--input=-'], { input: body });
-  const { data, errors = [] } = responseSchema.safeParse(parseJson(result.stdout)).data ?? {};
-  if (data?.repository != null) return { found: data.repository, errors };
-  const stderr =
-    errors[0]?.message ?? (result.exitCode === 0 ? 'the response has an unexpected format' : result.stderr);
-  return { error: ghErrorOf({ ...result, stderr }), errors };
-}
-
-function parseOutput<T>(output: string, schema: z.ZodType<T>): T {
-  const { data } = schema.safeParse(parseJson(output));
-  if (data !== undefined) return data;
-  throw externalError('service', 'cannot parse the output of gh; update gh (https://cli.github.com)');
 }

@@ -62,14 +62,28 @@ export async function importToFile(
     name: path,
     inWorktrees: hasCommits(cwd),
   });
-  const { hasTasks, plan, workspace } = imported;
+  const { hasTasks, hasVerify, plan, workspace } = imported;
   const writes = mode === 'write' && (hasTasks || before !== undefined);
   // An existing file without the comment is the user's choice.
   const pointsToSchema = writes && (before === undefined || hasSchemaComment(before));
   const text = pointsToSchema ? withSchemaComment(imported.text, { file: absolute, project }) : imported.text;
   if (writes && text !== before) writeWhole(absolute, text, 0o644);
   const shared = workspace === undefined && plan.added.length > 0 ? sharedCheckoutWarning(cwd) : [];
-  return { target: 'file', plan, parsed, text, hasTasks, warnings: [secretWarning(plan.added) ?? [], shared].flat() };
+  const unverified = hasVerify || plan.added.length === 0 ? [] : unverifiedWarning(source);
+  return {
+    target: 'file',
+    plan,
+    parsed,
+    text,
+    hasTasks,
+    warnings: [secretWarning(plan.added) ?? [], shared, unverified].flat(),
+  };
+}
+
+/** The warning for imported tasks whose work no command will verify. */
+export function unverifiedWarning({ readProposal }: Source): string {
+  const flags = readProposal === undefined ? '--from FILE' : '--label NAME';
+  return `these tasks have no "verify" command, so no test will run on their work. Add --verify COMMAND, or use "raft-manager plan ${flags}", which also has a tester check each item`;
 }
 
 /** A worktree needs a commit to start from. */

@@ -42,15 +42,19 @@ export interface Item {
   readonly parts?: readonly string[];
   /** The line of the source file on which the item starts, counted from 1. */
   readonly line?: number;
+  /** The comments of people with write access, oldest first, if they were asked for. */
+  readonly comments?: readonly { readonly author: string; readonly text: string }[];
 }
 
-/** An open item that is not imported. Its task from an earlier import, if any, is left unchanged. */
+/** An open item that is not imported. Its task from an earlier import, if any, is left unchanged unless it `isProposed`. */
 export interface SkippedItem {
   readonly key: string;
   readonly why: string;
   /** The command that imports the item, or makes it importable. */
   readonly remedy?: string;
   readonly title?: string;
+  /** Present if a pull request has its work. Its task leaves a task file, which would repeat that work. */
+  readonly isProposed?: true;
   /** The line of the source file on which the item starts, counted from 1. */
   readonly line?: number;
 }

@@ -11,7 +11,10 @@ import { customStatusesOf } from './beads-statuses.ts';
 import { itemsOfChecklist, type ListOptions } from './checklist-items.ts';
 import { checklistMarker } from './checklist-marker.ts';
 import { fileWriter, withLockFile } from './file-marks.ts';
+import type { ProposalReader } from './github.ts';
 import { readGithub, type Selection } from './github.ts';
+import type { Proposal, ProposalState } from './proposal.ts';
+import { readProposal } from './proposal.ts';
 import { type Marker, type ParsedSource, readSource, type SourceFile, throwIfProblems } from './source.ts';
 import { itemsOfTaskMaster, taskMasterMarker } from './task-master.ts';
 import { locateTaskMaster } from './task-master-project.ts';
@@ -25,8 +28,10 @@ export interface Source {
    *
    * @throws SwarmError BAD_INPUT when the source is missing or invalid; LIMIT_EXCEEDED from GitHub.
    */
-  read(knownIn: (origin: string) => readonly string[]): Promise<ParsedSource>;
+  read(knownIn: (origin: string) => readonly string[], readProposals?: ProposalReader): Promise<ParsedSource>;
   readonly writeBack: WriteBack;
+  /** Calls `readProposal` for an item. Present only for GitHub, whose items are closed only once they are fixed. */
+  readProposal?(key: string, proposal: Proposal): Promise<ProposalState | undefined>;
 }
 
 /**
@@ -41,7 +46,11 @@ export function githubSource(cwd: string, selection: Selection, retry?: RetryOpt
     throw new SwarmError('BAD_INPUT', `cannot combine issue numbers with --${filter}`);
   }
   const gh = toolNamed('gh', cwd, retry);
-  return { read: (knownIn) => readGithub(gh, selection, knownIn), writeBack: issueCloser(gh, repo) };
+  return {
+    read: (knownIn, readProposals) => readGithub(gh, selection, knownIn, readProposals),
+    writeBack: issueCloser(gh, repo),
+    readProposal: (key, proposal) => readProposal(gh, { ...proposal, issue: Number(key) }),
+  };
 }
 
 type NamedFile = Pick<SourceFile, 'cwd' | 'file'>;

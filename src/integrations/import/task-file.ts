@@ -15,6 +15,7 @@ import {
 import { quoted } from '#definitions/task-file/problems.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { tasksFrom } from './own-tasks.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
 import { type ParsedSource, problemsError } from './source.ts';
 
@@ -43,11 +44,15 @@ export type WorkspaceChoice = Omit<KeyOptions, 'goal' | 'into' | 'retries'>;
 export function intoTaskFile(
   parsed: ParsedSource,
   { before, defaults = {}, inWorktrees = false, name, projectKeys: project = {} }: TaskFileOptions,
-): { readonly text: string; readonly hasTasks: boolean; readonly plan: ImportPlan; readonly workspace: unknown } {
+): {
+  readonly text: string;
+  readonly hasTasks: boolean;
+  readonly plan: ImportPlan;
+  readonly workspace: unknown;
+  readonly hasVerify: boolean;
+} {
   const existing = before === undefined ? undefined : parseExisting(name, before, project);
-  const tasks = existing?.tasks ?? [];
-  const known = tasks.map(({ id, source = null, title }) => ({ id, source, title, state: 'queued' as const }));
-  const plan = planImport(parsed, known, new Map(tasks.map((task) => [task.id, workOf(task)])));
+  const plan = planForFile(parsed, existing?.tasks);
   if (existing !== undefined) checkRemovals(existing, plan);
   // Before the text is built, which needs many times its size in memory.
   checkSize(
@@ -76,7 +81,20 @@ export function intoTaskFile(
   checkSize(parsed, Buffer.byteLength(text));
   // The items are valid, but they may conflict with the keys and tasks that the user has added.
   if (hasTasks) parseTaskFile(before === undefined ? name : `${name} (after the import)`, text, { project });
-  return { text, hasTasks, plan, workspace };
+  return { text, hasTasks, plan, workspace, hasVerify: (document.get('verify') ?? project.verify) !== undefined };
+}
+
+/** Plans the import into a file with these tasks. Those whose work is in a pull request leave it, as if their items were closed. */
+function planForFile(parsed: ParsedSource, tasks: readonly TaskSpec[] = []): ImportPlan {
+  const known = tasks.map(({ id, source = null, title }) => ({ id, source, title, state: 'queued' as const }));
+  const own = tasksFrom(parsed.origin, known);
+  const proposed = parsed.leftOut.flatMap(({ isProposed, key, why }) => {
+    const id = isProposed && own.get(key)?.id;
+    return id === undefined ? [] : { id, why };
+  });
+  const kept = known.filter((task) => !proposed.some(({ id }) => id === task.id));
+  const plan = planImport(parsed, kept, new Map(tasks.map((task) => [task.id, workOf(task)])));
+  return { ...plan, gone: [...plan.gone, ...proposed] };
 }
 
 /** An import leaves this when all items are done. */

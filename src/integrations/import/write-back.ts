@@ -2,7 +2,8 @@ import * as z from 'zod';
 import { externalError, orElse, SwarmError } from '#base/errors/errors.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { runGh } from './gh.ts';
-import { findRepository, queryRepository, type Repository } from './github.ts';
+import { findRepository, queryRepository, type Repository } from './github-repository.ts';
+import { isReopenedAfter, REOPENED_FIELD, reopenedSchema } from './proposal.ts';
 import type { Tool } from './tool.ts';
 
 /** Marks the item of a completed task as done. Returns a message, or undefined if it was already marked. */
@@ -10,17 +11,16 @@ export type WriteBack = (key: string, task: TaskJson) => Promise<string | undefi
 
 // An item is marked only once, even after a crash, and never if a user has changed it in the meantime.
 
-const stateSchema = z.object({
+const stateSchema = reopenedSchema.extend({
   state: z.string(),
   comments: z.object({ nodes: z.array(z.object({ body: z.string(), viewerDidAuthor: z.boolean() }).nullable()) }),
-  timelineItems: z.object({ nodes: z.array(z.object({ createdAt: z.string() }).nullable()) }),
 });
 
 async function readIssue(gh: Tool, repository: Repository, key: string): Promise<z.infer<typeof stateSchema>> {
   const fields = `i: issue(number: ${Number(key)}) {
     state
     comments(last: 100) { nodes { body viewerDidAuthor } }
-    timelineItems(last: 1, itemTypes: [REOPENED_EVENT]) { nodes { ... on ReopenedEvent { createdAt } } }
+    ${REOPENED_FIELD}
   }`;
   const { error, found } = await queryRepository(gh, repository, fields);
   if (found === undefined) throw error;
@@ -41,8 +41,7 @@ export function issueCloser(gh: Tool, repo: string | undefined): WriteBack {
     const { path } = repository;
     const issue = await readIssue(gh, repository, key);
     if (issue.state !== 'OPEN') return undefined;
-    const reopenedAt = Date.parse(issue.timelineItems.nodes[0]?.createdAt ?? '');
-    if (reopenedAt > (endedAt ?? 0)) {
+    if (isReopenedAfter(issue, endedAt ?? 0)) {
       throw new SwarmError('BAD_INPUT', `${path}#${key} was reopened after its task finished; leaving it open`);
     }
     // Not rendered. It already exists if an earlier import was interrupted between commenting and closing.

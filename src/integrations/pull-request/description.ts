@@ -1,13 +1,14 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { MAX_CRITERIA } from '#base/limits/tasks.ts';
+import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText } from '#consensus/tasks/task/usage.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { commandText, type EvidenceLine, evidenceLines, namesText, REVERTED } from '#views/evidence-text.ts';
+import { isFixedItem, isPartialFix, whyNotFixed } from '#views/fixed-issues.ts';
 import { goalHeadline, goalTitle, messagedTasks } from '#views/goal-report.ts';
 import { type ReportItem, type ReportSection, reportParts } from '#views/report.ts';
 import { sumOf } from '#views/whole-cost.ts';
@@ -44,7 +45,7 @@ const MAX_LINE_CHARS = 160;
 const MAX_UNFOLDED_TASKS = 10;
 
 /**
- * The description, within GitHub's limit. Issues imported from the repository `path` are closed when it is merged.
+ * The description, within GitHub's limit. The fixed issues of the repository `path` are closed when it is merged.
  * `before`: the current description, or a template. Its generated part is replaced, or appended if it has none; the rest is kept.
  *
  * @throws SwarmError LIMIT_EXCEEDED if the text that is kept leaves no room.
@@ -67,10 +68,13 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
   const room = new Room(maxChars - FRAME_CHARS);
   const tasks = work.tasks.filter(({ role }) => role === undefined);
   const kept = tasks.filter(({ revertedBy }) => revertedBy === undefined);
-  const { folded, problems, unchecked } = reportParts(goal, work.tasks, work.notices);
+  const { backlog, folded, open: waiting, problems, unchecked } = reportParts(goal, work.tasks, work.notices);
   const brief = ({ heading, items, key }: ReportSection): readonly string[] =>
     headed(heading, room.take(itemLines(items.map(withoutDetails)), key === 'unmet' ? 0.5 : 0.15));
   const intro = room.take(goalLines(work), 0.5);
+  const rows = [...waiting, ...backlog].flatMap((list) =>
+    headed(list.heading, backlogLines(list, { goal, path, room })),
+  );
   const found = problems.flatMap(brief);
   const merged = kept.filter((task) => task.merged);
   const listed = taskLines(merged, path, room);
@@ -80,10 +84,20 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
   );
   const findings = problems.flatMap(({ items }) => items.filter(({ rating }) => rating !== undefined));
   const usage = sumOf(work.tasks.flatMap((task) => task.usage ?? []));
-  const open = [...headed('not included', room.take(tasks.flatMap(exclusionLines), 0.25)), ...found];
+  const open = [
+    ...headed(
+      'not included',
+      room.take(
+        tasks.flatMap((task) => exclusionLines(task, path)),
+        0.25,
+      ),
+    ),
+    ...found,
+  ];
   const result = open.length === 0 ? [] : [`${merged.length} of ${counted(tasks.length, 'task')} merged`];
   const blocks = [
     ...(intro.length === 0 ? headed('result', result) : headed('goal', [intro.join('\n\n')])),
+    ...rows,
     ...open,
     ['### Tasks', ...(merged.length > MAX_UNFOLDED_TASKS ? fold(`${merged.length} tasks`, listed) : listed)].join('\n'),
     ...headed('earlier commits that are not from this run', commits),
@@ -160,12 +174,58 @@ function itemLines(items: readonly ReportItem[]): readonly string[] {
   });
 }
 
-/** Why the work of a task is not part of the result. Empty if it is. */
-function exclusionLines({ id, merged, reason, revertedBy, state }: TaskJson): readonly string[] {
-  if (revertedBy !== undefined) return [`- ${markdownCode(id)}: reverted by ${markdownCode(revertedBy)}`];
-  return merged || state === 'completed'
-    ? []
-    : [`- ${markdownCode(id)}: ${state}${reason && `, ${markdownText(reason)}`}`];
+/** Why the work of a task is not part of the result. Empty if it is, or if no one waits for a task without changes. */
+function exclusionLines(task: TaskJson, path: string | undefined): readonly string[] {
+  const { id, merged, reason, revertedBy, source, state, title } = task;
+  const issue = issueNumberIn(path, source);
+  const name = issue === undefined ? markdownCode(id) : `${markdownText(title)} (#${issue}, ${markdownCode(id)})`;
+  if (revertedBy !== undefined) return [`- ${name}: reverted by ${markdownCode(revertedBy)}`];
+  if (state === 'completed')
+    return merged || issue === undefined ? [] : [`- ${name}: ${markdownText(whyNotFixed(task) ?? '')}`];
+  return merged ? [] : [`- ${name}: ${state}${reason && `, ${markdownText(reason)}`}`];
+}
+
+/** The number of the issue that `source` names, if it belongs to the repository `path`. */
+function issueNumberIn(path: string | undefined, source: string | null | undefined): string | undefined {
+  const key = path === undefined ? undefined : keyIn(path, source);
+  return key !== undefined && /^\d+$/.test(key) ? key : undefined;
+}
+
+/** The rows of a backlog. An issue that stays open is in parentheses, so that no word of its title can close it. */
+function backlogLines(
+  { items: rows, key }: ReportSection,
+  { goal, path, room }: Pick<Work, 'goal'> & { readonly path: string | undefined; readonly room: Room },
+): readonly string[] {
+  const limit = key === 'open-items' ? MAX_STATEMENT_CHARS : MAX_LINE_CHARS;
+  const entries = rows.map(({ evidence, label = '', notes = [], outcome, text }): Entry => {
+    const item = goal?.items?.find(({ id }) => id === label);
+    const issue = issueNumberIn(path, item?.source);
+    const closes = issue && item && goal && isFixedItem(item, goal) ? ` Closes #${issue}` : '';
+    const head = `- **${markdownText(outcome?.text ?? '')}** ${markdownCode(label)}: ${markdownText(text)}`;
+    const details = [evidence || [], notes].flat().map((one) => `\n  - ${markdownText(one, limit)}`);
+    return { closes, line: `${head}${closes || (issue ? ` (#${issue})` : '')}${details.join('')}` };
+  });
+  return takeEntries(entries, room, 0.6);
+}
+
+/** A line of a list, and the words in it that close an issue, if any. */
+type Entry = Readonly<Record<'closes' | 'line', string>>;
+
+/** The lines that fit in a `share` of the room. One that is omitted still closes its issue. */
+function takeEntries(entries: readonly Entry[], room: Room, share: number): readonly string[] {
+  const listed = room.take(
+    entries.map(({ line }) => line),
+    share,
+  );
+  const rest = entries.filter(({ closes, line }, at) => closes !== '' && listed[at] !== line);
+  return [
+    ...listed,
+    ...room.take(
+      rest.map(({ closes }) => `-${closes}`),
+      0.9,
+      'more issues, which this pull request does not close',
+    ),
+  ];
 }
 
 /** How the tasks were checked: what they have in common, then the exceptions. */
@@ -193,28 +253,18 @@ function commonEvidence({ tasks, verify }: Work, room: Room): readonly string[] 
   ];
 }
 
-/** A task that is omitted for lack of room still closes its issue. */
 function taskLines(merged: readonly TaskJson[], path: string | undefined, room: Room): readonly string[] {
-  const closes = merged.map(({ source }) => {
-    const issue = path === undefined ? undefined : keyIn(path, source);
-    return issue !== undefined && /^\d+$/.test(issue) ? ` Closes #${issue}` : '';
-  });
   // The text of a message is private.
   const messaged = new Set(messagedTasks(merged).map(({ id }) => id));
-  const lines = merged.map(({ id, title }, at) => {
+  const entries = merged.map((task): Entry => {
+    const { id, source, title } = task;
     const name = `${markdownText(title)}${title === id ? '' : ` (${markdownCode(id)})`}`;
-    return `- ${name}${messaged.has(id) ? ' (with later instructions from a user)' : ''}${closes[at]}`;
+    const issue = issueNumberIn(path, source);
+    const closes = issue && !isPartialFix(task) ? ` Closes #${issue}` : '';
+    const reference = closes || (issue ? ` Part of #${issue}` : '');
+    return { closes, line: `- ${name}${messaged.has(id) ? ' (with later instructions from a user)' : ''}${reference}` };
   });
-  const listed = room.take(lines, 0.4);
-  const rest = closes.filter((text, at) => text !== '' && listed[at] !== lines[at]);
-  return [
-    ...listed,
-    ...room.take(
-      rest.map((text) => `-${text}`),
-      0.9,
-      'more issues, which this pull request does not close',
-    ),
-  ];
+  return takeEntries(entries, room, 0.4);
 }
 
 /** One line, so that hundreds of tasks fit. The agent's summary is in the commit. */

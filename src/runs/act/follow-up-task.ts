@@ -12,7 +12,7 @@ import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
  * How much a follow-up quotes of the earlier prompt, and of the earlier result. The limit also bounds the prompt in a
  * chain of follow-ups.
  */
-const MAX_QUOTED_CHARS = 16 * 1024;
+export const MAX_QUOTED_CHARS = 16 * 1024;
 const MAX_TEXT_CHARS = MAX_WORK_CHARS - 3 * MAX_QUOTED_CHARS;
 const MAX_TITLE_CHARS = 72;
 /** The longest part of an id before `-follow-up`. It leaves room for the suffix in an id of 64 characters. */
@@ -36,11 +36,7 @@ export function followUpSpec(
   { id, text }: { readonly id: string; readonly text: string },
 ): TaskSpec {
   checkFinished(task, spec);
-  const request = text.trim();
-  if (request === '' || request.length > MAX_TEXT_CHARS) {
-    const message = `expected the text of the follow-up, with 1 to ${MAX_TEXT_CHARS} characters; got ${request.length}`;
-    throw new SwarmError('BAD_INPUT', message);
-  }
+  const request = checkedFollowUp(text);
   const { gate: _gate, source: _source, ...settings } = spec;
   const quoted = (earlier: string): string => withoutMiddle(earlier.trim(), MAX_QUOTED_CHARS);
   const prompt = [
@@ -52,6 +48,14 @@ export function followUpSpec(
   const title = clip(plain(request.split('\n', 1)[0] ?? ''), MAX_TITLE_CHARS).trim() || id;
   const worktree = spec.worktree && { worktree: withoutRevert(spec.worktree) };
   return { ...settings, ...worktree, id, title, prompt, dependsOn: [], continues: history };
+}
+
+/** The text of a follow-up without surrounding whitespace. @throws SwarmError BAD_INPUT if it is empty or too long. */
+export function checkedFollowUp(text: string): string {
+  const request = text.trim();
+  if (request !== '' && request.length <= MAX_TEXT_CHARS) return request;
+  const message = `expected the text of the follow-up, with 1 to ${MAX_TEXT_CHARS} characters; got ${request.length}`;
+  throw new SwarmError('BAD_INPUT', message);
 }
 
 function withoutRevert({ reverts: _reverts, ...worktree }: WorktreeSpec): WorktreeSpec {

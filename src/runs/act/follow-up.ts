@@ -1,6 +1,6 @@
-/** Continues the conversation of a finished task as a new task. */
+/** Continues the conversation of a finished task, or an open item, as a new task. */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { hasCode, ifCode, invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
@@ -15,17 +15,20 @@ import { fetchResult } from '#work/worktree/result/result-branch.ts';
 import { historyNameOf } from '../inspect/transcript.ts';
 import { keepsTarget, planContinuation, withheldTarget } from '../prepare/continuation.ts';
 import { destinationIn, type RunDestination } from '../prepare/destination.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
 import type { FoundTask, Project } from '../project/project.ts';
+import type { Run } from '../project/run.ts';
 import type { RunContext } from '../record/context.ts';
 import type { AddRequest } from '../submit/add.ts';
 import { isSharedResult } from '../submit/worktree-plan.ts';
 import { followUpId, followUpSpec } from './follow-up-task.ts';
+import { findItem, planItemFollowUp } from './item-follow-up.ts';
 import { receivingRun } from './submit.ts';
 
 export interface FollowUpRequest {
-  /** The finished task: `RUN/TASK` or an unambiguous bare id. */
+  /** The finished task or the open item: `RUN/ID` or an unambiguous bare id. */
   readonly task: string;
-  /** The next message for the agent. */
+  /** The next message for the agent, or the answer to the item's question. */
   readonly text: string;
   /** The bare id of the new task. Default: `TASK-follow-up`, with a number if that is taken. */
   readonly id?: string | undefined;
@@ -46,23 +49,54 @@ export interface FollowUp {
  * Adds the follow-up to the run of the finished task, or starts a new run with the same settings if that has ended. A run
  * that needs review is resumed for it, and its other tasks stay as they are.
  *
- * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task; BAD_INPUT; DUPLICATE_TASK; NOT_RUNNING for
+ * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task or an open item; BAD_INPUT; DUPLICATE_TASK; NOT_RUNNING for
  *   a task without a run whose swarm is down; the errors of starting a run.
  */
 export async function addFollowUp(project: Project, request: FollowUpRequest): Promise<FollowUp> {
-  const { context } = project;
-  const found = await project.task(request.task);
+  if (request.id?.includes('/'))
+    throw new SwarmError('BAD_INPUT', `invalid id ${request.id}: expected an id without a run`);
+  const item = await findItem(project, request.task);
+  // A task may have the id of its only item, which then counts while it is open.
+  const task =
+    item?.item.state === 'open' ? undefined : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
+  if (task !== undefined) return followTask(project, task, request);
+  invariant(item !== undefined, 'a name that is neither a task nor an item is rejected');
+  try {
+    return await add(project, item.run, await planItemFollowUp(item, request));
+  } catch (error) {
+    // A run that is landing takes no tasks, and is about to end.
+    if (
+      !hasCode(error, 'WRONG_STATE', 'NOT_RUNNING') ||
+      item.item.state !== 'open' ||
+      item.run.record.state !== 'running'
+    )
+      throw error;
+    await item.run.wait({});
+    return addFollowUp(project, request);
+  }
+}
+
+async function followTask(project: Project, found: FoundTask, request: FollowUpRequest): Promise<FollowUp> {
   const spec = await specOf(found, request);
   const { record } = found.run;
-  const isNewRun = record !== undefined && hasEnded(record.state);
-  const addition = isNewRun
-    ? { continuation: await planContinuation(context, spec, record) }
-    : { ...(await inResult(context, spec, record)), renewsBase: true };
-  const run = record === undefined ? await receivingRun(project, undefined) : found.run;
+  const continuation =
+    record && hasEnded(record.state) ? await planContinuation(project.context, spec, record) : undefined;
+  return add(project, found.run, { spec, ...present({ continuation }) });
+}
+
+async function add(
+  project: Project,
+  earlier: Run,
+  { continuation, spec }: { readonly spec: TaskSpec; readonly continuation?: PlannedRun },
+): Promise<FollowUp> {
+  const [{ context }, { record }] = [project, earlier];
+  const isNewRun = continuation !== undefined;
+  const addition = isNewRun ? { continuation } : { ...(await inResult(context, spec, record)), renewsBase: true };
+  const run = record === undefined ? await receivingRun(project, undefined) : earlier;
   const { runId, taskIds, warnings } = (await run.add(addition, { resume: 'if-needed-review' })).result;
   // The warnings of the submission would say that the run is stopped.
   const hasNewHost = isNewRun || record?.state === 'needs-review';
-  const ofLanding = isNewRun && spec.worktree !== undefined ? landingWarnings(context, record, runId) : [];
+  const ofLanding = isNewRun && record && spec.worktree !== undefined ? landingWarnings(context, record, runId) : [];
   const shown = hasNewHost ? [...warningsAbout(spec), ...ofLanding] : warnings;
   return { taskId: taskIds[0] ?? spec.id, runId, isNewRun, warnings: shown };
 }
@@ -81,7 +115,6 @@ async function specOf({ run, task }: FoundTask, request: FollowUpRequest): Promi
   if (spec === null) throw new SwarmError('UNKNOWN_TASK', `task ${task.id} was removed from the history`);
   const takenIds = (await run.tasks()).map((sibling) => sibling.id);
   const { id = followUpId(task.id, takenIds), text } = request;
-  if (id.includes('/')) throw new SwarmError('BAD_INPUT', `invalid id ${id}: expected an id without a run`);
   return followUpSpec({ task, spec, history: historyNameOf({ run, task }) }, { id, text });
 }
 

@@ -34,7 +34,7 @@ export async function planLandingRun(
   { context, run, store }: { readonly context: RunContext; readonly run: RunJson; readonly store: RunStore },
 ): Promise<PlannedRun | string> {
   const stored = settingsOf(context.project, run);
-  const { follow: _follow, planning: _planning, roster: earlier, worktrees, ...rest } = stored;
+  const { follow: _follow, itemsOf: _itemsOf, planning: _planning, roster: earlier, worktrees, ...rest } = stored;
   const head = (await store.queue())?.head;
   if (worktrees === undefined || head === undefined) return 'the run has no result';
   const { pullRequest: _pullRequest, ...place } = worktrees;

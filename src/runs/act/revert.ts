@@ -1,8 +1,10 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
 
+import { parseIssueSource } from '#base/values/issue-source.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { formatIssueCommands } from '#views/fixed-issues.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { requestName } from '#views/request-name.ts';
 import { resultBranch } from '#work/git/place.ts';
@@ -51,8 +53,18 @@ export async function startRevert(project: Project, plan: PlannedRevert): Promis
   const addition = newRun === undefined ? { tasks: [spec], renewsBase: true } : { continuation: newRun };
   const added = await run.add(addition, { resume: 'always' });
   const found = await project.task(added.result.taskIds[0] ?? spec.id);
-  const warnings = warningsAfter(added, found.run);
+  const warnings = [...warningsAfter(added, found.run), ...(await issueWarnings(project, reverts))];
   return describe({ reverts, dependents, isNewRun: newRun !== undefined, warnings }, found);
+}
+
+/** Names the issues of the task `name`, because a revert does not reopen one that its work has closed. */
+async function issueWarnings(project: Project, name: string): Promise<readonly string[]> {
+  const { id, run, task } = await project.task(name);
+  const items = run.record?.goal?.items?.filter(({ state, tasks }) => tasks.includes(id) && state !== 'open') ?? [];
+  const sources = [task, ...items].flatMap(({ source }) => (source && parseIssueSource(source) ? source : []));
+  return formatIssueCommands('reopen', sources).map(
+    (command) => `if this work has closed ${sources.join(', ')}, the revert leaves that so; to reopen: ${command}`,
+  );
 }
 
 function warningsAfter(

@@ -124,7 +124,13 @@ export function reportJson(report: RunReport): unknown {
   const { completed, failed, cancelled, blocked, parked } = countStates(tasks);
   const summary = { completed, failed, cancelled, blocked, parked };
   const priced = tasks.map((task) => ({ ...task, costUsd: task.usage === null ? null : costUsdOf(task.usage) }));
-  const { lines: _lines, noticeCount: _notices, record, ...result }: Partial<Landing> = landing ?? {};
+  const {
+    housekeeping: _housekeeping,
+    lines: _lines,
+    noticeCount: _notices,
+    record,
+    ...result
+  }: Partial<Landing> = landing ?? {};
   return {
     run: run.id,
     state: run.state,

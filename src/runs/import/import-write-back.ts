@@ -6,13 +6,14 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { type FollowResult, ItemMarking } from '#integrations/import/marking.ts';
 import type { ParsedSource } from '#integrations/import/source.ts';
+import { keyIn, openKeys } from '#integrations/import/source.ts';
 import type { Source } from '#integrations/import/sources.ts';
+import { whyNotFixed } from '#views/fixed-issues.ts';
 import { Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
 import type { RunChange } from '../read/watch.ts';
 import type { RunContext } from '../record/context.ts';
 import { worktreesOf } from '../record/settings.ts';
-import type { SubmitContext } from '../submit/submit-target.ts';
 
 export interface WriteBackJob {
   readonly context: RunContext;
@@ -26,9 +27,15 @@ export interface WriteBackJob {
   onProgress(message: string): void;
 }
 
-/** Whether a run lands on a local branch. Its items are then marked afterwards, because landing may reject the work. */
-export function landsLocally({ project }: SubmitContext, run: RunJson): boolean {
-  return run.into !== null && worktreesOf(project, run)?.pullRequest === undefined;
+/**
+ * Whether the items of a run are marked only after its landing, which may reject the work: any items if it lands on a local
+ * branch, and GitHub issues also if it opens a pull request.
+ */
+export function waitsForLanding(run: RunJson, { context, source }: WriteBackJob): boolean {
+  const isProposed = (worktreesOf(context.project, run)?.pullRequest ?? run.result?.pullRequest) != null;
+  return source.readProposal === undefined
+    ? run.into !== null && worktreesOf(context.project, run)?.pullRequest === undefined
+    : run.into !== null || isProposed;
 }
 
 /**
@@ -85,30 +92,62 @@ async function stateAfter(run: Run, change: RunChange): Promise<{ hasStopped: bo
 }
 
 /**
- * Waits until a run stops, and marks the items of its completed tasks unless merged work has failed to land.
+ * Waits until a run stops, and marks the items of its completed tasks unless merged work has failed to land. A GitHub
+ * issue must also be fixed, and one that its pull request will close is left to that.
  *
  * @throws SwarmError UNKNOWN_RUN if the run is deleted meanwhile.
  */
 export async function markAfterLanding({ id, into, key, state }: RunJson, job: WriteBackJob): Promise<FollowResult> {
   const { context, signal } = job;
-  if (state === 'running') job.onProgress(`items are marked when run ${id} has landed on ${into}`);
+  if (state === 'running')
+    job.onProgress(`items are marked when run ${id} has landed${into === null ? '' : ` on ${into}`}`);
   const project = quietProject(context);
   await (await project.run(key)).wait({ signal });
   const { run, tasks } = await (await project.run(key)).read();
-  const isPending = run.state === 'running' || (run.result?.into == null && tasks.some(({ merged }) => merged));
-  const reasons = isPending
-    ? new Map(tasks.map((task) => [task.id, notLanded(run)]))
-    : await revertedTasks(context, run);
+  const url = run.result?.pullRequest ?? undefined;
+  const isPending =
+    run.state === 'running' || ((run.result?.into ?? url) === undefined && tasks.some(({ merged }) => merged));
+  const reasons = new Map(
+    isPending ? tasks.map((task) => [task.id, notLanded(run)]) : await revertedTasks(context, run),
+  );
+  const completed: TaskJson[] = [];
+  for (const task of tasks.filter((one) => one.state === 'completed')) {
+    const why = reasons.get(task.id) ?? (await whyIssueStaysOpen(task, run, job));
+    if (typeof why === 'string') reasons.set(task.id, why);
+    if (typeof why === 'object')
+      job.onProgress(`${task.id} completed; ${why.closedBy} closes ${task.source} when it is merged`);
+    else completed.push(task);
+  }
   const marking = new ItemMarking(job, reasons);
-  const followed = tasks.filter((task) => marking.isFollowed(task));
-  await marking.mark(followed.filter((task) => task.state === 'completed'));
-  return marking.result(followed, signal.aborted);
+  await marking.mark(completed.filter((task) => marking.isFollowed(task)));
+  return marking.result(
+    tasks.filter((task) => marking.isFollowed(task)),
+    signal.aborted,
+  );
+}
+
+/** Why the GitHub issue of a completed task is not closed now, or the pull request that will close it. Undefined for other items. */
+async function whyIssueStaysOpen(
+  task: TaskJson,
+  { endedAt, id, result }: RunJson,
+  { parsed, source }: WriteBackJob,
+): Promise<string | { readonly closedBy: string } | undefined> {
+  const key = keyIn(parsed.origin, task.source);
+  if (source.readProposal === undefined || key === undefined || !openKeys(parsed).has(key)) return undefined;
+  const [why, url] = [whyNotFixed(task), result?.pullRequest];
+  if (why !== undefined || url == null) return why;
+  const state = await source.readProposal(key, { url, endedAt: endedAt ?? 0 });
+  if (state?.pullRequest === 'MERGED') return undefined;
+  if (state?.pullRequest !== 'OPEN') return `${url} was not merged`;
+  return state.closesIssue
+    ? { closedBy: url }
+    : `${url} is not merged yet; once it is, repeat the import with --run ${id}`;
 }
 
 function notLanded({ id, into, state }: RunJson): string {
   const command = hasEnded(state) ? 'land' : 'runs resume';
   const first = state === 'running' ? '' : `run "raft-manager ${command} ${id}", then `;
-  return `run ${id} has not landed on ${into}; ${first}repeat the import with --run ${id}`;
+  return `run ${id} has not landed${into === null ? '' : ` on ${into}`}; ${first}repeat the import with --run ${id}`;
 }
 
 /** The reverted tasks of a run, or those without a run, as a map from the bare id to a message. */

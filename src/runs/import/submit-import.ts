@@ -24,6 +24,7 @@ import {
   type ImportResult,
   importToFile,
   sharedCheckoutWarning,
+  unverifiedWarning,
 } from '#integrations/import/import-work.ts';
 import type { FollowResult } from '#integrations/import/marking.ts';
 import { tasksFrom } from '#integrations/import/own-tasks.ts';
@@ -48,8 +49,8 @@ import { type SubmitContext, type SubmitTarget, targetOf } from '../submit/submi
 import { warningsAbout } from '../submit/submit-warnings.ts';
 import { checkPlacement, planBranches } from '../submit/submit-worktrees.ts';
 import { checkNoWorktrees } from '../submit/worktree-plan.ts';
-import { otherRunWarnings } from './import-history.ts';
-import { landsLocally, markAfterLanding, markWhenCompleted, type WriteBackJob } from './import-write-back.ts';
+import { otherRunWarnings, readProposedIssues } from './import-history.ts';
+import { markAfterLanding, markWhenCompleted, type WriteBackJob, waitsForLanding } from './import-write-back.ts';
 
 /**
  * The options of an import. The keys of `WorkspaceChoice` apply to new tasks, and to those of earlier imports that are
@@ -75,10 +76,11 @@ export interface ImportRequest extends WorkspaceChoice {
  */
 export async function importTasks(
   context: RunContext & { readonly identity: { readonly timeoutMs: number } },
-  source: Source,
+  given: Source,
   request: ImportRequest,
 ): Promise<ImportResult & { readonly followed?: FollowResult }> {
   const { dryRun, writeBack, run } = request;
+  const source = withProposals(given, context);
   let isConnected = false;
   try {
     const receiver = await receivingRun(new Project(context), run);
@@ -92,7 +94,7 @@ export async function importTasks(
       const job = { ...writeBack, context, source, parsed: result.parsed, outdated: result.plan.outdated };
       const { run: chosen } = target;
       // Waiting for a landing needs no connection, and the swarm may stop with the run.
-      if (chosen && landsLocally(context, chosen))
+      if (chosen && waitsForLanding(chosen, job))
         return { imported: result, outcome: () => markAfterLanding(chosen, job) };
       const followed = await markWhenCompleted(receiver, job);
       return { imported: result, outcome: async () => followed };
@@ -105,21 +107,31 @@ export async function importTasks(
         ? 'To import without a swarm, add --to plan.yaml, then run "raft-manager run plan.yaml --executor claude-code"'
         : 'To mark the items of a run that has ended, add --run RUN; "raft-manager runs" lists the runs';
     if (!dryRun) throw new SwarmError('NOT_RUNNING', `${error.message}. ${remedy}`);
-    const { workspace } = { ...(await projectKeysOf(undefined, context)), ...request };
-    if (workspace !== 'worktree') checkNoWorktrees(request);
-    const parsed = await source.read(() => []);
-    const plan = planImport(parsed, [], new Map());
-    const isShared = workspace === undefined && plan.added.length > 0;
-    const others = await otherRunWarnings(context, plan.added);
-    const warnings = [
-      isShared ? sharedCheckoutWarning(context.cwd) : [],
-      others,
-      secretWarning(plan.added) ?? [],
-    ].flat();
-    const result = { target: 'swarm', warnings, parsed, plan } as const;
+    const result = await planWithoutSwarm(context, source, request);
     request.onImported?.(result);
     return result;
   }
+}
+
+/** The dry run of an import while no swarm is running. */
+async function planWithoutSwarm(
+  context: RunContext & SubmitContext,
+  source: Source,
+  request: ImportRequest,
+): Promise<ImportResult> {
+  const { verify, workspace } = { ...(await projectKeysOf(undefined, context)), ...request };
+  if (workspace !== 'worktree') checkNoWorktrees(request);
+  const parsed = await source.read(() => []);
+  const plan = planImport(parsed, [], new Map());
+  const isShared = workspace === undefined && plan.added.length > 0;
+  const others = await otherRunWarnings(context, plan.added);
+  const warnings = [
+    isShared ? sharedCheckoutWarning(context.cwd) : [],
+    verify === undefined && plan.added.length > 0 ? unverifiedWarning(source) : [],
+    others,
+    secretWarning(plan.added) ?? [],
+  ].flat();
+  return { target: 'swarm', warnings, parsed, plan };
 }
 
 /**
@@ -132,10 +144,15 @@ export async function importToTaskFile(
   openContext: () => Promise<SubmitContext>,
 ): ReturnType<typeof importToFile> {
   const context = await openContext().catch(ifSwarmError);
-  const result = await importToFile(source, request, context?.project);
+  const result = await importToFile(context ? withProposals(source, context) : source, request, context?.project);
   const { added, current } = result.plan;
   const others = context && (await otherRunWarnings(context, [...added, ...current]).catch(ifSwarmError));
   return { ...result, warnings: [...result.warnings, ...(others ?? [])] };
+}
+
+/** A source that knows which issues the runs of this clone have fixed. */
+function withProposals(source: Source, context: SubmitContext): Source {
+  return { ...source, read: (knownIn) => source.read(knownIn, () => readProposedIssues(context)) };
 }
 
 interface Import {
@@ -174,6 +191,7 @@ async function importInto(target: SubmitTarget, job: Import): Promise<ImportResu
   const warnings = [
     ...(branch === undefined ? [] : [...notes, ...placed]),
     ...(isShared ? [sharedCheckoutWarning(context.cwd)] : []),
+    ...(plan.added.some(({ worktree }) => worktree?.verify === undefined) ? [unverifiedWarning(source)] : []),
     ...aboutLevel,
     ...unusedKeyWarnings(projectKeys, plan.added),
     ...(await otherRunWarnings(context, plan.added, run?.id)),

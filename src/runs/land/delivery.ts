@@ -44,7 +44,7 @@ export async function landResult(
   const tally = {
     merged: tasks.filter(({ merged }) => merged).length,
     reverted: countReverted(tasks),
-    total: tasks.filter(({ role }) => role === undefined).length,
+    total: tasks.filter(({ abandoned, role }) => role === undefined && !abandoned).length,
   };
   const delivery = value.kind === 'mismatched' ? { ...value, ...present({ agent: preparation.agent }) } : value;
   const outcome = { ...factsOf(by.kind, run, worktrees), ...delivery, tally };

@@ -60,12 +60,14 @@ export async function cleanUpAfter(
   const logged = tasks.flatMap((task) => (task.archived === undefined ? [] : [{ task: task.id, ...task.archived }]));
   const all = [...logged, ...(await listArchives(repository, run))];
   const archived = [...new Map(all.map((archive) => [archive.location, archive])).values()];
-  lines.push(...runArchivesLines(archived));
+  const archives = runArchivesLines(archived);
+  const housekeeping = [...archives, ...remains];
   const sharedGitState = await reportSharedState(worktrees);
   const warnings = sharedGitState.map((text) => `warning: ${plain(text)}`);
   return {
     ...outcome,
-    notices: [...warnings, ...lines, ...remains, ...outcome.notices],
+    notices: [...warnings, ...lines, ...housekeeping, ...outcome.notices],
+    ...(housekeeping.length > 0 && { housekeeping }),
     ...(warnings.length > 0 && { sharedGitState }),
     ...(archived.length > 0 && { archived }),
   };

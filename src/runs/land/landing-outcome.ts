@@ -31,6 +31,8 @@ export interface Landing {
   readonly lines: readonly string[];
   /** How many of `lines` are notices, which precede the outcome. Absent: none. */
   readonly noticeCount?: number;
+  /** Those of `lines` that only say which archives and branches remain. Absent if there are none. */
+  readonly housekeeping?: readonly string[];
   /** The outcome to record in the log. Absent if no delivery was attempted. */
   readonly record?: RunResult;
 }
@@ -82,14 +84,21 @@ export function recordOf(outcome: LandingOutcome): RunResult | undefined {
 
 /** Converts an outcome into the form that reports have. */
 export function landingOf(outcome: LandingOutcome): Landing {
-  const { archived, notices, reconciled, result, sharedGitState } = outcome;
+  const { archived, housekeeping, notices, reconciled, result, sharedGitState } = outcome;
   const record = recordOf(outcome);
   const pullRequest = (outcome.kind === 'recorded' ? outcome.record : record)?.pullRequest ?? undefined;
   return {
     result,
     into: hasLanded(outcome) ? outcome.into : null,
     ...(failsVerify(outcome) && { verified: false }),
-    ...present({ pullRequest, setup: record?.setup ?? reconciled?.setup, sharedGitState, archived, record }),
+    ...present({
+      pullRequest,
+      setup: record?.setup ?? reconciled?.setup,
+      sharedGitState,
+      archived,
+      housekeeping,
+      record,
+    }),
     lines: landingLines(outcome),
     ...(notices.length > 0 && { noticeCount: notices.length }),
   };

@@ -1,6 +1,6 @@
 /** The rules for what may land. They use no git, so that the simulator can run them. */
 
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { hasPassedCheck, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { Blocker, LandingActor, Refusal } from '#views/landing-outcome.ts';
 import type { RunEnding } from './landing-outcome.ts';
@@ -79,7 +79,7 @@ function automaticRefusal(run: RunJson): Refusal | undefined {
  * commit that was checked, and for one that a user has already landed in another clone.
  */
 function uncheckedRefusal({ goal, queue, result }: RunJson, commit: string | undefined): Refusal | undefined {
-  const checked = goal?.status === 'met' ? goal.check?.commit : undefined;
+  const checked = hasPassedCheck(goal) ? goal?.check?.commit : undefined;
   if (checked === undefined || commit === checked || (result?.into != null && commit === queue?.head)) return undefined;
   return { kind: 'goal-outdated', checked };
 }

@@ -79,7 +79,7 @@ async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<D
     // The agents of the run have had their turn, and no further run is started for the branch of a pull request.
     if (isMismatch(update)) return { kind: 'pull-branch-moved', mismatch: update } as const;
     if (update.kind !== 'current') return update;
-    const work = await workAfterRevert(options, plan);
+    const work = await workToDescribe(options, plan);
     return { ...update, work, place: result.place, prePush: worktrees.prePush, signal };
   });
   if (value.kind !== 'current') return { notices, value: await failedAt('add', value, options) };
@@ -88,12 +88,12 @@ async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<D
 }
 
 /**
- * The work to describe after a revert, so that the pull request no longer lists the task or closes its issue. Undefined for
+ * The work to describe after a revert or the follow-up of an item, which change the issues that it closes. Undefined for
  * other additions, and for the revert of a repair, whose run does not continue the one that is described.
  */
-async function workAfterRevert(options: StepOptions, plan: PullRequestPlan): Promise<Addition['work']> {
+async function workToDescribe(options: StepOptions, plan: PullRequestPlan): Promise<Addition['work']> {
   const { context, run, signal, store, worktrees } = options;
-  const continued = revertsInOf(run) === undefined ? [] : await continuedRuns(context, run);
+  const continued = (revertsInOf(run) ?? run.goal?.items) === undefined ? [] : await continuedRuns(context, run);
   if (!continued.some((id) => resultBranch(id) === plan.branch)) return undefined;
   const baseCommits = await baseLackedBy(options, await fetchBase(worktrees, plan, signal));
   return { ...(await describedWork(context, store)), baseCommits };

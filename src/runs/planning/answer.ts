@@ -2,10 +2,16 @@
 
 import * as z from 'zod';
 import { MAX_ANSWER_CHARS, MAX_QUESTIONS } from '#base/limits/task-files.ts';
+import { MAX_ITEMS } from '#base/limits/tasks.ts';
+import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
+import { oneLine } from '#base/values/text.ts';
 import { areasOf } from '#consensus/tasks/goal/areas.ts';
+import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
+import { ITEM_OUTCOMES, needsNoWork } from '#consensus/tasks/goal/item.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
 import { CANNOT_ASK } from '#prompts/planner.ts';
+import { describeCriterion, itemText } from '#views/report.ts';
 import {
   ANSWER_VALUES,
   findAnswer,
@@ -16,6 +22,8 @@ import {
 } from '#work/attempt/goal/planner-answer.ts';
 import type { ExecutionResult, JsonSchema } from '#work/executors/port.ts';
 import { objectSchema } from '#work/executors/results/agent-result.ts';
+import { withoutNulls } from '#work/executors/results/finding-answer.ts';
+import { outcomeSchema, toItemOutcome } from '#work/executors/results/item-answer.ts';
 import type { GoalSummary } from './goal-plan.ts';
 import type { CheckedAnswer } from './planner.ts';
 import { LIMIT_SHAPE, type LimitedTask } from './task-limits.ts';
@@ -27,6 +35,8 @@ const ANSWER_KEYS = ['tasks', 'questions', 'noPlanReason'];
 
 const STRING = { type: 'string' };
 const STRINGS = { type: 'array', items: STRING };
+
+const OUTCOME = objectSchema({ is: { type: 'string', enum: ITEM_OUTCOMES }, of: STRING, reason: STRING }, ['is']);
 
 /** The JSON Schema of the answer to a goal, for clients with structured output. */
 export function goalSchema({
@@ -42,7 +52,10 @@ export function goalSchema({
     title: STRING,
     criteria: {
       type: 'array',
-      items: objectSchema({ id: STRING, text: STRING, coveredBy: STRINGS, area: STRING }, ['id', 'text', 'coveredBy']),
+      items: objectSchema(
+        { id: STRING, text: STRING, coveredBy: STRINGS, area: STRING, item: { type: 'boolean' }, outcome: OUTCOME },
+        ['id', 'text', 'coveredBy'],
+      ),
     },
     assumptions: STRINGS,
     tasks: tasksSchema(agents, limitKeys),
@@ -61,8 +74,10 @@ const optionalText = z.preprocess(
 const criterionShape = {
   id,
   text,
-  coveredBy: listOf(id).min(1, 'is empty; a task must achieve the criterion').nullish(),
+  coveredBy: listOf(id).nullish(),
   area: optionalText,
+  item: z.boolean('must be true or false').nullish(),
+  outcome: z.preprocess(withoutNulls, outcomeSchema).nullish(),
 };
 const answerShape = {
   tasks: z.unknown().optional(),
@@ -103,10 +118,30 @@ export function readGoalAnswer(
   const { noPlanReason, questions, tasks } = data;
   const hasTasks = Array.isArray(tasks) && tasks.length > 0;
   if (questions?.length && mayAsk) return { questions };
+  const criteria = data.criteria?.map(toCriterion);
+  const refusal = whyItemsAreNoPlan(criteria ?? [], { hasTasks });
+  if (refusal !== undefined) return { refusal };
   if (noPlanReason && !hasTasks) return { noPlanReason };
   if (questions?.length && !hasTasks) return { errors: [CANNOT_ASK], said: questions.join(' ') };
   const answer = readAnswer({ output, structured: found && { tasks } }, LIMIT_SHAPE);
-  return 'errors' in answer ? answer : checkPlan({ ...data, tasks: answer.tasks }, commandIds);
+  return 'errors' in answer ? answer : checkPlan({ ...data, criteria, tasks: answer.tasks }, commandIds);
+}
+
+/** A criterion as a task file has it. Structured output may give every item an outcome, of which `done` says nothing. */
+function toCriterion({
+  area,
+  coveredBy,
+  item,
+  outcome,
+  ...criterion
+}: z.output<z.ZodObject<typeof criterionShape>>): PlannedCriterion {
+  const claim = outcome && needsNoWork(outcome.is) ? toItemOutcome(outcome) : undefined;
+  return {
+    ...criterion,
+    ...(coveredBy && (coveredBy.length > 0 || claim === undefined) && { coveredBy }),
+    ...(area && { area }),
+    ...((item || claim) && { item: present({ outcome: claim }) }),
+  };
 }
 
 /** The error for a plan with more areas than agents. A revision may keep as many as the user's file has. */
@@ -119,11 +154,19 @@ export function areaErrors(
 }
 
 function checkPlan(
-  { assumptions, criteria, noPlanReason, tasks, title }: z.output<typeof answerSchema> & Pick<AnsweredPlan, 'tasks'>,
+  {
+    assumptions,
+    criteria,
+    noPlanReason,
+    tasks,
+    title,
+  }: Omit<z.output<typeof answerSchema>, 'criteria'> &
+    Pick<AnsweredPlan, 'tasks'> & { readonly criteria: GoalSummary['criteria'] },
   commandIds: readonly string[],
 ): CheckedAnswer<AnsweredPlan> {
   const known = new Set([...commandIds, ...tasks.map((task) => task.id)]);
   const errors = (criteria ?? []).flatMap(({ coveredBy }, at) => {
+    if (coveredBy?.length === 0) return `criteria[${at}].coveredBy is empty; a task must achieve the criterion`;
     const unknown = coveredBy?.find((taskId) => !known.has(taskId));
     return unknown === undefined ? [] : `criteria[${at}].coveredBy names ${quoted(unknown)}, which is not a task`;
   });
@@ -131,12 +174,25 @@ function checkPlan(
   if (errors.length > 0) return { errors };
   const summary = present({
     title: title ?? undefined,
-    criteria: criteria?.map(({ area, coveredBy, ...criterion }) => ({
-      ...criterion,
-      ...(coveredBy && { coveredBy }),
-      ...(area && { area }),
-    })),
+    criteria,
     assumptions: assumptions ?? undefined,
   });
   return { plan: { ...summary, tasks } };
+}
+
+/** Why planning ends with these items, with the remedy; undefined if it can go on. A correction would invite the planner to drop some. */
+function whyItemsAreNoPlan(
+  criteria: readonly PlannedCriterion[],
+  { hasTasks }: { readonly hasTasks: boolean },
+): string | undefined {
+  const items = criteria.filter(({ item }) => item !== undefined);
+  if (items.length > MAX_ITEMS)
+    return `the goal lists ${items.length} items, and the limit is ${MAX_ITEMS}; plan one part at a time`;
+  if (hasTasks || items.length === 0 || items.some(({ item }) => item?.outcome === undefined)) return undefined;
+  const example = items.find(({ item }) => item?.outcome?.is === 'open') ?? items[0];
+  return [
+    'the planner has found no item to work on, and no tester has checked its reasons:',
+    ...items.map((item) => `  - ${plain(oneLine(itemText(describeCriterion(item))))}`),
+    `to continue, repeat the command with your answers as a further argument, such as "${plain(example?.id ?? '')}: ANSWER"`,
+  ].join('\n');
 }

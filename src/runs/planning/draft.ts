@@ -67,11 +67,13 @@ import { areaErrors, goalSchema, readGoalAnswer } from './answer.ts';
 import { removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
+import type { Backlog } from './issues.ts';
+import { readBacklog, withIssues } from './issues.ts';
 import { planChecks } from './plan-checks.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
-import { projectChoice, readPlan, summaryOf } from './read-plan.ts';
+import { projectChoice, readPlan, summaryToRevise } from './read-plan.ts';
 import { checkedText, type Objective, readObjective, withReplies, withRevision } from './specification.ts';
 import { taskLimits, withAllowedLimits } from './task-limits.ts';
 
@@ -79,12 +81,13 @@ export const PLANNER_TIMEOUT_MS = 30 * 60_000;
 
 const REQUESTED = { reason: 'chosen by the user', source: 'request' } as const;
 
-type Context = Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>;
+type Context = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project' | 'warn'>;
 
 /** A request with its defaults. */
 interface Planning extends GoalRequest, Context {
   readonly out: string;
   readonly projectKeys: ProjectKeys;
+  readonly backlog: Backlog | undefined;
   readonly signal: AbortSignal;
   onEvent(event: PlanningEvent): void;
 }
@@ -96,7 +99,7 @@ interface Planning extends GoalRequest, Context {
  *   PLANNING_FAILED; STOPPED after `signal`.
  */
 export async function draftPlan(request: GoalRequest, context: Context): Promise<GoalPlan> {
-  const { cwd, environment, project } = context;
+  const { cwd, environment, identity, project } = context;
   const { out = DEFAULT_PLAN_FILE, signal = new AbortController().signal } = request;
   const onEvent = (event: PlanningEvent): void => {
     if (request.onEvent !== undefined) request.onEvent(event);
@@ -106,7 +109,20 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
   try {
     const projectKeys = keysForExecutor((await loadProjectFile(context))?.keys ?? {}, request.executor);
     checkCommandsKept(request, projectKeys);
-    return await plan({ ...request, cwd, environment, project, projectKeys, out, signal, onEvent, warn });
+    const backlog = await readBacklog(request, { ...context, warn });
+    return await plan({
+      ...request,
+      backlog,
+      cwd,
+      environment,
+      identity,
+      project,
+      projectKeys,
+      out,
+      signal,
+      onEvent,
+      warn,
+    });
   } catch (error) {
     if (signal.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
     throw error;
@@ -139,7 +155,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   if (revise !== undefined) checkedText(revise.text, 'revision');
   // Warnings have positions in the revised text.
   const current = revise && (await readPlan(revise.plan, out, { ...planning, warn: () => undefined }));
-  const objective = current ?? (await readObjective(planning, cwd));
+  const objective = current ?? (await readObjective(planning, { cwd, issues: planning.backlog?.text }));
   const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: out, worktrees });
   if (into !== undefined) await checkBranchName({ repository }, into);
   const edited = current && parseTaskFile(out, current.text, { project: projectKeys });
@@ -359,12 +375,14 @@ async function consult(
     verify,
     // A client would load the repository's settings files, so they are removed.
     removed: await removeClientFiles(planner, checkout, cwd),
-    ...(revise && { revision: { summary: summaryOf(settings.runGoal), tasks: earlierTasks, text: revise.text } }),
+    ...(revise && { revision: { summary: summaryToRevise(settings.runGoal), tasks: earlierTasks, text: revise.text } }),
   });
   const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan & { readonly warnings: readonly string[] }> => {
     const answer = readGoalAnswer(result, { commandIds, mayAsk });
     if (!('plan' in answer)) return answer;
-    const { tasks: answered, ...summary } = answer.plan;
+    const { tasks: answered, ...said } = answer.plan;
+    const summary = withIssues(said, { backlog: planning.backlog, earlier: settings.runGoal?.criteria });
+    if ('errors' in summary) return summary;
     const { tasks, warnings } = withAllowedLimits(answered, { ...limits, earlier: earlierTasks });
     const errors = [
       ...assignmentErrors(tasks, offer, (id) => earlierTasks.find((task) => task.id === id)?.agent),

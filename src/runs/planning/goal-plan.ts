@@ -14,12 +14,16 @@ import type { PlannedTask } from './planned-task.ts';
  */
 export type PlanningKeys = Fields<KeyOf<'plan'>>;
 
-/** A request for a plan. It needs `goal`, `from` or `revise`. */
+/** A request for a plan. It needs `goal`, `from`, `label`, `issue` or `revise`. */
 export interface GoalRequest extends PlanningKeys {
   readonly goal?: string;
   /** A specification file, relative to the working directory; `-` reads `stdin`. With `goal`, both apply. */
   readonly from?: string;
   readonly stdin?: Readable;
+  /** Adds the open GitHub issues that have all these labels, as items. */
+  readonly label?: readonly string[];
+  /** Adds these GitHub issues as items, whoever wrote them. */
+  readonly issue?: readonly number[];
   /** The executor of the tasks, which the file then names. Default: the installed client. */
   readonly executor?: ExecutorName;
   /** The model of the tasks, and of a planner with the same executor. */

@@ -181,6 +181,8 @@ export function withKeys(text: string, keys: object): string {
     if (same !== undefined) return same;
     if (typeof value === 'string') return textNode(value);
     if (typeof value !== 'object' || value === null) return new Scalar(String(value));
+    // Only `item` can be an empty map, which reads better in its short form.
+    if (isDeepStrictEqual(value, {})) return new Scalar('true');
     if (Array.isArray(value)) return Object.assign(new YAMLSeq(), { items: value.map((item) => nodeOf(item, before)) });
     const items = Object.entries(value).map(
       ([key, item]) => new Pair(new Scalar(key), key === 'coveredBy' ? listNode(item, 'flow') : nodeOf(item)),

@@ -43,6 +43,8 @@ export type CheckedAnswer<Plan> =
   | { readonly plan: Plan }
   | { readonly questions: readonly string[] }
   | { readonly noPlanReason: string }
+  /** Our own message on why there can be no plan. */
+  | { readonly refusal: string }
   | { readonly errors: readonly string[]; readonly said?: string };
 
 export interface PlannerCall<Plan> extends PlannerRequest {
@@ -129,10 +131,8 @@ async function converse<Plan>(
     }
     const checked = accept(result);
     if ('plan' in checked) return checked.plan;
-    if ('noPlanReason' in checked) {
-      const message = `the planner wrote no ${noun}${quote('It said', checked.noPlanReason)}`;
-      throw new SwarmError('PLANNING_FAILED', message, present({ usage }));
-    }
+    if ('refusal' in checked || 'noPlanReason' in checked)
+      throw new SwarmError('PLANNING_FAILED', whyNoPlan(checked, noun), present({ usage }));
     const remainingMs = Math.max(1, state.timeoutMs - result.durationMs);
     state = { ...state, attempt: state.attempt + 1, timeoutMs: remainingMs, usage };
     if ('questions' in checked) {
@@ -154,6 +154,10 @@ async function converse<Plan>(
     const followUp = rejectionMessage(noun, errors);
     state = { ...state, followUp, message: `${history}\n\n${followUp}` };
   }
+}
+
+function whyNoPlan(answer: { readonly refusal: string } | { readonly noPlanReason: string }, noun: string): string {
+  return 'refusal' in answer ? answer.refusal : `the planner wrote no ${noun}${quote('It said', answer.noPlanReason)}`;
 }
 
 /** The sum of two usages; undefined if neither was reported. */

@@ -91,6 +91,15 @@ export function summaryOf({ assumptions = [], criteria = [], title }: GoalSummar
   };
 }
 
+/** The summary of a goal for a revision, with its items in the format of the planner's answer. */
+export function summaryToRevise(goal: GoalSummary | undefined): object {
+  const criteria = goal?.criteria?.map(({ item, ...rest }) => ({
+    ...rest,
+    ...(item && present({ item: true, outcome: item.outcome })),
+  }));
+  return { ...summaryOf(goal), ...(criteria?.length && { criteria }) };
+}
+
 /**
  * The client or command that the project file chooses; undefined if it makes no such choice. A file with `verify` and
  * no `setup` has chosen to have no `setup`.

@@ -26,15 +26,19 @@ export interface Objective {
 }
 
 /**
- * Combines the goal and the specification file of a request.
+ * Combines the goal and the specification file of a request with the text of its `issues`.
  *
  * @throws SwarmError BAD_INPUT if the request is empty, too long or not text, or its file cannot be read.
  */
-export async function readObjective(request: GoalRequest, cwd: string): Promise<Objective> {
+export async function readObjective(
+  request: GoalRequest,
+  { cwd, issues }: { readonly cwd: string; readonly issues?: string | undefined },
+): Promise<Objective> {
   const { from, goal } = request;
   const parts = [
-    ...(from !== undefined && (goal ?? '').trim() === '' ? [] : [checkedText(goal, 'goal')]),
+    ...((from ?? issues) !== undefined && (goal ?? '').trim() === '' ? [] : [checkedText(goal, 'goal')]),
     ...(from === undefined ? [] : [await readSpecification(from, request, cwd)]),
+    ...(issues === undefined ? [] : [issues]),
   ];
   return objectiveOf(parts.join('\n\n'));
 }

@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { hasPassedCheck, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { resultComments } from '#prompts/passages.ts';
 import { newClusterId } from '#swarm/data-dir/roster.ts';
@@ -76,7 +76,15 @@ export async function planLaterRun(
 ): Promise<Pick<PlannedRun, 'attachments' | 'changed' | 'key' | 'settings'>> {
   const { environment, project } = context;
   const settings = settingsOf(project, run);
-  const { follow: _follow, planning: _planning, revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settings;
+  const {
+    follow: _follow,
+    itemsOf: _itemsOf,
+    planning: _planning,
+    revertsIn: _revertsIn,
+    roster: earlier,
+    worktrees,
+    ...rest
+  } = settings;
   await checkFurtherWorkers({ environment, project }, settings, specs);
   await checkStrict(specs, { environment, repository: worktrees?.repository });
   const key = newRunKey();
@@ -133,7 +141,7 @@ export function keepsTarget(context: Pick<RunContext, 'project'>, run: RunJson):
  */
 export function withheldTarget({ project }: Pick<RunContext, 'project'>, run: RunJson): string | undefined {
   const { follow, goal, into, result, state } = run;
-  if (state !== 'finished' || result?.into != null || (goal?.status !== 'met' && !isGoalOpen(goal))) return undefined;
+  if (state !== 'finished' || result?.into != null || !(hasPassedCheck(goal) || isGoalOpen(goal))) return undefined;
   const isFollowed = follow !== undefined && follow.state !== 'closed';
   return isFollowed || settingsOf(project, run).worktrees?.pullRequest !== undefined ? undefined : (into ?? undefined);
 }

@@ -83,7 +83,10 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   /** The current record. @throws SwarmError UNKNOWN_RUN if the run was deleted. */
   async refresh(): Promise<RunRecord> {
     const { log, record } = this;
-    return record && (withReverts(findRun(await log.runs(record.id), record.key), record) as RunRecord);
+    if (record === undefined) return record;
+    const current = withReverts(findRun(await log.runs(record.id), record.key), record);
+    // Only later runs change the items of a run that has ended, and its own log does not know those.
+    return (hasEnded(record.state) && record.goal?.items ? { ...current, goal: record.goal } : current) as RunRecord;
   }
 
   /** The current record and tasks. @throws SwarmError UNKNOWN_RUN if the run was deleted. */

@@ -13,6 +13,7 @@ import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '#swa
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import type { ReadContext } from '../record/context.ts';
+import { listFollowUps, withLaterItems } from './later-items.ts';
 import { laterRevertsAmong } from './later-reverts.ts';
 import { SwarmLog } from './log-reader.ts';
 
@@ -63,17 +64,18 @@ export class Catalog {
     return entries.toSorted((a, b) => b.run.createdAt - a.run.createdAt);
   }
 
-  /** Lists the runs as `runs` does, and adds to each what later runs have reverted in it. */
+  /** Lists the runs as `runs` does, and adds to each what later runs have reverted or continued in it. */
   async currentRuns(): Promise<readonly CatalogEntry[]> {
     const entries = await this.runs();
     const withLaterReverts = laterRevertsAmong(entries);
     const current: CatalogEntry[] = [];
     for (const entry of entries) current.push({ ...entry, run: await withLaterReverts(entry) });
-    return current;
+    const runs = current.map(({ run }) => run);
+    return current.map(({ log, run }) => ({ log, run: withLaterItems(run, runs) }));
   }
 
   /**
-   * Finds one run by name, and adds what later runs have reverted in it.
+   * Finds one run by name, and adds what later runs have reverted or continued in it.
    *
    * @throws SwarmError UNKNOWN_RUN with the candidates.
    */
@@ -86,7 +88,13 @@ export class Catalog {
     const reachable = await this.runs('reachable');
     // A run is unknown only if every log has answered.
     const found = orElse(() => findIn(reachable), ifCode('UNKNOWN_RUN')) ?? findIn(await this.runs('complete'));
-    return { ...found, run: await laterRevertsAmong(reachable)(found) };
+    const withLaterReverts = laterRevertsAmong(reachable);
+    const followUps = listFollowUps(
+      found.run,
+      reachable.map(({ run }) => run),
+    );
+    const later = await Promise.all(reachable.filter(({ run }) => followUps.includes(run)).map(withLaterReverts));
+    return { ...found, run: withLaterItems(await withLaterReverts(found), later) };
   }
 
   /** The ids of the runs in all logs except that of the swarm in `root`, and one whose other machines are down. */

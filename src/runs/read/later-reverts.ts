@@ -3,6 +3,7 @@ import * as z from 'zod/mini';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
+import { withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -14,12 +15,17 @@ interface LoggedRun {
   readonly run: RunJson;
 }
 
-const withRevertsIn = z.object({ revertsIn: z.string() });
+const originsSchema = z.object({ itemsOf: z.optional(z.string()), revertsIn: z.optional(z.string()) });
+
+/** The keys of the earlier runs that a run was started for. Damaged settings name none. */
+export function readOrigins({ id, settings }: RunJson): z.output<typeof originsSchema> {
+  const stored = orElse(() => parseJson(settings, `the settings of run ${id}`), ifSwarmError);
+  return originsSchema.safeParse(stored).data ?? {};
+}
 
 /** The key of the first run with the result in which `run` reverts a task. Undefined if it was not started for a revert. */
-export function revertsInOf({ id, settings }: RunJson): string | undefined {
-  const stored = orElse(() => parseJson(settings, `the settings of run ${id}`), ifSwarmError);
-  return withRevertsIn.safeParse(stored).data?.revertsIn;
+export function revertsInOf(run: RunJson): string | undefined {
+  return readOrigins(run).revertsIn;
 }
 
 /** Returns a function that sets `reverted` in one of `all`, which are newest first. It reads tasks only for a run with reverts. */
@@ -68,10 +74,11 @@ export function withReverts(
   { reverted, revertedTasks }: Pick<RunJson, 'reverted' | 'revertedTasks'>,
 ): RunJson {
   if (reverted === undefined) return run;
+  const items = run.goal?.items && withRevertedItems(run.goal.items, reverted.tasks);
   return {
     ...run,
     reverted,
     ...present({ revertedTasks }),
-    ...(run.goal && { goal: { ...run.goal, isOutdated: true } }),
+    ...(run.goal && { goal: { ...run.goal, ...present({ items }), isOutdated: true } }),
   };
 }

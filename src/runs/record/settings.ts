@@ -112,6 +112,8 @@ const schema = z.object({
    * to revert a task of an ended run.
    */
   revertsIn: z.exactOptional(z.string()),
+  /** The key of the run with the backlog whose open items this run continues. Present only for such a follow-up. */
+  itemsOf: z.exactOptional(z.string()),
   /** The ids of the earlier runs whose users' messages apply to this run, whether or not their results have landed. */
   messagesFrom: z.exactOptional(z.readonly(z.array(z.string()))),
   /** What the planner used for the goal before the run started. A run that continues this one does not inherit the usage. */

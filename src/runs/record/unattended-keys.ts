@@ -1,9 +1,11 @@
 /** Checks the keys of log levels 7 to 9 by name, because an older member only calls their commands malformed. */
 import { setTimeout } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_CRITERIA } from '#base/limits/tasks.ts';
 import { ACP_LEVEL, goalAt, hasCoverage, namesAcpAgent } from '#consensus/tasks/commands/level.ts';
 import { areasOf } from '#consensus/tasks/goal/areas.ts';
-import { AREA_LEVEL, COVERAGE_LEVEL, type RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { AREA_LEVEL, COVERAGE_LEVEL, hasItems, type RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { ITEM_LEVEL } from '#consensus/tasks/goal/item.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
@@ -89,6 +91,8 @@ export async function checkUnattendedKeys(
 /**
  * Returns the goal in a form that the swarm supports: without the keys that an older member lacks. A run works
  * without them, so dropping one causes only a warning.
+ *
+ * @throws SwarmError LEVEL_TOO_LOW if it has more items than such a member accepts as criteria.
  */
 export async function supportedGoal(
   log: Log,
@@ -103,9 +107,19 @@ export async function supportedGoal(
       isUsed: areasOf(goal.criteria).length > 0,
       effect: 'one tester checks all criteria',
     },
+    {
+      key: 'item',
+      from: ITEM_LEVEL,
+      isUsed: hasItems(goal),
+      effect: 'items are plain criteria, and none can stay open',
+    },
   ].filter(({ isUsed }) => isUsed);
   if (used.length === 0) return goal;
   const level = await settledLevel(log, { waitMs, wanted: Math.max(...used.map(({ from }) => from)) });
+  if (level < ITEM_LEVEL && goal.criteria.length > MAX_CRITERIA) {
+    const message = `more than ${MAX_CRITERIA} criteria require log level ${ITEM_LEVEL}, but the swarm is at level ${level}; upgrade all members, or plan fewer items`;
+    throw new SwarmError('LEVEL_TOO_LOW', message);
+  }
   for (const { effect, from, key } of used) {
     if (level < from)
       warn(`${effect}, because \`${key}\` requires log level ${from}, and the swarm is at level ${level}`);

@@ -1,11 +1,13 @@
 /** What a result consists of according to the log: the tasks of its run, and of the runs that it continues. */
 
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { withFollowUp, withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { checkKey } from '#consensus/tasks/queue/check-key.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
@@ -49,7 +51,7 @@ export async function readResultWork(context: ReadContext, store: RunStore): Pro
   };
 }
 
-/** What the description of a pull request covers. A follow-up or revert has no goal, so it gets that of the run it continues. */
+/** What the description of a pull request covers. A follow-up or revert gets the goal of the run that it continues. */
 export async function describedWork(context: ReadContext, store: RunStore): Promise<Work> {
   const run = await store.run();
   const earlier = await entriesOf(context, await continuedRuns(context, run));
@@ -59,9 +61,24 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
     tasks.push(...(await one.tasks()));
     for (const { worktree } of await mergedSpecs(one)) if (worktree?.verify !== undefined) verify.add(worktree.verify);
   }
-  const inherited = earlier.find((entry) => entry.run.goal !== undefined)?.run.goal;
-  const goal = run.goal ?? (inherited && { ...inherited, isOutdated: true });
-  return { goal, tasks: markReverted(tasks), verify: [...verify], notices: run.queue?.notices };
+  const marked = markReverted(tasks);
+  const goal = combineGoals([...earlier.map((entry) => entry.run).reverse(), run], marked);
+  return { goal, tasks: marked, verify: [...verify], notices: run.queue?.notices };
+}
+
+/** The first goal of `runs`, which are oldest first, with what reverts and follow-ups have made of its items. */
+function combineGoals(runs: readonly RunJson[], tasks: readonly TaskJson[]): GoalJson | undefined {
+  const [first, ...later] = runs.flatMap(({ goal, id }) => {
+    const reverted = revertedAmong(tasks.filter(({ runId }) => runId === id)) ?? [];
+    return goal === undefined ? [] : { id, goal, items: withRevertedItems(goal.items ?? [], reverted) };
+  });
+  return (
+    first && {
+      ...first.goal,
+      ...(first.goal.items && { items: later.reduce(withFollowUp, first.items) }),
+      ...(runs.at(-1)?.goal === undefined && { isOutdated: true }),
+    }
+  );
 }
 
 /** The messages of users that have shaped the results of the runs with these ids. Oldest first. */

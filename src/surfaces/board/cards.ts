@@ -1,4 +1,5 @@
 import { present } from '#base/values/present.ts';
+import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { MERGE } from '#consensus/tasks/machine/glob.ts';
 import { choicesOf, type Choice as Decided, waitsForPerson } from '#consensus/tasks/task/decision.ts';
@@ -109,7 +110,7 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
 }
 
 function verdictOf({ result }: CachedTask): Card['verdict'] {
-  return result?.check && (result.check.criteria.every(({ status }) => status === 'met') ? 'met' : 'unmet');
+  return result?.check && (result.check.criteria.every(isPassing) ? 'met' : 'unmet');
 }
 
 /** The id of a shell command, such as `lint`, says more than the start of its script. */

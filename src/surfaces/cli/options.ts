@@ -199,3 +199,10 @@ export function readGiven(path: string, what: string): Buffer {
     throw new SwarmError('BAD_INPUT', `cannot read the ${what} ${path}: ${messageOf(error)}`);
   }
 }
+
+/** Parses one of several issue numbers, such as `12` or `#12`. */
+export function collectIssueNumbers(text: string, earlier: readonly number[] | undefined): number[] {
+  const number = /^#?(\d{1,9})$/.exec(text)?.[1];
+  if (number === undefined) throw new InvalidArgumentError('expected an issue number');
+  return [...(earlier ?? []), Number(number)];
+}

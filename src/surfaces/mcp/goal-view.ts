@@ -32,6 +32,7 @@ export function goalView({ goal, id }: RunJson, tasks: readonly TaskJson[]) {
     const more = items.length > rows.length ? [{ text: `and ${items.length - rows.length} more; ${see}` }] : [];
     return rows.length === 0 ? [] : [[key, [...rows, ...more]] as const];
   });
+  const backlog = goal?.items?.map(({ evidence: _evidence, ...item }) => item);
   const head = present({
     summary: goalHeadline(goal, tasks),
     title: goal?.title ?? undefined,
@@ -40,15 +41,19 @@ export function goalView({ goal, id }: RunJson, tasks: readonly TaskJson[]) {
   return {
     data: {
       ...(report.length > 0 && { report }),
-      ...((goal !== undefined || lists.length > 0) && { goal: { ...head, ...Object.fromEntries(lists) } }),
+      ...((goal !== undefined || lists.length > 0) && {
+        goal: { ...head, ...present({ items: backlog }), ...Object.fromEntries(lists) },
+      }),
     },
     goalLines: goal === undefined ? [] : [`Goal: ${asData(head)}`],
     reportLines: report.flatMap(({ heading, items }) => [`${heading}:`, ...items.map((item) => `- ${asData(item)}`)]),
   };
 }
 
-/** An item on one line. Only a criterion has its evidence, because a decision depends on that. */
+/** An item on one line. Only a criterion has its evidence, because a decision depends on that, and an open item its question. */
 function itemLine(item: ReportItem): string {
+  if (item.outcome?.state === 'open')
+    return oneLine([itemText(item), item.evidence, ...(item.notes ?? [])].join(' | '));
   const texts = [itemText(item), ...(item.status && item.evidence ? [item.evidence] : [])];
   return texts.map((text) => shortened(oneLine(text), MAX_TEXT_CHARS)).join(' Evidence: ');
 }

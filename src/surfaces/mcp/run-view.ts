@@ -18,6 +18,7 @@ import { evidenceLines } from '#views/evidence-text.ts';
 import { followSummary } from '#views/follow.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { interruptionLines, runCountsText, shownQueue } from '#views/interruption.ts';
+import { listWaitingItems } from '#views/item-report.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import { currentGoalStatus, remainingBranch, revertedText, setupLines } from '#views/run-result.ts';
@@ -69,7 +70,8 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   };
   const rows = shown.map(rowFor);
   const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);
-  const next = nextStep(run, { cursor, pending: shown.find(needsReview) });
+  const asks = run.state === 'finished' && listWaitingItems(run).length > 0 ? OPEN_ITEMS : '';
+  const next = asks + nextStep(run, { cursor, pending: shown.find(needsReview) });
   const goal = goalView(run, tasks);
   const follow = run.follow && followRow(run.follow);
   const queue = [shownQueue(run)].find(isQueueNotable);
@@ -210,6 +212,8 @@ function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: 
   if (state === 'needs-review' && pending !== undefined) return review;
   return `Call run_update with run "${run.id}" and action "resume" to continue it.`;
 }
+
+const OPEN_ITEMS = 'Give the user the question of each open item, and the command that continues it. ';
 
 const OPEN_GOAL = 'The goal was not shown to work. Report which criteria are not met or not checked';
 

@@ -11,7 +11,7 @@ import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
 import { RevertRounds } from './delivery/revert-rounds.ts';
 import { CLAIMANT_OBSTACLE, recoverPass } from './delivery/second-pass.ts';
 import { endSetupDaemons, noteSharedState, WorktreeSteps } from './delivery/worktree-steps.ts';
-import { recordConcerns } from './endings/worktree-ending.ts';
+import { recordRemarks } from './endings/worktree-ending.ts';
 import { runToEnd } from './loop.ts';
 import type { ActiveAttempt } from './open-attempt.ts';
 import type { AttemptOutcome } from './outcome.ts';
@@ -68,7 +68,8 @@ function runRounds(attempt: ActiveAttempt, agent: Agent, preface: string | undef
  * a goal check must examine them.
  */
 async function restoreConcerns(attempt: ActiveAttempt, { last }: Agent): Promise<void> {
-  if (last?.result?.concerns !== undefined) await despiteOutages(attempt, () => recordConcerns(attempt.worktree, last));
+  if (last && (last.result?.concerns ?? last.result?.items) !== undefined)
+    await despiteOutages(attempt, () => recordRemarks(attempt.worktree, last));
 }
 
 /** Runs the agent, repairs shared git state afterwards, and adds a note if the user's checkout has changed meanwhile. */

@@ -365,8 +365,8 @@ export function isWellFormed(bytes: Uint8Array, maxDepth = COMMAND_DEPTH): boole
   return skipValue(bytes, 0, maxDepth) === bytes.length;
 }
 
-/** The deepest part of a command is a submitted task's environment, at 6. */
-const COMMAND_DEPTH = 8;
+/** The deepest part of a command is the outcome of an item, at 9. */
+const COMMAND_DEPTH = 9;
 
 const DAMAGED = -1;
 

@@ -3,6 +3,8 @@
 import { FINDING_KINDS, FINDING_STATES, type FindingReport, SEVERITIES } from '../findings/finding.ts';
 import type * as goal from '../goal/goal.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
+import type { ItemClaim, ItemOutcome, PlannedItem } from '../goal/item.ts';
+import { ITEM_OUTCOMES } from '../goal/item.ts';
 import type { FindingSeverity } from '../goal/severity.ts';
 import { CAUSE_KINDS, type FailureCause, LIMIT_KINDS, type SharedLimit } from '../task/cause.ts';
 import type * as evidence from '../task/evidence.ts';
@@ -21,9 +23,15 @@ const texts = list(text);
 const choice = { agent: text, executor: text, model: text };
 const agentChoice = record<goal.AgentChoice>({}, choice);
 
+const outcomeKind = { is: oneOf(...ITEM_OUTCOMES) };
+const outcomeDetails = { of: text, reason: text };
+const outcome = record<ItemOutcome>(outcomeKind, outcomeDetails);
+const item = record<PlannedItem>({}, { source: text, outcome });
+const items = list(record<ItemClaim>({ id: text, ...outcomeKind }, outcomeDetails));
+
 export const runGoal = record<goal.RunGoal>(
   {
-    criteria: list(record<goal.PlannedCriterion>({ id: text, text }, { coveredBy: texts, area: text })),
+    criteria: list(record<goal.PlannedCriterion>({ id: text, text }, { coveredBy: texts, area: text, item })),
     assumptions: texts,
   },
   { text, specification: text, title: text, tester: agentChoice, planner: agentChoice },
@@ -58,7 +66,7 @@ const check = record<goal.GoalCheck>(
     criteria: list(
       record<goal.CriterionVerdict>(
         { id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text },
-        { isUnbuilt: (value) => value === true },
+        { isUnbuilt: (value) => value === true, outcome },
       ),
     ),
     uncovered: texts,
@@ -82,7 +90,7 @@ export const reviewSpec = record<evidence.ReviewSpec>({}, { ...choice, when: one
 
 export const agentResult = record<evidence.AgentResult>(
   { status: oneOf(...RESULT_STATUSES), summary: text },
-  { answer: text, testChanges: text, concerns: texts, findings, check, proposed },
+  { answer: text, testChanges: text, concerns: texts, findings, items, check, proposed },
 );
 
 export const failureCause = record<FailureCause>(

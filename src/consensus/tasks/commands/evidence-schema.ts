@@ -10,6 +10,7 @@ import {
   MAX_EVIDENCE_ITEMS,
   MAX_FINDING_REPORTS,
   MAX_GOAL_CHARS,
+  MAX_ITEMS,
   MAX_LINE_CHARS,
   MAX_NOTE_CHARS,
   MAX_PATTERN_CHARS,
@@ -22,6 +23,7 @@ import {
 import { clip } from '#base/values/text.ts';
 import { FINDING_KINDS, FINDING_STATES, SEVERITIES } from '../findings/finding.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
+import { ITEM_OUTCOMES } from '../goal/item.ts';
 import { normalisePattern } from '../machine/glob.ts';
 import { CAUSE_KINDS, LIMIT_KINDS } from '../task/cause.ts';
 import {
@@ -62,15 +64,27 @@ export const taskRole = agentChoice.extend({
 
 const criterion = z.strictObject({ id: name, text: z.string().min(1).max(MAX_STATEMENT_CHARS) });
 
+const outcome = z.strictObject({
+  is: z.enum(ITEM_OUTCOMES),
+  of: name.exactOptional(),
+  reason: statement.exactOptional(),
+});
+
+const plannedItem = z.strictObject({ source: line.exactOptional(), outcome: outcome.exactOptional() });
+
 export const runGoal = z.strictObject({
   text: z.string().min(1).max(MAX_GOAL_CHARS).exactOptional(),
   specification: z.string().min(1).max(MAX_SPECIFICATION_CHARS).exactOptional(),
   title: line.exactOptional(),
   criteria: z
     .array(
-      criterion.extend({ coveredBy: z.array(name).max(MAX_DEPENDENCIES).exactOptional(), area: name.exactOptional() }),
+      criterion.extend({
+        coveredBy: z.array(name).max(MAX_DEPENDENCIES).exactOptional(),
+        area: name.exactOptional(),
+        item: plannedItem.exactOptional(),
+      }),
     )
-    .max(MAX_CRITERIA),
+    .max(MAX_CRITERIA + MAX_ITEMS),
   assumptions: z.array(statement).max(MAX_CRITERIA),
   tester: agentChoice.exactOptional(),
   planner: agentChoice.exactOptional(),
@@ -102,9 +116,10 @@ const check = z.strictObject({
         status: z.enum(CRITERION_STATUSES),
         evidence: statement,
         isUnbuilt: z.literal(true).exactOptional(),
+        outcome: outcome.exactOptional(),
       }),
     )
-    .max(MAX_CRITERIA + MAX_EVIDENCE_ITEMS),
+    .max(MAX_CRITERIA + MAX_ITEMS + MAX_EVIDENCE_ITEMS),
   uncovered: firstOf(statement),
   resolvedConcerns: z.array(name),
   defects: firstOf(
@@ -143,6 +158,10 @@ export const agentResult = z.strictObject({
   testChanges: paragraph.exactOptional(),
   concerns: firstOf(statement).exactOptional(),
   findings: findings.exactOptional(),
+  items: z
+    .array(outcome.extend({ id: name }))
+    .max(MAX_ITEMS)
+    .exactOptional(),
   check: check.exactOptional(),
   proposed: z.array(proposedTask).exactOptional(),
 });

@@ -9,8 +9,10 @@ import {
   COVERAGE_LEVEL,
   DEFECT_LEVEL,
   type GoalCheck,
+  hasItems,
   type RunGoal,
 } from '../goal/goal.ts';
+import { ITEM_LEVEL } from '../goal/item.ts';
 import { SEVERITY_LEVEL } from '../goal/severity.ts';
 import { withoutSpecification } from '../goal/specification.ts';
 import { unbuiltParts } from '../goal/verdict.ts';
@@ -125,6 +127,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (usesItems(command)) return ITEM_LEVEL;
   if (usesLevel11Fields(command)) return FINDING_LEVEL;
   if (usesLevel10Fields(command)) return AREA_LEVEL;
   if (usesLevel9Fields(command)) return COVERAGE_LEVEL;
@@ -139,6 +142,15 @@ export function levelOf(command: TaskCommand): number {
 export function asksForSecondPass(command: TaskCommand): boolean {
   if (command.kind === 'submit') return command.tasks.some(({ worktree }) => worktree?.secondPass);
   return command.kind === 'revise' && command.task.worktree?.secondPass === true;
+}
+
+function usesItems(command: TaskCommand): boolean {
+  if (command.kind === 'start-run') return hasItems(command.plan.goal);
+  const reports: readonly unknown[] = command.kind === 'record-pass' ? [command.author, command.finished] : [command];
+  return reports.some((report) => {
+    const { check, items }: Partial<AgentResult> = Object(report).result ?? {};
+    return items !== undefined || check?.criteria.some((verdict) => 'outcome' in verdict);
+  });
 }
 
 function usesLevel11Fields(command: TaskCommand): boolean {
@@ -199,7 +211,9 @@ export function hasCoverage(goal: RunGoal | undefined): boolean {
 }
 
 /** The goal as all members at `level` understand it. */
-export function goalAt(level: number, goal: RunGoal): RunGoal {
+export function goalAt(level: number, whole: RunGoal): RunGoal {
+  if (level >= ITEM_LEVEL) return whole;
+  const goal = { ...whole, criteria: whole.criteria.map(({ item: _item, ...criterion }) => criterion) };
   if (level >= AREA_LEVEL) return goal;
   const criteria = goal.criteria.map(({ area: _area, ...criterion }) => criterion);
   return {
@@ -299,20 +313,20 @@ type Report = Pick<CommandOf<'fail'>, 'cause' | 'denied' | 'result' | 'ungrantab
 
 /** The report without the fields of `CAUSE_LEVEL`. */
 function withoutCause<T extends Report>({ cause: _cause, ...report }: T): T {
-  const { answer, ...result } = report.result ?? {};
-  return (answer === undefined ? report : { ...report, result }) as T;
+  return withoutResultField(report as T, 'answer');
 }
 
-/** The report without the fields of `FINDING_LEVEL`. */
-function withoutFindings<T extends Report>(report: T): T {
-  const { findings, ...result } = report.result ?? {};
-  return findings === undefined ? report : { ...report, result };
+function withoutResultField<T extends Report>(report: T, field: keyof AgentResult): T {
+  const { [field]: value, ...result }: Partial<AgentResult> = report.result ?? {};
+  return value === undefined ? report : { ...report, result };
 }
 
 /** The result as all members at `level` understand it. */
-export function resultAt<T extends Report>(level: number, whole: T): T {
+export function resultAt<T extends Report>(level: number, said: T): T {
+  if (level >= ITEM_LEVEL) return said;
+  const whole = withoutResultField(said, 'items');
   if (level >= FINDING_LEVEL) return whole;
-  const reported = withoutFindings(level >= CAUSE_LEVEL ? whole : withoutCause(whole));
+  const reported = withoutResultField(level >= CAUSE_LEVEL ? whole : withoutCause(whole), 'findings');
   if (level >= UNATTENDED_LEVEL) {
     const check = reported.result?.check;
     return check === undefined

@@ -18,6 +18,7 @@ export type ReportingTask = Pick<
   | 'merged'
   | 'result'
   | 'revertedBy'
+  | 'runId'
   | 'source'
   | 'state'
   | 'submittedIndex'
@@ -25,9 +26,19 @@ export type ReportingTask = Pick<
 
 /**
  * The findings of a run, in the order in which they were raised, except those about work that has left its result. The state
- * machine gives the `level` of the log.
+ * machine gives the `level` of the log. The tasks of several runs are read run by run, because their ids repeat.
  */
 export function collectFindings(tasks: readonly ReportingTask[], level?: number): readonly Finding[] {
+  const runs = [...new Set(tasks.map(({ runId }) => runId))];
+  return runs.flatMap((run) =>
+    collectInRun(
+      tasks.filter(({ runId }) => runId === run),
+      level,
+    ),
+  );
+}
+
+function collectInRun(tasks: readonly ReportingTask[], level: number | undefined): readonly Finding[] {
   const byId = new Map(tasks.map((task) => [bareId(task.id), task]));
   const findings = replay(
     tasks.map((task) => (task.abandoned ? withoutRepair(task) : task)),

@@ -34,7 +34,9 @@ export function isCorrectionDue(check: TaskRecord, { goal, level, tasks }: Check
   const plans = tasks.filter(({ spec }) => checks.has(spec.role?.subject));
   if (!previous?.some(({ referral }) => referral) || plans.length >= MAX_GOAL_ROUNDS) return false;
   const having = (status: CriterionVerdict['status'], of: CheckRound): readonly string[] =>
-    verdictsIn(goal, verdictOf(of, goal)).flatMap((one) => (one.status === status ? one.id : []));
+    verdictsIn(goal, verdictOf(of, goal)).flatMap((one) =>
+      one.status === status && one.outcome?.is !== 'open' ? one.id : [],
+    );
   const { cured, damage } = measureRepair(tasks, { isOfRepair: (task) => round.includes(task), level });
   const isConfirmed = cured.length > 0 || having('unmet', previous).some((id) => having('met', round).includes(id));
   // A criterion that fails for the second time shows that the repairs undo each other.

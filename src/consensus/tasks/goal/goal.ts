@@ -1,4 +1,6 @@
 /** What the log records about the goal of a run. It belongs to log level 7, unless it names a later level. */
+
+import type { ItemJson, ItemOutcome, PlannedItem } from './item.ts';
 import type { FindingSeverity } from './severity.ts';
 
 /** First level at which a check has `defects` and `confirmedConcerns`. */
@@ -23,6 +25,8 @@ export interface PlannedCriterion extends Criterion {
   readonly coveredBy?: readonly string[];
   /** The name of a group of criteria that has its own tester. Default: the first area that a criterion names. */
   readonly area?: string;
+  /** Present if it is one of the separate wishes of a backlog. From `ITEM_LEVEL`. */
+  readonly item?: PlannedItem;
 }
 
 /** Chooses the agent of a role. An empty object selects the defaults. */
@@ -78,6 +82,8 @@ export interface CriterionVerdict extends Criterion {
   readonly evidence: string;
   /** Present for a part of the goal that has no criterion and was not built. The tester wrote its `text`. From level 10. */
   readonly isUnbuilt?: true;
+  /** Present for an item that is `met` without being done, and for an open one, which is `unmet`. From `ITEM_LEVEL`. */
+  readonly outcome?: ItemOutcome;
 }
 
 /** A way in which the run's own work does not do what the goal says, although no criterion covers it. */
@@ -124,7 +130,7 @@ export interface GoalJson {
   readonly title: string | null;
   /**
    * - `met`: the tester found every criterion met in the present result. `check` may still have defects.
-   * - `unmet`: it found one unmet or blocked in the present result.
+   * - `unmet`: it found one unmet or blocked in the present result, or an item open.
    * - `unchecked`: the present result has no verdict. `criteria` may have those of an earlier one.
    * - `accepted`: a user has accepted the result although it is unmet or unchecked.
    * - `off`: there are no criteria, or the tester is turned off.
@@ -134,6 +140,8 @@ export interface GoalJson {
   readonly criteria: readonly (Omit<CriterionVerdict, 'status'> & {
     readonly status: CriterionVerdict['status'] | 'unchecked';
   })[];
+  /** The criteria that are items, with their outcomes. Absent if the goal is no backlog. */
+  readonly items?: readonly ItemJson[];
   readonly assumptions: readonly string[];
   /** The latest check that gave verdicts, with the bare id of one of its testers; null if none has. That of an abandoned repair does not count. */
   readonly check: (Omit<GoalCheck, 'criteria'> & { readonly task: string }) | null;
@@ -149,9 +157,29 @@ export interface GoalJson {
   readonly lacksSpecification?: true;
 }
 
-/** Whether the goal keeps the result from landing unasked, and the run from succeeding. */
-export function isGoalOpen(goal: Pick<GoalJson, 'status'> | undefined): boolean {
-  return goal?.status === 'unmet' || goal?.status === 'unchecked';
+/** Whether a verdict leaves nothing for the run to do: its criterion is met, or is an item that needs the user. */
+export function isPassing({ outcome, status }: Pick<GoalJson['criteria'][number], 'outcome' | 'status'>): boolean {
+  return status === 'met' || outcome?.is === 'open';
+}
+
+/** A verdict in one word: the outcome of an item that has one, or else the status. */
+export function verdictWord({ outcome, status }: Pick<GoalJson['criteria'][number], 'outcome' | 'status'>): string {
+  return outcome?.is ?? status;
+}
+
+/** Whether the check of the present result has passed: the goal is met, or unmet only because of open items. */
+export function hasPassedCheck(goal: Pick<GoalJson, 'criteria' | 'status'> | undefined): boolean {
+  return goal?.status === 'met' || (goal?.status === 'unmet' && goal.criteria.every(isPassing));
+}
+
+/** Whether the goal keeps the result from landing unasked. */
+export function isGoalOpen(goal: Pick<GoalJson, 'criteria' | 'status'> | undefined): boolean {
+  return (goal?.status === 'unmet' || goal?.status === 'unchecked') && !hasPassedCheck(goal);
+}
+
+/** Whether a goal lists separate wishes. */
+export function hasItems(goal: Partial<Pick<RunGoal, 'criteria'>> | undefined): boolean {
+  return goal?.criteria?.some(({ item }) => item !== undefined) === true;
 }
 
 /** The `source` of a task that reconciles a result with its target. A plan may use the same ids. */

@@ -20,7 +20,14 @@ import { isPrompt, leaseOf, type TaskRecord, withoutSecondPass } from '../task/t
 import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { isCorrectionDue, isCorrectionOfDefectsDue } from './correction.ts';
-import { type AgentChoice, type GoalMarks, LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
+import {
+  type AgentChoice,
+  type GoalMarks,
+  isPassing,
+  LANDING_SOURCE,
+  type ProposedTask,
+  type RunGoal,
+} from './goal.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
 import { checkRounds, isCheck, roundOf } from './round.ts';
 import { countNotMet, roundsIn, verdictsIn } from './status.ts';
@@ -97,7 +104,8 @@ function referCheckIfDue(
   }: { readonly goal: RunGoal; readonly referral: Referral; readonly tasks: readonly TaskRecord[] },
 ): void {
   const { level, queues } = change.state;
-  if (!verdictsIn(goal, verdictOf(roundOf(check, tasks), goal)).some(({ status }) => status === 'unmet')) return;
+  const verdicts = verdictsIn(goal, verdictOf(roundOf(check, tasks), goal));
+  if (!verdicts.some((verdict) => verdict.status === 'unmet' && !isPassing(verdict))) return;
   // Unfinished or newly merged tasks may meet the unmet criteria, and the check is repeated after them.
   const others = tasks.filter(({ id }) => id !== check.id).map(toJson);
   const startedAt = check.last?.fence ?? 0;

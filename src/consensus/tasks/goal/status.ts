@@ -1,10 +1,21 @@
 /** How far the goal of a run was shown to work, and whether it needs a check. Derived from the run's tasks. */
 
+import { present } from '#base/values/present.ts';
 import { isFinal } from '../run/completion.ts';
 import { waitsForPerson } from '../task/decision.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
-import { type GoalCheck, type GoalJson, isGoalOpen, LANDING_SOURCE, type RunGoal } from './goal.ts';
+import { toJson } from '../task/task-json.ts';
+import { collectItems, isAnswerAfter } from './collect-items.ts';
+import {
+  type GoalCheck,
+  type GoalJson,
+  hasItems,
+  isGoalOpen,
+  isPassing,
+  LANDING_SOURCE,
+  type RunGoal,
+} from './goal.ts';
 import { checkRounds, isCheck, latestCheck, representativeOf } from './round.ts';
 import { isExcerpt } from './specification.ts';
 import { latestReportedRound, unbuiltParts, verdictOf } from './verdict.ts';
@@ -21,9 +32,9 @@ export function verdictsIn(goal: RunGoal, check: GoalCheck | undefined): GoalJso
   return [...planned, ...unbuiltParts(check)];
 }
 
-/** The number of criteria that `check` does not show to be met. */
+/** The number of criteria that `check` shows to be neither met nor open items. */
 export function countNotMet(goal: RunGoal, check: GoalCheck | undefined): number {
-  return verdictsIn(goal, check).filter(({ status }) => status !== 'met').length;
+  return verdictsIn(goal, check).filter((verdict) => !isPassing(verdict)).length;
 }
 
 /** See `GoalJson.rounds`. */
@@ -40,9 +51,10 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
   const check = round && verdictOf(round, goal);
   const criteria = verdictsIn(goal, check);
   const acceptedBy = whoAccepted(tasks);
-  const seen = check?.commit === head ? statusOf(criteria) : 'unchecked';
+  const backlog = describeBacklog(goal, { check, round, tasks });
+  const seen = check?.commit === head ? statusOf(criteria, backlog) : 'unchecked';
   // Removing the unmet criteria from the task file must not make a dropped check land.
-  const found = seen === 'met' && latestCheck(tasks)?.phase.state === 'cancelled' ? 'unchecked' : seen;
+  const found = criteria.every(isPassing) && latestCheck(tasks)?.phase.state === 'cancelled' ? 'unchecked' : seen;
   const isOff = goal.tester === undefined || goal.criteria.length === 0;
   const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
   return {
@@ -50,6 +62,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     title: goal.title ?? null,
     status,
     criteria,
+    ...present({ items: backlog.items }),
     assumptions: goal.assumptions,
     check: round && check ? { task: bareId(representativeOf(round).id), ...withoutVerdicts(check) } : null,
     rounds: roundsIn(tasks),
@@ -58,12 +71,32 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
   };
 }
 
+/** The items of a goal, if any, and whether the check has seen every answer to one. An answer may have changed no file. */
+function describeBacklog(
+  goal: RunGoal,
+  {
+    check,
+    round = [],
+    tasks,
+  }: {
+    readonly check: GoalCheck | undefined;
+    readonly round: readonly TaskRecord[] | undefined;
+    readonly tasks: readonly TaskRecord[];
+  },
+): Pick<GoalJson, 'items'> & { readonly isJudged: boolean } {
+  if (!hasItems(goal)) return { isJudged: true };
+  const all = tasks.map(toJson);
+  const startedAt = Math.min(...round.map(({ last }) => last?.fence ?? 0));
+  const items = collectItems(goal, all, check && { criteria: check.criteria, startedAt });
+  return { items, isJudged: !all.some((task) => isAnswerAfter(task, startedAt)) };
+}
+
 function withoutVerdicts({ criteria: _criteria, ...check }: GoalCheck): Omit<GoalCheck, 'criteria'> {
   return check;
 }
 
-function statusOf(criteria: GoalJson['criteria']): GoalJson['status'] {
-  if (criteria.some(({ status }) => status === 'unchecked')) return 'unchecked';
+function statusOf(criteria: GoalJson['criteria'], { isJudged }: { readonly isJudged: boolean }): GoalJson['status'] {
+  if (!isJudged || criteria.some(({ status }) => status === 'unchecked')) return 'unchecked';
   return criteria.every(({ status }) => status === 'met') ? 'met' : 'unmet';
 }
 

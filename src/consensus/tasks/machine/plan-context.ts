@@ -5,9 +5,13 @@ import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '../findings/collect.ts';
 import { bySeverity, type Finding, isOpenFinding, needsRepair, readFindingIds } from '../findings/finding.ts';
-import { LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
+import { readFollowUp } from '../goal/collect-items.ts';
+import type { RunGoal } from '../goal/goal.ts';
+import { hasItems, LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
+import { needsNoWork } from '../goal/item.ts';
+import { toGoalJson } from '../goal/status.ts';
 import { unresolvedTasks } from '../goal/unresolved-review.ts';
-import type { PlanContext, ResultMessage } from '../task/planned.ts';
+import type { PlanContext, ResultMessage, TaskItem } from '../task/planned.ts';
 import { isRevert } from '../task/reverts.ts';
 import { isPrompt, type TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
@@ -55,7 +59,11 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     baseMessages: baseMessages.length === 0 ? undefined : baseMessages,
     goal: spec.goal,
     specification: goal?.specification,
-    criteria: within(MAX_TOTAL_CHARS, goal?.criteria.filter((one) => concernsTask(one, task, machine)).map(textOf)),
+    criteria: within(
+      MAX_TOTAL_CHARS,
+      goal?.criteria.filter((one) => !one.item && concernsTask(one, task, machine)).map(textOf),
+    ),
+    items: goal !== undefined && hasItems(goal) ? itemsFor(task, goal, machine) : undefined,
     assumptions: within(MAX_TOTAL_CHARS, goal?.assumptions),
     otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),
     dependencies: dependencies.length === 0 ? undefined : dependencies,
@@ -121,10 +129,31 @@ function allDependencies({ spec }: TaskRecord, { tasks }: TaskMachine): readonly
   return [...ids].flatMap((id) => tasks.get(id) ?? []);
 }
 
-/** Whether a task receives the criterion. One that checks, repairs or lands the result as a whole receives all. */
+/** Whether a task checks, repairs or lands the result as a whole, and so receives all criteria. */
+function concernsResult({ replannedFor, spec }: TaskRecord): boolean {
+  return (replannedFor ?? spec.role) !== undefined || spec.source === LANDING_SOURCE;
+}
+
+function itemsFor(task: TaskRecord, goal: RunGoal, machine: TaskMachine): readonly TaskItem[] {
+  const tasks = machine.tasksOfRun(task.runId ?? '');
+  const others = tasks.filter(({ id }) => id !== task.id);
+  return (toGoalJson(goal, tasks, undefined).items ?? [])
+    .filter((item) => concernsResult(task) || item.tasks.includes(bareId(task.id)))
+    .map((item) => {
+      const { id, of, source, state, title } = item;
+      return {
+        id,
+        title,
+        ...present({ source, followUp: readFollowUp(item, others) }),
+        ...(needsNoWork(state) && present({ state, of })),
+      };
+    });
+}
+
+/** Whether a task receives the criterion. */
 function concernsTask({ coveredBy = [] }: PlannedCriterion, task: TaskRecord, { tasks }: TaskMachine): boolean {
-  const { id, replannedFor, runId = '', spec } = task;
-  if ((replannedFor ?? spec.role) !== undefined || spec.source === LANDING_SOURCE) return true;
+  const { id, runId = '' } = task;
+  if (concernsResult(task)) return true;
   const covering = coveredBy.map((one) => qualifiedId(runId, one)).filter((one) => tasks.has(one));
   return covering.length === 0 || covering.includes(id);
 }

@@ -1,6 +1,7 @@
 /** What the log records about how the work of a task was checked. It belongs to log level 6, unless noted. */
 import type { FindingReport } from '../findings/finding.ts';
 import type { AgentChoice, GoalCheck, ProposedTask } from '../goal/goal.ts';
+import type { ItemClaim } from '../goal/item.ts';
 
 export const REVIEW_CONDITIONS = ['always', 'findings'] as const;
 
@@ -25,6 +26,8 @@ export interface AgentResult {
   readonly concerns?: readonly string[];
   /** What a tester or a second pass says about new and known findings. From level 11. */
   readonly findings?: readonly FindingReport[];
+  /** What a coder or a second pass says about items. From level 12. */
+  readonly items?: readonly ItemClaim[];
   /** The report of a tester. */
   readonly check?: GoalCheck;
   /** The answer of a planner. */

@@ -1,6 +1,7 @@
 import type { BareId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Finding } from '../findings/finding.ts';
+import type { ItemJson } from '../goal/item.ts';
 import type { UnresolvedReview } from './evidence.ts';
 
 /** The plan around a task, as its agent receives it. Contains text by others. */
@@ -11,6 +12,8 @@ export interface PlanContext {
   readonly specification?: string;
   /** The criteria of its run's goal that concern this task. Absent if there are none, as are `assumptions`. */
   readonly criteria?: readonly string[];
+  /** The items that concern this task, which `criteria` leaves out. Present, possibly empty, if the goal is a backlog. */
+  readonly items?: readonly TaskItem[];
   /** What the plan takes for granted. */
   readonly assumptions?: readonly string[];
   /** The titles of the first 50 other tasks for the same goal, except `dependencies`. Absent if there are none. */
@@ -33,6 +36,7 @@ export function planContextIn(task: PlanContext): PlanContext {
     goal,
     specification,
     criteria,
+    items: task.items,
     assumptions,
     otherTasks,
     dependencies,
@@ -40,6 +44,14 @@ export function planContextIn(task: PlanContext): PlanContext {
     unresolvedReviews,
     repair: task.repair,
   });
+}
+
+/** An item of a backlog, as the agents of a task receive it. */
+export interface TaskItem extends Pick<ItemJson, 'id' | 'of' | 'source' | 'title'> {
+  /** Present if it was found to need no work, or to need the user. */
+  readonly state?: 'duplicate' | 'no-change' | 'open';
+  /** The prompt of another task that has continued it, with the user's answer. */
+  readonly followUp?: string;
 }
 
 interface DependencySummary {

@@ -5,7 +5,18 @@ import { Fold, Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
 import { StatusLabel } from './status-label.tsx';
 
-const KINDS = { met: 'done', unmet: 'failed', blocked: 'review', unchecked: 'ready' } as const;
+const KINDS = {
+  met: 'done',
+  unmet: 'failed',
+  blocked: 'review',
+  unchecked: 'ready',
+  done: 'done',
+  'no-change': 'done',
+  duplicate: 'done',
+  open: 'review',
+  pending: 'ready',
+  reverted: 'stopped',
+} as const;
 
 export function GoalList({ heading, isFolded, items }: ReportList): JSX.Element | null {
   if (items.length === 0) return null;
@@ -34,17 +45,22 @@ export function GoalList({ heading, isFolded, items }: ReportList): JSX.Element 
   );
 }
 
-function Item({ evidence, label, provenance, status, text }: ReportItem): JSX.Element {
+function Item({ evidence, label, notes = [], outcome, provenance, status, text }: ReportItem): JSX.Element {
+  const mark = outcome?.state ?? status;
   return (
     <>
-      {status && <StatusLabel status={{ kind: KINDS[status], label: capitalized(status) }} />}{' '}
+      {mark && <StatusLabel status={{ kind: KINDS[mark], label: capitalized(outcome?.text ?? mark) }} />}{' '}
       {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />
       {evidence && (
         <blockquote class="quoted hint">
           <Prose text={evidence} />
         </blockquote>
       )}
-      {provenance && <p class="hint">{visible(provenance)}</p>}
+      {[...notes, ...(provenance ? [provenance] : [])].map((note, index) => (
+        <p class="hint" key={index}>
+          {visible(note)}
+        </p>
+      ))}
     </>
   );
 }

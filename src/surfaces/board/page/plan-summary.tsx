@@ -2,6 +2,7 @@
 
 import type { JSX } from 'preact';
 import { type AgentAssignment, hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
+import { describeCriterion } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
 import type { DraftedPlan } from '../plan-wire.ts';
 import { cost, visible } from './format.ts';
@@ -14,10 +15,7 @@ export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
   const landing = into === null ? 'stays on its branch until you land it' : `lands on ${visible(into)}`;
   return (
     <>
-      <GoalList
-        heading="criteria"
-        items={criteria.map(({ area, id, text }) => ({ label: area ? `${id} (${area})` : id, text }))}
-      />
+      <GoalList heading="criteria" items={criteria.map(describeCriterion)} />
       <GoalList heading="assumptions" items={assumptions.map((text) => ({ text }))} />
       <dl class="evidence">
         {choices.map(({ reason, value, what }) => (

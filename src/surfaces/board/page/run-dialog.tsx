@@ -2,7 +2,6 @@
 
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import { requestName } from '#views/request-name.ts';
 import type { ResumeRequest, RunEntry } from '../wire.ts';
 import { capitalized, visible } from './format.ts';
@@ -113,7 +112,8 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
 
 /** Says that the goal of the displayed run was not shown to work. */
 export function GoalWarning(): JSX.Element | null {
-  if (!isGoalOpen({ status: currentRun.value?.goalStatus ?? 'off' })) return null;
+  const { goalStatus, hasOnlyOpenItems } = currentRun.value ?? {};
+  if ((goalStatus !== 'unmet' && goalStatus !== 'unchecked') || hasOnlyOpenItems) return null;
   return <DialogError text={`${capitalized(foot.value?.goal?.headline ?? '')}.`} />;
 }
 

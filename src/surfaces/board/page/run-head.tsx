@@ -82,7 +82,13 @@ function Goal({ run }: { run: RunEntry }): JSX.Element | null {
   // An open task needs the height.
   const isOpen = hasNews && opened.value === undefined;
   return (
-    <Fold key={isOpen} name={name} detail={sizes.join(' · ')} isOpen={isOpen} isError={run.goalStatus === 'unmet'}>
+    <Fold
+      key={isOpen}
+      name={name}
+      detail={sizes.join(' · ')}
+      isOpen={isOpen}
+      isError={run.goalStatus === 'unmet' && !run.hasOnlyOpenItems}
+    >
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
       <section class="goal" aria-label="Report" tabIndex={0}>
         {sections.map((section) => (

@@ -66,7 +66,8 @@ const RUN_STATUS: Readonly<Record<string, Status>> = {
   cancelled: { kind: 'stopped', label: 'Cancelled' },
 };
 
-export function runStatusOf({ goalStatus, state }: RunEntry): Status {
+export function runStatusOf({ goalStatus, hasOnlyOpenItems, state }: RunEntry): Status {
+  if (state === 'finished' && hasOnlyOpenItems) return { kind: 'review', label: 'Open items' };
   if (state === 'finished' && (goalStatus === 'unmet' || goalStatus === 'unchecked')) return VERDICTS[goalStatus];
   return RUN_STATUS[state] ?? { kind: 'stopped', label: 'Stopped' };
 }

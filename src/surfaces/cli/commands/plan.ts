@@ -4,7 +4,7 @@ import { EXECUTOR_NAMES } from '#definitions/agents/executor-name.ts';
 import { fieldOf, keysOf } from '#definitions/task-file/fields.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { withKeyFlags } from '../key-flags.ts';
-import { parseExecutor, parseTime, withPlace } from '../options.ts';
+import { collect, collectIssueNumbers, parseExecutor, parseTime, withPlace } from '../options.ts';
 import { type PlanFlags, planGoal } from '../plan/plan-goal.ts';
 import { withRunFlags } from '../run-flags.ts';
 import { withWorktrees } from '../worktree-options.ts';
@@ -36,6 +36,7 @@ the exit code is that of the run, or 1 if you quit.
 Examples:
   raft-manager plan "Move all date handling to Temporal" --run
   raft-manager plan --from SPEC.md --out dates.yaml
+  raft-manager plan --label ready --issue 12 --run --pr
   raft-manager plan "Add a CSV export" --verify "make check" --run --yes --detach`;
 
 /** Turns a goal into a task file, and optionally runs it. */
@@ -43,6 +44,12 @@ export function definePlan(command: Command): void {
   command
     .argument('[goal...]', 'what the agents should achieve')
     .option('--from <file>', 'read the goal from a specification; "-" reads standard input')
+    .option(
+      '--label <name>',
+      'work through the open GitHub issues that have this label (repeatable: all of them)',
+      collect,
+    )
+    .option('--issue <number>', 'work on this GitHub issue, whoever wrote it (repeatable)', collectIssueNumbers)
     .option('--out <file>', 'task file to write', 'plan.yaml')
     .option('--force', 'overwrite the task file if it exists')
     .addOption(

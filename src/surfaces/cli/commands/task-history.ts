@@ -24,9 +24,9 @@ export function historyCommands(): Command[] {
       .addHelpText('after', '\nExample:\n  raft-manager task diff parser')
       .action(showDiff),
     new Command('follow-up')
-      .description("continue a finished task's conversation as a new task, and print its id")
-      .argument('<id>', 'task id, or RUN/TASK')
-      .argument('<text>', 'the next message for the agent; "-" reads standard input')
+      .description("continue a finished task's conversation, or an open item, as a new task, and print its id")
+      .argument('<id>', 'id of the task or item, or RUN/ID')
+      .argument('<text>', 'the next message for the agent, or the answer; "-" reads standard input')
       .option('--id <id>', 'id of the new task (default: ID-follow-up)')
       .addHelpText('after', '\nExample:\n  raft-manager task follow-up api "Also return 404 for unknown users"')
       .action(followUpAction),

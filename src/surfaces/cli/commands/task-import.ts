@@ -1,8 +1,8 @@
-import { Argument, Command, InvalidArgumentError, Option } from 'commander';
+import { Argument, Command, Option } from 'commander';
 import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
 import type { Selection } from '#integrations/import/github.ts';
 import type { BeadsOptions, ImportOptions, MarkdownOptions, TaskMasterOptions } from '../import-tasks.ts';
-import { collect, parseInteger, withExamples, withReach } from '../options.ts';
+import { collect, collectIssueNumbers, parseInteger, withExamples, withReach } from '../options.ts';
 import { withSteps } from '../worktree-options.ts';
 
 /** Creates tasks from GitHub issues, checklists, beads and Task Master. */
@@ -24,7 +24,7 @@ function githubCommand(): Command {
       'import open GitHub issues with gh; issues by authors without write access must be specified by number',
     )
     .addArgument(
-      new Argument('[numbers...]', 'issue numbers to import (default: all that match)').argParser(collectNumbers),
+      new Argument('[numbers...]', 'issue numbers to import (default: all that match)').argParser(collectIssueNumbers),
     )
     .option('--repo <[host/]owner/name>', 'repository to import from (default: that of the current directory)')
     .option('--label <name>', 'filter by label (repeatable)', collect)
@@ -95,10 +95,4 @@ landed. After an interruption, run the same command to resume; it also marks the
 items that were completed in the meantime.`,
     );
   return withReach(command, `raft-manager task import ${example}`);
-}
-
-function collectNumbers(text: string, earlier: readonly number[] | undefined): number[] {
-  const number = /^#?(\d{1,9})$/.exec(text)?.[1];
-  if (number === undefined) throw new InvalidArgumentError('expected an issue number');
-  return [...(earlier ?? []), Number(number)];
 }

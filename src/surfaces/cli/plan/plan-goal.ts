@@ -51,6 +51,8 @@ import { runSettings } from './run-overview.ts';
 
 export interface PlanFlags extends RunFlags, Omit<PlanOptions, 'into'> {
   readonly from?: string;
+  readonly label?: readonly string[];
+  readonly issue?: readonly number[];
   readonly out: string;
   readonly force?: true;
   readonly planner?: ExecutorName;
@@ -80,7 +82,7 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   const into = await targetOf(invocation);
   const keys = pickFields(keysOf('plan'), present({ ...flags, ...checks, into }));
   const deferred = flags.run ? await rehearse(keys, invocation) : [];
-  const request = present({ goal, from: flags.from, ...keys });
+  const request = present({ goal, from: flags.from, label: flags.label, issue: flags.issue, ...keys });
   const plan = await draft(request, invocation, deferred).catch(reportInterrupt);
   if (plan === undefined) return;
   const { file, text } = save(plan, overwrite, invocation);
@@ -110,7 +112,7 @@ function hasTerminal({ from }: PlanFlags): boolean {
 }
 
 function checkUsage(goal: string | undefined, flags: PlanFlags): void {
-  if (flags.from === undefined && (goal ?? '').trim() === '') {
+  if ((flags.from ?? flags.label ?? flags.issue) === undefined && (goal ?? '').trim() === '') {
     throw new SwarmError(
       'BAD_INPUT',
       'the goal is empty; specify one, e.g. raft-manager plan "Add a CSV export", or --from SPEC.md',

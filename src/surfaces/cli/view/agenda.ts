@@ -2,12 +2,13 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
+import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
 import { type Agenda, reportedRun } from '#runs/inspect/agenda.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { countKinds } from '#views/finding-text.ts';
 import { incidentFacts } from '#views/incidents.ts';
-import { type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
+import { type EndingOptions, endingLines, itemsNeed, runNeed, taskNeed } from './ending.ts';
 import { runTable } from './runs.ts';
 import { wrapLines } from './wrap.ts';
 
@@ -28,7 +29,7 @@ export function agendaLines(agenda: Agenda, options: AgendaOptions): readonly st
   const decisions = waiting.map((task) => {
     const run = runs.find(({ id }) => id === task.runId);
     const criteria = (task.role === 'tester' && run?.goal?.criteria) || [];
-    const open = criteria.filter(({ status }) => status !== 'met');
+    const open = criteria.filter((one) => !isPassing(one));
     return taskNeed(task, { command, run, details: open.map((one) => plain(`${one.status} ${one.id}: ${one.text}`)) });
   });
   // Following again resumes them.
@@ -39,6 +40,7 @@ export function agendaLines(agenda: Agenda, options: AgendaOptions): readonly st
   const others = runs
     .filter((run) => !repairs.includes(run.id) && !waitsForUp(run))
     .flatMap((run) => runNeed(run, { command, hasDecisions: waiting.some(({ runId }) => runId === run.id) }));
+  const items = runs.flatMap((run) => itemsNeed(run, command));
   const running = runs.find(({ state }) => state === 'running');
   const start = hasNewPlan ? 'run' : 'plan "GOAL"';
   const usual = running === undefined ? start : `runs watch ${running.id}`;
@@ -53,7 +55,7 @@ export function agendaLines(agenda: Agenda, options: AgendaOptions): readonly st
     ...swarm,
   ];
   const report = () => wrapLines(findingLines(agenda, command), options.columns);
-  return endingLines({ happened, needs: [...decisions, ...others], report, otherwise }, options);
+  return endingLines({ happened, needs: [...decisions, ...others, ...items], report, otherwise }, options);
 }
 
 /** The counts of the open findings, after an empty line. Empty if there are none. */

@@ -1,7 +1,7 @@
 /** How `run`, `runs watch` and `status` end: what happened, what needs the user, and the next command. */
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
-import { firstItems } from '#base/values/text.ts';
+import { counted, firstItems } from '#base/values/text.ts';
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf } from '#consensus/tasks/task/decision.ts';
@@ -9,10 +9,11 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import { thenFollow } from '#runs/read/following.ts';
 import { causeLines, isInCause } from '#views/cause-text.ts';
-import { endingLines as agentLines } from '#views/evidence-text.ts';
+import { endingLines as agentLines, namesText } from '#views/evidence-text.ts';
 import { followNeedsUser, followSummary } from '#views/follow.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { resumeArguments } from '#views/interruption.ts';
+import { listWaitingItems } from '#views/item-report.ts';
 import { labelledLines } from './evidence.ts';
 import { checkHints } from './goal.ts';
 import { lastLines, noColours, type TableOptions, width } from './table.ts';
@@ -200,4 +201,13 @@ function deliveryStep(run: RunJson, command: string): Step | undefined {
   if (isGoalOpen(goal)) return { text: `run ${id} did not land: ${goalHeadline(goal)}`, args: `runs show ${id}` };
   const outcome = result?.error == null ? 'is ready to land' : `did not land: ${result.error}`;
   return { text: `run ${id} ${outcome}`, args: thenFollow(`land ${id}`, run, command) };
+}
+
+/** Counts the items of a run that wait for an answer. Empty if none does. */
+export function itemsNeed(run: RunJson, command: string): readonly Need[] {
+  const ids = run.state === 'cancelled' ? [] : listWaitingItems(run).map(({ id }) => id);
+  const text = `run ${run.id} has ${counted(ids.length, 'open item')}: ${namesText(ids)}`;
+  return ids.length === 0
+    ? []
+    : [{ lines: (_, columns) => wrapLines([text], columns), next: [`${command} runs show ${run.id}`] }];
 }

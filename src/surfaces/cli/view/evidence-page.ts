@@ -18,7 +18,13 @@ export const EVIDENCE_STYLE = `
 .goal li details:not([open]) summary { overflow: hidden; white-space: nowrap; text-overflow: ellipsis; }
 `;
 
-const STATUS_CLASSES = { met: 'good', unmet: 'bad', blocked: 'wait', unchecked: 'muted' };
+const STATUS_CLASSES: Readonly<Record<string, string>> = {
+  met: 'good',
+  done: 'good',
+  unmet: 'bad',
+  blocked: 'wait',
+  open: 'wait',
+};
 
 export function sectionMarkup({ heading, isFolded, items }: ReportSection): Markup {
   const list = html`<ul>${items.map(itemMarkup)}</ul>`;
@@ -28,9 +34,21 @@ export function sectionMarkup({ heading, isFolded, items }: ReportSection): Mark
 }
 
 /** An item of a list. A finding takes one line until it is expanded. */
-function itemMarkup({ evidence, isUrgent, label, provenance, rating, status, text }: ReportItem): Markup {
-  const proof = evidence && html`<pre class="muted">${evidence}</pre>`;
-  const verdict = status && html`<strong class="${STATUS_CLASSES[status]}">${status}</strong> `;
+function itemMarkup({
+  evidence,
+  isUrgent,
+  label,
+  notes = [],
+  outcome,
+  provenance,
+  rating,
+  status,
+  text,
+}: ReportItem): Markup {
+  const details = [evidence ?? [], notes].flat().join('\n');
+  const proof = details && html`<pre class="muted">${details}</pre>`;
+  const mark = outcome?.state ?? status;
+  const verdict = mark && html`<strong class="${STATUS_CLASSES[mark] ?? 'muted'}">${outcome?.text ?? mark}</strong> `;
   if (rating === undefined) return html`<li>${verdict}${label && `${label}: `}${text}${proof}</li>`;
   const line = html`<strong class="${isUrgent ? 'bad' : 'muted'}">${rating}</strong> ${text}`;
   return html`<li><details><summary>${line}</summary>${proof}<p class="muted">${label}: ${provenance}</p></details></li>`;

@@ -8,10 +8,12 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { goalHeadline, goalTitle, reproducedFaults } from '#views/goal-report.ts';
 import type { ReportList } from '#views/report.ts';
+import { reportParts } from '#views/report.ts';
+import { detailedSections } from './report-lists.ts';
 import { noColours, type TableOptions } from './table.ts';
 import { wrapLines } from './wrap.ts';
 
-/** The title of a goal and the verdict on it. Empty for a run without a goal. */
+/** The title of a goal, the verdict on it, and the items that need the user. Empty for a run without a goal. */
 export function goalLines(
   goal: GoalJson | undefined,
   tasks: readonly TaskJson[],
@@ -24,7 +26,8 @@ export function goalLines(
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),
   ];
-  return wrapLines(lines, columns);
+  const open = goal?.items === undefined ? [] : detailedSections(reportParts(goal, tasks).open, columns);
+  return [...wrapLines(lines, columns), ...open];
 }
 
 /** The messages of users. They are not among the `reportParts`, because a pull request must not quote them. */

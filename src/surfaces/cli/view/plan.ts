@@ -7,6 +7,7 @@ import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import { commandText } from '#views/evidence-text.ts';
+import { describeCriterion, itemText } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
 import { type Column, pad, type TableOptions, table, width } from './table.ts';
 import { wrapLines } from './wrap.ts';
@@ -53,8 +54,18 @@ function summaryLines({ assumptions = [], criteria = [], title }: GoalPlan): rea
   const lines = [
     ...(title === undefined ? [] : settingLines([['title', title]])),
     ...list(
+      'items',
+      criteria
+        .filter(({ item }) => item)
+        .map(describeCriterion)
+        .map(itemText),
+    ),
+    ...list(
       'criteria',
-      criteria.map(({ area, id, text }) => `${id}${area === undefined ? '' : ` (${area})`}: ${text}`),
+      criteria
+        .filter(({ item }) => !item)
+        .map(describeCriterion)
+        .map(itemText),
     ),
     ...list('assumptions', assumptions),
   ];

@@ -21,16 +21,28 @@ export function briefSections(
     .flatMap(({ heading, items }) => ['', heading, ...items.flatMap(briefLines).map((line) => cut(line, columns))]);
 }
 
+/** The leading findings of a list, each with its whole text and without its rating. */
+export function wrappedFindings(
+  list: ReportList,
+  { columns, limit }: { readonly columns: number; readonly limit: number },
+): readonly string[] {
+  const { heading, items } = shortenedList(list, limit);
+  return wrapLines(['', heading, ...items.map(({ text }) => `  - ${oneLine(plain(text))}`)], columns);
+}
+
 /** An item and its details. An agent's further lines are indented, so that they cannot pass for an item. */
 function detailedLines(item: ReportItem): readonly string[] {
   const [first = '', ...rest] = [...plainLines(itemText(item)), ...plainLines(item.evidence ?? '')];
   const provenance = item.provenance === undefined ? [] : [`    ${plain(item.provenance)}`];
-  return [`  - ${first}`, ...rest.map((line) => `      ${line}`.trimEnd()), ...provenance];
+  const notes = (item.notes ?? []).map((note) => `    ${plain(note)}`);
+  return [`  - ${first}`, ...rest.map((line) => `      ${line}`.trimEnd()), ...notes, ...provenance];
 }
 
-/** An item on one line; a finding lacks its id there. A criterion has a second line for its evidence. */
+/** An item on one line; a finding lacks its id there. A criterion, and an item that is not done, has a second line. */
 function briefLines(item: ReportItem): readonly string[] {
-  const { evidence, rating, status, text } = item;
+  const { evidence, outcome, rating, status, text } = item;
   const line = `  - ${oneLine(plain(itemText(rating === undefined ? item : { rating, text })))}`;
-  return status && evidence ? [line, `      ${oneLine(plain(evidence))}`] : [line];
+  return (status || (outcome && outcome.state !== 'done')) && evidence
+    ? [line, `      ${oneLine(plain(evidence))}`]
+    : [line];
 }

@@ -1,24 +1,28 @@
 /** The ending of `run` and `runs watch`. */
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
-import { firstItems } from '#base/values/text.ts';
+import { counted, firstItems } from '#base/values/text.ts';
 import { canProgress } from '#consensus/tasks/run/completion.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson, TaskState } from '#consensus/tasks/task/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import { finalStateText, type RunReport, summaryOf, sumUsage } from '#runs/host/report.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
+import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { commandText } from '#views/evidence-text.ts';
+import { closingLines } from '#views/fixed-issues.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
+import { listWaitingItems } from '#views/item-report.ts';
 import { type ReportList, type ReportParts, reportParts } from '#views/report.ts';
 import { isWorkDone, setupLines, uncountedText } from '#views/run-result.ts';
 import { wholeCostLines } from './costs.ts';
 import { DEFAULT_COLUMNS, type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { goalLines, messageSection } from './goal.ts';
-import { briefSections, detailedSections } from './report-lists.ts';
+import { briefSections, detailedSections, wrappedFindings } from './report-lists.ts';
 import { resultText } from './runs.ts';
 import { usageWords } from './status.ts';
 import { type Column, cut, noColours, type Style, table, width } from './table.ts';
@@ -91,17 +95,42 @@ function outcomeLines(report: StoppedRun, detail: Detail, options: ReportOptions
   const { coordinator, run, tasks, term } = report;
   const { columns = DEFAULT_COLUMNS, delay, paint = noColours, showsCluster } = options;
   const listed = canProgress(tasks) ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
-  const rows = detail.hasTable ? listed : [];
+  const rows = detail.hasTable && run.goal?.items === undefined ? listed : [];
   const cluster = showsCluster && coordinator != null ? ` (coordinator ${plain(coordinator)}, term ${term})` : '';
   return [
     ...(rows.length > 0 ? [...table(rows, run.sharing ? [...COLUMNS, MACHINE_COLUMN] : COLUMNS, options), ''] : []),
     ...goalLines(run.goal, tasks, { columns, paint }),
+    ...(listWaitingItems(run).length > 0 ? [''] : []),
     paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
     `${summaryOf(report)}${uncountedText(rows)}${cluster}`,
     ...incidentFacts(incidentsOf(run)).map(([heading, text]) => plain(`${heading}: ${text}`)),
     ...(delay === undefined ? [] : [plain(delay)]),
-    ...deliveryLines(report, detail),
+    ...deliveryLines(
+      isBacklogSummary(run, options) ? withOneHousekeepingLine(report, options.command) : report,
+      detail,
+    ),
+    ...closingLines(run, tasks),
   ];
+}
+
+/** Whether the summary is that of a backlog and must fit a screen. Its items and findings then get the room of the rest. */
+function isBacklogSummary({ goal }: RunJson, { rows }: ReportOptions): boolean {
+  return goal?.items !== undefined && rows !== undefined;
+}
+
+/** The report with one line of its landing in place of those on archives, branches and abandoned repairs. */
+function withOneHousekeepingLine(report: StoppedRun, command: string): StoppedRun {
+  const { landing, tasks } = report;
+  const { archived = [], housekeeping = [], lines = [] } = landing ?? {};
+  const abandoned = tasks.filter((task) => task.abandoned && task.role === undefined).length;
+  if (landing === undefined || (abandoned === 0 && housekeeping.length < 2)) return report;
+  const kept = archived.length > 0 ? 'archived files' : 'branches';
+  const parts = [
+    ...(abandoned === 0 ? [] : [`${counted(abandoned, 'repair')} abandoned`]),
+    ...(housekeeping.length === 0 ? [] : [`${kept} remain; see "${command} worktrees"`]),
+  ];
+  const rest = lines.filter((line) => !housekeeping.includes(line));
+  return { ...report, landing: { ...landing, lines: [`housekeeping: ${parts.join('; ')}`, ...rest] } };
 }
 
 /** Where the result is. Only the notices of the merge queue are shortened, because `runs show` has those. */
@@ -120,7 +149,7 @@ function findingsAndChecks(
   detail: Detail,
   options: ReportOptions,
 ): readonly string[] {
-  const { folded, problems, run, tasks, unchecked } = report;
+  const { backlog, folded, problems, run, tasks, unchecked } = report;
   const { columns = DEFAULT_COLUMNS, command } = options;
   const isWhole = options.rows === undefined;
   const lists = (sections: readonly ReportList[], limit: number): readonly string[] =>
@@ -139,12 +168,37 @@ function findingsAndChecks(
     ...wholeCostLines(run),
     ...(isWhole || problems.length + folded.length === 0 ? [] : wrapLines([rest], columns)),
   ];
+  if (isBacklogSummary(run, options)) {
+    const brief = { columns, limit: detail.findings };
+    const listed = problems.filter(({ key }) => key !== 'abandoned');
+    return [
+      ...listed.flatMap((list) =>
+        list.key === 'behavior' ? wrappedFindings(list, brief) : briefSections([list], brief),
+      ),
+      ...lists(backlog, detail.notes),
+      '',
+      ...evidenceLine(tasks, columns),
+      ...lists([...unchecked, ...messageSection(tasks)], detail.notes),
+      ...closing,
+    ];
+  }
   return [
-    ...lists(problems, detail.findings),
+    ...lists([...backlog, ...problems], detail.findings),
     ...(isWhole ? wrapLines(evidence, options.columns) : evidence.map((line) => cut(line, columns))),
     ...lists([...unchecked, ...messageSection(tasks), ...(isWhole ? folded : [])], detail.notes),
     ...(closing.length === 0 ? [] : ['', ...closing]),
   ];
+}
+
+/** How the tasks were checked, on one line. Empty if they were not. */
+function evidenceLine(tasks: readonly TaskJson[], columns: number): readonly string[] {
+  const { notes, totals, verified } = summarizeEvidence(tasks);
+  const parts = [
+    ...verified.map((one) => `verified ${one.tasks}: ${one.tests}`),
+    ...(notes.length === 0 ? [] : [counted(notes.length, 'note')]),
+    ...totals,
+  ];
+  return parts.length === 0 ? [] : [cut(plain(`evidence: ${parts.join('; ')}`), columns)];
 }
 
 /** The cost of each agent, wrapped to `columns`. Empty for fewer than two agents. */

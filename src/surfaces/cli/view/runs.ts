@@ -17,10 +17,12 @@ import { followerMachineOf, isFollowable, thenFollow } from '#runs/read/followin
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { commandText } from '#views/evidence-text.ts';
+import { closingLines } from '#views/fixed-issues.ts';
 import { followStateText } from '#views/follow.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '#views/history.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { resumeArguments, runCountsText, shownQueue } from '#views/interruption.ts';
+import { countItems } from '#views/item-report.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import { reportParts } from '#views/report.ts';
 import {
@@ -106,8 +108,9 @@ function resultAndGoal(run: RunJson): string {
   const { goal, state } = run;
   const result = deliveryText(run);
   if (goal?.isInRepair) return 'goal in repair';
-  if (goal === undefined || goal.status === 'off' || state === 'running') return result;
-  return `goal ${goal.status}${result === '-' ? '' : `, ${result}`}`;
+  if (goal === undefined || state === 'running' || (goal.status === 'off' && goal.items === undefined)) return result;
+  const verdict = goal.items === undefined || isGoalOpen(goal) ? `goal ${goal.status}` : countItems(goal.items);
+  return `${verdict}${result === '-' ? '' : `, ${result}`}`;
 }
 
 /** Where the result is, and what was reverted; `-` if there is nothing to say yet. */
@@ -141,11 +144,12 @@ export function historyLines(
   );
   const queue = shownQueue(run);
   const goal = goalLines(run.goal, tasks, options);
-  const { folded, problems, unchecked } = reportParts(run.goal, tasks);
+  const { backlog, folded, problems, unchecked } = reportParts(run.goal, tasks);
   return [
-    ...(goal.length === 0 ? [] : [...goal, '']),
+    ...(goal.length === 0 ? [] : [...goal, ...detailedSections(backlog, options.columns), '']),
     ...facts,
     ...setupLines(run.result),
+    ...closingLines(run, tasks),
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
     ...followLines(run.follow),
     ...detailedSections(problems, options.columns),

@@ -17,6 +17,7 @@ import { verifyHeading } from '#views/check-output.ts';
 import { nextInstructionNote } from '#views/instruction-note.ts';
 import { FailureReader } from '../../checks/failure-reader.ts';
 import { hidesTestOutput } from '../../checks/weakened/find.ts';
+import { readClaims } from '../../executors/results/item-answer.ts';
 import { gitIn, isMergedInto } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
@@ -40,7 +41,7 @@ import { removeOutputCopies } from '../../worktree/steps/output-copies.ts';
 import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 import { noteStop } from '../endings/stops.ts';
 import { ignoredNote } from '../endings/unmerged-reasons.ts';
-import { emptyRequest, recordConcerns, recordResult, resultWith } from '../endings/worktree-ending.ts';
+import { emptyRequest, recordRemarks, recordResult, resultWith, withPartialFix } from '../endings/worktree-ending.ts';
 import { followUpOf } from '../lease/comments.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import { reportOfRound } from '../outcome.ts';
@@ -126,13 +127,14 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   /**
-   * The agent's result, with the concerns of all rounds. It has only the fields that the log can take, because the reviewer
+   * The agent's result, with the remarks of all rounds. It has only the fields that the log can take, because the reviewer
    * and the queue record it.
    */
   async #resultOf(round: RoundReport): Promise<AgentResult | undefined> {
-    const { lease, worktree } = this.#attempt;
-    const result = resultWith(round, await despiteOutages(this.#attempt, () => recordConcerns(worktree, round)));
-    if (result === undefined || (result.concerns ?? result.answer) === undefined) return result;
+    const { lease, task, worktree } = this.#attempt;
+    const reported = withPartialFix(round, task);
+    const result = resultWith(round, await despiteOutages(this.#attempt, () => recordRemarks(worktree, reported)));
+    if (result === undefined || (result.concerns ?? result.items ?? result.answer) === undefined) return result;
     return resultAt(Math.max(RUN_LEVEL, await lease.level()), { result }).result;
   }
 
@@ -168,7 +170,8 @@ export class WorktreeSteps implements AttemptSteps {
       this.#correction = text;
       return lease.note(clip(text, MAX_NOTE_CHARS));
     };
-    const subject = { ...task, id: bareId(task.id) };
+    const claims = readClaims((await readRecord(worktree.record))?.items ?? []);
+    const subject = { ...task, id: bareId(task.id), claims };
     const keepsMessage = await keepsAuthorMessage(this.#attempt);
     const order = {
       task: subject,

@@ -1,11 +1,15 @@
 /** Compares the result that an agent reports with the work in its worktree. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import type { TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import { joinClaims } from '#consensus/tasks/goal/item.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import {
   concernsIn,
@@ -17,7 +21,11 @@ import {
 import { UNDECLARED_CHANGES_TEXT, unverifiedNoChangeText } from '#prompts/feedback.ts';
 import { wordsOf } from '#views/cause-text.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
+import { claimsIn, readClaims } from '../../executors/results/item-answer.ts';
 import { isMergedInto } from '../../git/place.ts';
+import type { IssueScope } from '../../worktree/commit/closing-keywords.ts';
+import { saysPartOf } from '../../worktree/commit/closing-keywords.ts';
+import { proposedMessage } from '../../worktree/commit/commit-message.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 
@@ -32,18 +40,28 @@ export function resultIn({ output, result }: Reported): AgentResult | undefined 
   return result ?? readFinalMessage(output).result ?? unclosedStop(output);
 }
 
-/** The result of a round with `concerns` attached. Concerns need a result, so a message without one counts as done. */
-export function resultWith(round: Reported, concerns: readonly string[] | undefined): AgentResult | undefined {
-  if (concerns === undefined) return resultIn(round);
-  return { status: 'done', summary: '', ...(resultIn(round) ?? noChangeIn(round.output)), concerns };
+/** The parts of a result that add up over the rounds of an agent, which need not repeat them. */
+export type Remarks = Pick<AgentResult, 'concerns' | 'items'>;
+
+/** The remarks of the earlier rounds together with those of `round`. */
+export function joinRemarks(earlier: Remarks, round: Reported): Remarks {
+  const concerns = joinedConcerns(earlier.concerns, round.result?.concerns, concernsIn(round.output));
+  return present({ concerns, items: joinClaims(earlier.items, claimsIn(round)) });
 }
 
-/** Adds the concerns of a round to those of the earlier ones in this worktree, and returns them all. */
-export async function recordConcerns({ record }: TaskWorktree, round: Reported): Promise<AgentResult['concerns']> {
-  const before = (await readRecord(record))?.concerns;
-  const concerns = joinedConcerns(before, round.result?.concerns, concernsIn(round.output));
-  if (concerns?.at(-1) !== before?.at(-1)) await changeRecord(record, { concerns });
-  return concerns;
+/** The result of a round with `remarks` attached. These need a result, so a message without one counts as done. */
+export function resultWith(round: Reported, remarks: Remarks): AgentResult | undefined {
+  if ((remarks.concerns ?? remarks.items) === undefined) return resultIn(round);
+  return { status: 'done', summary: '', ...(resultIn(round) ?? noChangeIn(round.output)), ...remarks };
+}
+
+/** Adds the remarks of a round to those of the earlier ones in this worktree, and returns them all. */
+export async function recordRemarks({ record }: TaskWorktree, round: Reported): Promise<Remarks> {
+  const { concerns, items = [] } = (await readRecord(record)) ?? {};
+  const before = present({ concerns, items: readClaims(items) });
+  const remarks = joinRemarks(before, round);
+  if (!isDeepStrictEqual(remarks, before)) await changeRecord(record, remarks);
+  return remarks;
 }
 
 /**
@@ -115,4 +133,14 @@ export function unverifiedNoChange({ output, reason }: Rejection, result: AgentR
     reason: `${shortened(wordsOf(present({ result })), MAX_WORDS_CHARS).replace(/\.$/, '')}; but ${reason}`,
     message: unverifiedNoChangeText({ output, reason }),
   };
+}
+
+/** The round with the claim `partial`, if the commit message that it proposes for an imported issue says "Part of" that issue. */
+export function withPartialFix(
+  round: Reported & Pick<ExecutionResult, 'commitMessage'>,
+  task: IssueScope & { readonly id: TaskId },
+): Reported {
+  if (!saysPartOf(proposedMessage(round.output, round.commitMessage) ?? '', task)) return round;
+  const items = [{ id: bareId(task.id), is: 'partial' }] as const;
+  return { ...round, result: { status: 'done', summary: '', ...round.result, items } };
 }

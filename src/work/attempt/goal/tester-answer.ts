@@ -14,28 +14,41 @@ import {
 } from '#consensus/tasks/findings/finding.ts';
 import { FindingSet } from '#consensus/tasks/findings/finding-set.ts';
 import { toReleasedLists } from '#consensus/tasks/findings/released-lists.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import {
   CRITERION_STATUSES,
   type Criterion,
   type CriterionVerdict,
   type GoalCheck,
+  hasItems,
+  isPassing,
+  verdictWord,
 } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { defectText } from '#prompts/passages.ts';
-import type { ExecutionResult } from '../../executors/port.ts';
+import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
 import { withoutNulls } from '../../executors/results/finding-answer.ts';
+import { outcomeSchema, toItemOutcome } from '../../executors/results/item-answer.ts';
 import { type CompletedAttempt, type FailedAttempt, parked } from '../outcome.ts';
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
 import type { RoleQuestion } from './port.ts';
 import { type FindingContext, findingFieldsSchema, OFFERED_FIELDS, readFindings } from './tester-findings.ts';
+import type { Verdict } from './tester-items.ts';
+import { judgeItem } from './tester-items.ts';
 import { unbuiltVerdicts } from './unbuilt-parts.ts';
 
-const verdicts = z.array(z.object({ id: z.string(), status: z.enum(CRITERION_STATUSES), evidence: z.string().trim() }));
+const verdict = z.object({ id: z.string(), status: z.enum(CRITERION_STATUSES), evidence: z.string().trim() });
+
+const verdicts = z.array(
+  z.preprocess(withoutNulls, verdict.extend({ outcome: z.preprocess(withoutNulls, outcomeSchema).optional() })),
+);
 const answerSchema = z.preprocess(withoutNulls, findingFieldsSchema.extend({ criteria: verdicts }));
 
 /** The schema of a tester's structured output. It is open, so that a client does not reject the earlier fields. */
-export const CHECK_SCHEMA = z.toJSONSchema(z.looseObject({ criteria: verdicts, ...OFFERED_FIELDS }), {
-  target: 'openapi-3.0',
-});
+export function checkSchema(goal: RunGoal): JsonSchema {
+  const offered = hasItems(goal) ? verdict.extend({ outcome: outcomeSchema.optional() }) : verdict;
+  return z.toJSONSchema(z.looseObject({ criteria: z.array(offered), ...OFFERED_FIELDS }), { target: 'openapi-3.0' });
+}
 
 /** The task in the ids of new findings until the log has given them theirs. No task has a space in its id. */
 const UNLOGGED = 'not logged';
@@ -46,6 +59,8 @@ interface Asked extends FindingContext, Pick<GoalCheck, 'commit' | 'tree'> {
   /** The bare id of the tester's task. */
   readonly task: string;
   readonly criteria: readonly Criterion[];
+  /** The items of the run, with what was claimed about them. */
+  readonly items?: readonly ItemJson[];
   /** Whether an unanswered defect is an error. Otherwise it keeps its state. */
   readonly needsAllAnswers: boolean;
 }
@@ -58,7 +73,7 @@ export function readCheck(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
   asked: Asked,
 ): ReturnType<RoleQuestion['read']> {
-  const { commit, criteria, id, task, tree, whyUnproven } = asked;
+  const { commit, criteria, id, task, tree } = asked;
   const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
   if (value === undefined && isTruncated(output)) return { errors: [NO_VERDICT_IN_END] };
   if (value === undefined || more.length > 0)
@@ -69,18 +84,14 @@ export function readCheck(
     return { errors: firstItems(issues, MAX_EVIDENCE_ITEMS) };
   }
   const errors = new Set<string>();
-  const verdictOn = ({ id: criterionId, text }: Criterion): CriterionVerdict => {
-    const criterion = { id: criterionId, text };
-    const blocked = (evidence: string): CriterionVerdict => {
-      errors.add(evidence);
-      return { ...criterion, status: 'blocked', evidence: shortened(evidence, MAX_STATEMENT_CHARS) };
-    };
-    const [given, second] = data.criteria.filter((one) => one.id === criterion.id);
-    if (given === undefined || second !== undefined)
-      return blocked(`${asData(criterion.id)} has ${given ? 'several verdicts' : 'no verdict'}`);
-    if (given.evidence === '') return blocked(`${asData(criterion.id)} has no evidence`);
-    if (given.status === 'met' && whyUnproven !== undefined) return blocked(`"met" does not count: ${whyUnproven}`);
-    return { ...criterion, ...given, evidence: shortened(given.evidence, MAX_STATEMENT_CHARS) };
+  const verdictOn = (criterion: Criterion): CriterionVerdict => {
+    const read = readVerdict(criterion.id, data.criteria, asked);
+    if (typeof read === 'string') errors.add(read);
+    const said =
+      typeof read === 'string'
+        ? ({ status: 'blocked', evidence: shortened(read, MAX_STATEMENT_CHARS) } as const)
+        : read;
+    return { id: criterion.id, text: criterion.text, ...said };
   };
   const { isReleasedFormat, reports, unbuilt } = readFindings(data, asked);
   const findings = new FindingSet(asked.findings);
@@ -96,6 +107,21 @@ export function readCheck(
   return { errors: [`try these defects, and add them to "answers": ${asData(unanswered.map((one) => one.id))}`] };
 }
 
+/** The one verdict on the criterion `id`, or what the tester must correct. */
+function readVerdict(id: string, all: z.output<typeof verdicts>, { items = [], whyUnproven }: Asked): Verdict | string {
+  const [given, second] = all.filter((one) => one.id === id);
+  if (given === undefined || second !== undefined)
+    return `${asData(id)} has ${given ? 'several verdicts' : 'no verdict'}`;
+  if (given.evidence === '') return `${asData(id)} has no evidence`;
+  const said = { status: given.status, evidence: shortened(given.evidence, MAX_STATEMENT_CHARS) };
+  const item = items.find((one) => one.id === id);
+  const judged = item
+    ? judgeItem(item, { ...said, ...(given.outcome && { outcome: toItemOutcome(given.outcome) }) }, items)
+    : said;
+  if (typeof judged === 'string' || !isPassing(judged) || whyUnproven === undefined) return judged;
+  return `"${verdictWord(judged)}" does not count: ${whyUnproven}`;
+}
+
 function outcomeOf(
   check: GoalCheck,
   { findings, reports }: { readonly findings: readonly Finding[]; readonly reports: readonly FindingReport[] },
@@ -104,14 +130,16 @@ function outcomeOf(
   const defects = findings.filter(needsRepair);
   const others = findings.filter((one) => isOpenFinding(one) && !needsRepair(one) && one.raisedBy.role === 'tester');
   const open = criteria
-    .filter(({ status }) => status !== 'met')
+    .filter((one) => !isPassing(one))
     .map(({ id, isUnbuilt, status, text }) => (isUnbuilt ? `not built: ${text}` : `${id} is ${status}`));
-  const count = `${criteria.length - open.length} of ${criteria.length} criteria met`;
+  const met = criteria.filter(({ status }) => status === 'met').length;
+  const waiting = criteria.length - open.length - met;
+  const count = `${met} of ${criteria.length} criteria met${waiting === 0 ? '' : `, ${waiting} open`}`;
   const passed = defects.length === 0 ? count : `${count}, but with ${counted(defects.length, 'defect')}`;
   const summary = open.length === 0 ? passed : shortened(`${count}: ${open.join(', ')}`, MAX_LINE_CHARS);
   const lines = [
     ...defects.map(({ evidence = '', kind, summary: text }) => `${kind}: ${defectText({ evidence, summary: text })}`),
-    ...criteria.map(({ evidence, id, status }) => `${id}: ${status}\n${evidence}`),
+    ...criteria.map((one) => `${one.id}: ${verdictWord(one)}\n${one.evidence}`),
     ...others.map(({ evidence = '', summary: text }) => `not covered by a criterion: ${text}\n${evidence}`.trim()),
   ];
   const output = shortened(lines.map((text) => text.replaceAll('\n', '\n  ')).join('\n'), MAX_OUTPUT_CHARS);

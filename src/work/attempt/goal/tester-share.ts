@@ -3,6 +3,7 @@
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { ownerOf, recipientsOf, shareOf } from '#consensus/tasks/goal/areas.ts';
+import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
 import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
@@ -33,5 +34,6 @@ export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): Te
     .map((one) => ({ area: one.spec.role?.area, criteria: shareOf(one, round, goal).criteria }));
   const shared = findings.filter((one) => recipients(one).length > 1);
   const { criteria } = shareOf(record, round, goal);
-  return { criteria, findings, earlier, others, hasRemainder: isOwn(round[0]), shared };
+  const items = collectItems(goal, tasks.map(toJson));
+  return { criteria, items, findings, earlier, others, hasRemainder: isOwn(round[0]), shared };
 }

@@ -12,7 +12,7 @@ import { hasShell } from '../../executors/permissions/denials.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
-import { CHECK_SCHEMA, readCheck } from './tester-answer.ts';
+import { checkSchema, readCheck } from './tester-answer.ts';
 import { testerShare } from './tester-share.ts';
 
 interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> {
@@ -44,7 +44,7 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
   return {
     rules: testerRules(sandbox),
     message: testerMessage({ ...setting, ...share, isModel, tasks: setting.tasks() }),
-    schema: CHECK_SCHEMA,
+    schema: checkSchema(setting.goal),
     textFormat: verdictFormat(id),
     variables: { RAFT_REVIEW_ID: id },
     onEntry: (entry) => commands.record(entry),

@@ -79,7 +79,7 @@ export function callReviewer(setting: CallSetting, given: ReviewCall): Promise<R
 /** The change and the requirements that a review is about. It omits what varies between attempts, such as test output. */
 function reviewTerms({ order, task }: ReviewCall, { base, directory, verify }: WorktreeSpec): readonly unknown[] {
   const change = [base, order.start, order.commit, order.scope, order.holds, task.evidence?.reviews.at(-1)?.index];
-  const goal = [task.goal, task.specification, task.criteria, task.assumptions];
+  const goal = [task.goal, task.specification, task.criteria, task.assumptions, ...(task.items ?? [])];
   return [REVIEW_RULES, change, goal, task.prompt, task.run, messagesTo(task), task.baseMessages, directory, verify];
 }
 

@@ -3,21 +3,15 @@ import { present } from '#base/values/present.ts';
 import { asData, withoutMiddle } from '#base/values/text.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
-import {
-  concernsIn,
-  joinedAnswers,
-  joinedConcerns,
-  lastParagraph,
-  readFinalMessage,
-  unclosedStop,
-} from '#definitions/agents/final-message.ts';
+import { joinedAnswers, lastParagraph, readFinalMessage, unclosedStop } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
 import { hookRequest, joinedMessage, NEW_CONVERSATION, resultRequest } from '#prompts/feedback.ts';
 import { shortenOutput } from '../../checks/failure-reader.ts';
 import { afterSpending, inNewConversation } from '../../executors/calls/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { FAILED, mayHelp } from '../../executors/results/failures.ts';
-import { resultIn, resultWith } from '../endings/worktree-ending.ts';
+import type { Remarks } from '../endings/worktree-ending.ts';
+import { joinRemarks, resultIn, resultWith } from '../endings/worktree-ending.ts';
 import type { RoundReport } from '../steps.ts';
 import type { LocalLease } from './local-lease.ts';
 import { joinedSummary } from './summaries.ts';
@@ -32,7 +26,7 @@ interface RoundInputs {
 
 /**
  * Calls an executor several times in one attempt, for example when its work did not pass a check. Each call continues the
- * session of the one before; turns, usage, summaries, concerns and denied tools add up.
+ * session of the one before; turns, usage, summaries, remarks and denied tools add up.
  */
 export class AgentRounds {
   readonly #executor: Pick<Executor, 'execute'>;
@@ -40,7 +34,7 @@ export class AgentRounds {
   readonly #inputs: RoundInputs;
   #usage: Usage | undefined;
   readonly #deniedTools = new Set<string>();
-  #concerns: readonly string[] | undefined;
+  #remarks: Remarks = {};
   #summaries: string[] = [];
   #hasRun = false;
   /** The value of `Execution.baseMessages` in the previous call of the executor. */
@@ -65,10 +59,10 @@ export class AgentRounds {
       if (comments === undefined) break;
       result = this.#withSummaries(await this.#round(comments));
     }
-    if (this.#concerns === undefined || result.outcome !== 'completed') return result;
+    if (Object.keys(this.#remarks).length === 0 || result.outcome !== 'completed') return result;
     // Without a worktree, the output of a function states no status.
     const reported = this.#execution.worktree === undefined ? { ...result, output: '' } : result;
-    return { ...result, ...present({ result: resultWith(reported, this.#concerns) }) };
+    return { ...result, ...present({ result: resultWith(reported, this.#remarks) }) };
   }
 
   /** Makes the next call start a new conversation. */
@@ -174,7 +168,7 @@ export class AgentRounds {
     });
     if (end.outcome === 'completed') inbox.confirm();
     if (end.outcome === 'completed' && this.#execution.prompt !== undefined) {
-      this.#concerns = joinedConcerns(this.#concerns, end.result?.concerns, concernsIn(end.output));
+      this.#remarks = joinRemarks(this.#remarks, end);
     }
     for (const tool of end.deniedTools ?? []) this.#deniedTools.add(tool);
     const result = this.#deniedTools.size === 0 ? end : { ...end, deniedTools: [...this.#deniedTools] };

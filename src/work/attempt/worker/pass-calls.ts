@@ -7,6 +7,7 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
 import { type FindingReport, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import { reportOfConcern } from '#consensus/tasks/findings/reports.ts';
+import { joinClaims } from '#consensus/tasks/goal/item.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { isCustomExecutor, isExecutorName, isPlainProgram } from '#definitions/agents/executor-name.ts';
@@ -17,6 +18,7 @@ import { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { withHistoryListener } from '../../executors/history.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import type { Execution, ExecutionResult, Executor, PassSearch } from '../../executors/port.ts';
+import { claimsIn } from '../../executors/results/item-answer.ts';
 import { readPassSearch } from '../../executors/results/pass-answer.ts';
 import { asSuspicions, sendPassUpdate } from '../delivery/second-pass.ts';
 import { resultIn } from '../endings/worktree-ending.ts';
@@ -41,6 +43,8 @@ export class PassCalls {
   #brief: PassBrief | undefined;
   #hasRun = false;
   #search: PassSearch = { findings: [] };
+  /** The claims of the author and the pass. The author may have worked on another machine. */
+  #items: AgentResult['items'];
   /** Present once the pass has run a command. Settles when that is in the log. */
   #ranCommand: Promise<unknown> | undefined;
 
@@ -116,7 +120,10 @@ export class PassCalls {
     const search = end.search ?? readPassSearch(end.output, undefined, brief.findings);
     const findings = [...concerns.map(reportOfConcern), ...this.#search.findings, ...search.findings];
     this.#search = { ...this.#search, ...search, findings };
-    return { ...end, ...present({ result: end.result && jointResult(end.result, brief, search.findings) }) };
+    const items = joinClaims(brief.result.items, this.#items, claimsIn(end));
+    this.#items = items;
+    const result = end.result && { ...jointResult(end.result, brief, search.findings), ...present({ items }) };
+    return { ...end, ...present({ result }) };
   }
 
   /** Logs the first command for an attempt that continues the pass. Without the entry, that one needs a command of its own. */

@@ -20,6 +20,7 @@ import { LongMessage } from '#definitions/agents/long-message.ts';
 import { quotedPath } from '#prompts/blocks.ts';
 import type { Execution, ExecutionResult, JsonSchema } from '../port.ts';
 import { type Earlier, hasJsonObject } from './earlier-messages.ts';
+import { CLAIMS_SCHEMA, readClaims } from './item-answer.ts';
 import { passProperties, readPassSearch, withoutPassLines } from './pass-answer.ts';
 
 /** What an agent has answered. `structured` is absent if it answered only in prose. */
@@ -51,7 +52,7 @@ export type Ending = Pick<
   | 'structured'
 >;
 
-type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'secondPass' | 'worktree'>;
+type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'items' | 'secondPass' | 'worktree'>;
 
 const field = (description: string) => ({ type: 'string', description });
 const list = (items: JsonSchema, description: string) => ({ type: 'array', items, description });
@@ -61,12 +62,18 @@ export function objectSchema(properties: object, required = Object.keys(properti
   return { type: 'object', properties, required, additionalProperties: false };
 }
 
-const OPTIONAL_FIELDS = ['concerns', 'keep', 'findings', 'answers', 'notSearched'];
+const OPTIONAL_FIELDS = ['concerns', 'items', 'keep', 'findings', 'answers', 'notSearched'];
 const VERSIONS = ['ours', 'theirs', 'current'] as const;
 const KEPT_FILE = objectSchema({ path: { type: 'string' }, version: { type: 'string', enum: VERSIONS } });
 
 /** The schema of the structured output; undefined if none is wanted. */
-export function answerSchemaOf({ answerSchema, consultation, secondPass, worktree }: Asked): JsonSchema | undefined {
+export function answerSchemaOf({
+  answerSchema,
+  consultation,
+  items,
+  secondPass,
+  worktree,
+}: Asked): JsonSchema | undefined {
   if (answerSchema !== undefined || consultation !== undefined) return answerSchema;
   const properties = {
     status: { type: 'string', enum: RESULT_STATUSES.filter((one) => worktree !== undefined || one !== 'no-change') },
@@ -78,6 +85,7 @@ export function answerSchemaOf({ answerSchema, consultation, secondPass, worktre
       testChanges: field('Why you changed or removed existing tests or snapshots. Empty if you did not.'),
       keep: list(KEPT_FILE, 'The merge conflicts that you resolve by keeping one version. Usually empty.'),
     }),
+    ...(items && CLAIMS_SCHEMA),
     ...(secondPass && passProperties()),
   };
   return objectSchema(
@@ -100,6 +108,7 @@ const reportSchema = z.object({
   commitMessage: text,
   testChanges: text,
   concerns: z.union([z.array(text), text.transform((one) => [one])]).catch([]),
+  items: z.array(z.unknown()).catch([]),
   keep: z.array(z.object({ path: z.string(), version: z.enum(VERSIONS) })).catch([]),
 });
 
@@ -191,7 +200,11 @@ function reportedEnding(answer: Answer): Ending {
   const summary = shortened(status === 'done' ? report.summary || message : reason || message, MAX_NOTE_CHARS);
   const testsNote = shortened(report.testChanges, MAX_NOTE_CHARS) || readFinalMessage(message).result?.testChanges;
   const concerns = joinedConcerns(report.concerns);
-  const result: AgentResult = { status, summary, ...present({ testChanges: testsNote, concerns }) };
+  const result: AgentResult = {
+    status,
+    summary,
+    ...present({ testChanges: testsNote, concerns, items: readClaims(report.items) }),
+  };
   const label = status === 'done' || reason === '' ? '' : `${LABELS[status]}: ${reason}`;
   // The conflict choices become `KEEP` lines of the output, the form in which users and claimants give theirs.
   const kept = report.keep.map(({ path, version }) => `KEEP ${version.toUpperCase()}: ${quotedPath(path)}`);

@@ -1,5 +1,10 @@
 /** Keeps commit messages from closing unrelated issues when they reach the default branch on GitHub or GitLab. */
+
+import { parseIssueSource } from '#base/values/issue-source.ts';
 import { withoutFindingIds } from '#consensus/tasks/findings/finding.ts';
+import type { ItemClaim } from '#consensus/tasks/goal/item.ts';
+import { needsNoWork } from '#consensus/tasks/goal/item.ts';
+import type { TaskItem } from '#consensus/tasks/task/planned.ts';
 
 /** What decides which issues the commits of a task may close. A command has no `prompt`. */
 export interface IssueScope {
@@ -8,6 +13,10 @@ export interface IssueScope {
   readonly source?: string | undefined;
   /** Present if a planner has written the prompt during the run. Such a prompt names findings, as in `check#1`. */
   readonly replannedFor?: string | undefined;
+  /** The items that concern the task. Present, possibly empty, if the goal of its run is a backlog. */
+  readonly items?: readonly TaskItem[] | undefined;
+  /** What its agents have said about those items, or about its issue. */
+  readonly claims?: readonly ItemClaim[] | undefined;
 }
 
 const KEYWORD = '(?:clos(?:e[sd]?|ing)|fix(?:e[sd]|ing)?|resolv(?:e[sd]?|ing)|implement(?:s|ed|ing)?)';
@@ -29,9 +38,6 @@ const ITEM = String.raw`(?!${KEYWORD}#)(?:issues?\s+)?(?:${ANY_URL}|${REFERENCE}
 const CLOSING = new RegExp(String.raw`(?<![a-z\d])(${KEYWORD}(?:[\s:]+|(?=#)))((?:${ITEM}[\s,]*(?:and\s+)?)+)`, 'gi');
 /** Matches each reference of a list. Other URLs match without a capture, so that their fragments are left alone. */
 const LISTED = new RegExp(`${REFERENCE}|${ANY_URL}`, 'gi');
-/** Matches the source of a task that was imported from GitHub. The origin of any other imported task is a file. */
-const ISSUE_SOURCE = /^(?:[\w.:-]+\/)?([\w-]+\/[\w.-]+)(?<!\.(?:md|markdown|txt|jsonl?))#(\d+)$/i;
-
 /** Whether a message may close an issue. `repository` is undefined for a reference within the same repository. */
 type Allows = (repository: string | undefined, number: string) => boolean;
 
@@ -50,12 +56,14 @@ export function withoutClosing(message: string, allows: Allows = () => false): s
  *
  * An agent may close the issue that its task was imported from, or one that the user's prompt names. The prompt of an
  * imported task does not count, because others wrote it. The messages of a command are the user's own, and are
- * unchanged.
+ * unchanged. A partial fix closes nothing, and neither does the work on a backlog, whose commits precede the verdict.
  */
-export function closingOnlyOwn(message: string, { prompt, replannedFor, source }: IssueScope): string {
+export function closingOnlyOwn(message: string, scope: IssueScope): string {
+  const { claims, items, prompt, replannedFor, source } = scope;
   if (prompt === undefined) return message;
+  if (items !== undefined || claims?.some(({ is }) => is === 'partial')) return withoutClosing(message);
   if (source !== undefined) {
-    const [, ownRepository, own] = ISSUE_SOURCE.exec(source.toLowerCase()) ?? [];
+    const { number: own, repository: ownRepository } = parseIssueSource(source.toLowerCase()) ?? {};
     return withoutClosing(
       message,
       (repository = ownRepository, number) => number === own && repository === ownRepository,
@@ -66,4 +74,20 @@ export function closingOnlyOwn(message: string, { prompt, replannedFor, source }
     [...text.matchAll(/(?:#|g[hl]-|(?:issue|work_item)s?[ /:]|(?:incident|pull)\/)(\d+)/g)].map(([, number]) => number),
   );
   return withoutClosing(message, (repository = '', number) => named.has(number) && text.includes(repository));
+}
+
+/** Whether `message` says that it does only a part of the issue from which the task was imported. */
+export function saysPartOf(message: string, { source }: IssueScope): boolean {
+  const issue = parseIssueSource(source);
+  return (
+    issue !== undefined &&
+    new RegExp(String.raw`\bpart of (?:issue )?[\w./-]{0,200}#${issue.number}\b`, 'i').test(message)
+  );
+}
+
+/** The issues of the items that a task has worked on, as `#NUMBER`. A repair is told of all items, so it has none. */
+export function listItemIssues({ claims = [], items = [], replannedFor }: IssueScope): readonly string[] {
+  const skipped = claims.flatMap(({ id, is }) => (needsNoWork(is) ? id : []));
+  const worked = replannedFor === undefined ? items.filter(({ id, state }) => !state && !skipped.includes(id)) : [];
+  return worked.flatMap(({ source }) => parseIssueSource(source) ?? []).map(({ number }) => `#${number}`);
 }

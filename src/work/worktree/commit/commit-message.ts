@@ -1,8 +1,9 @@
 import type { BareId } from '#base/values/ids.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { clip, oneLine, shortened } from '#base/values/text.ts';
+import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '#definitions/agents/final-message.ts';
-import { type IssueScope, withoutClosing } from './closing-keywords.ts';
+import { type IssueScope, listItemIssues, withoutClosing } from './closing-keywords.ts';
 
 /** What a task contributes to its commit message. A command has no `prompt`. */
 export interface CommitSubject extends IssueScope {
@@ -101,6 +102,15 @@ export function combinedMessage(messages: readonly string[]): string | undefined
 export function withTrailersOf(message: string, replaced: string): string {
   const { text, trailers } = splitTrailers(message);
   return paragraphs(text, [...new Set([...trailers, ...splitTrailers(replaced).trailers])].join('\n'));
+}
+
+/** `message` with a trailer for each issue of the task's items that it does not name. */
+export function withItemIssues(message: string, task: IssueScope): string {
+  const named = new Set(message.match(/#\d+/g));
+  const missing = task.source === LANDING_SOURCE ? [] : listItemIssues(task).filter((issue) => !named.has(issue));
+  if (missing.length === 0) return message;
+  const { text, trailers } = splitTrailers(message);
+  return paragraphs(text, [...missing.map((issue) => `Refs: ${issue}`), ...trailers].join('\n'));
 }
 
 /** The cleaned `message` with `trailer` as its only task trailer. */

@@ -31,6 +31,7 @@ import {
   isFinal,
   lastLine,
   proposedMessage,
+  withItemIssues,
   withTrailersOf,
 } from './commit-message.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, UTF8_MESSAGES } from './own-commits.ts';
@@ -150,7 +151,10 @@ async function commitStaged(
   const earlier = all.findLast((one) => isFinal(one.message, trailer));
   const isPublished = earlier?.id === tip && own.length === 0;
   if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
-  const message = finalMessage(chooseMessage({ ...options, state, earlier, own }), trailer);
+  const message = finalMessage(
+    withItemIssues(chooseMessage({ ...options, state, earlier, own }), options.task),
+    trailer,
+  );
   const isUndone = await undoUnchecked(worktree, { own, trailer, message });
   const isAmended = !staged.needsCommit && own.length > 0 && !isUndone;
   const rejection = await commitWithHooks(worktree, { ...options, settings, message, isAmended });

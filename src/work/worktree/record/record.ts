@@ -66,6 +66,8 @@ const recordSchema = z.object({
   agentFence: z.number().optional(),
   /** The concerns that the agent has reported in all rounds, because it need not repeat them. */
   concerns: z.array(z.string()).readonly().optional(),
+  /** Likewise, its claims about items. */
+  items: z.array(z.unknown()).readonly().optional(),
   /** The subjects of each warning about held-back content. See `holdBack`. */
   warnings: z.array(z.array(z.string())).optional(),
   /** The files that the merge queue last rejected with TESTS_LOST. See `recordLostTests`. */

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import { CHECK_SCHEMA, readCheck } from '#work/attempt/goal/tester-answer.ts';
+import { checkSchema, readCheck } from '#work/attempt/goal/tester-answer.ts';
 import { keptAnswer } from '#work/executors/results/agent-result.ts';
+
+const CHECK_SCHEMA = checkSchema({ criteria: [] });
 
 const AUTHOR = { id: 'x', result: { concerns: ['slow'] } };
 const after = (check) => collectFindings([AUTHOR, { id: 'check', submittedIndex: 1, result: { check } }]);

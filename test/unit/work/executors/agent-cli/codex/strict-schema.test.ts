@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { goalSchema } from '#runs/planning/answer.ts';
-import { CHECK_SCHEMA } from '#work/attempt/goal/tester-answer.ts';
+import { checkSchema } from '#work/attempt/goal/tester-answer.ts';
 import { strictSchemaText } from '#work/executors/agent-cli/codex/strict-schema.ts';
+
+const CHECK_SCHEMA = checkSchema({ criteria: [] });
 
 const PLAN_SCHEMA = goalSchema({ agents: [], limitKeys: ['timeout'], mayAsk: false });
 

@@ -1,0 +1,126 @@
+/** Derives the items of a run from its goal, its tasks and its latest verdict. Prompts and views read nothing else. */
+
+import { present } from '#base/values/present.ts';
+import { allCompleted } from '../run/completion.ts';
+import { isRevert, markReverted, revertedAmong } from '../task/reverts.ts';
+import type { TaskJson, TaskRecord } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
+import type { CriterionVerdict, PlannedCriterion, RunGoal } from './goal.ts';
+import { LANDING_SOURCE } from './goal.ts';
+import type { ItemJson, ItemOutcome } from './item.ts';
+import { formatAnswerSource, isItemAnswer } from './item.ts';
+
+/** The verdicts of a goal check, and the log index at which it began. */
+export interface ItemVerdicts {
+  readonly criteria: readonly CriterionVerdict[];
+  readonly startedAt: number;
+}
+
+type Outcome = Pick<ItemJson, 'evidence' | 'of' | 'reason' | 'state'>;
+
+/** The items of `goal`, in its order. Without `verdicts`, they have the claims of the planner and the coders. */
+export function collectItems(goal: RunGoal, all: readonly TaskJson[], verdicts?: ItemVerdicts): readonly ItemJson[] {
+  const work = markReverted(all).filter(({ abandoned, role }) => role === undefined && !abandoned);
+  const items = goal.criteria.flatMap((criterion): ItemJson | readonly [] => {
+    const { id, item, text: title } = criterion;
+    if (item === undefined) return [];
+    const answer = findAnswerTask(criterion, work);
+    const since = answer === undefined ? work : work.slice(work.indexOf(answer));
+    const tasks = answer === undefined ? coveringTasks(criterion, work) : [answer];
+    const isJudged = verdicts !== undefined && (answer === undefined || !isAnswerAfter(answer, verdicts.startedAt));
+    const verdict = isJudged ? verdicts.criteria.find((one) => one.id === id && one.text === title) : undefined;
+    const claim = findClaim(id, since) ?? (answer === undefined ? item.outcome : undefined);
+    const outcome = verdict === undefined ? claimedOutcome(claim, tasks) : judgedOutcome(verdict);
+    return { id, title, ...present({ source: item.source }), ...outcome, tasks: tasks.map((one) => bareId(one.id)) };
+  });
+  return withRevertedItems(items, revertedAmong(work) ?? []);
+}
+
+/** Whether a task continues an item, and had not ended when a check began at the log index `startedAt`. */
+export function isAnswerAfter(task: TaskJson, startedAt: number): boolean {
+  return isItemAnswer(task) && task.state !== 'cancelled' && (task.finishedIndex ?? Infinity) > startedAt;
+}
+
+/** The latest task with an answer to the item, or to the one that it repeats or waits for. */
+function findAnswerTask({ id, item }: PlannedCriterion, work: readonly TaskJson[]): TaskJson | undefined {
+  const sources = [id, item?.outcome?.of ?? []].flat().map(formatAnswerSource);
+  return work.findLast(({ source, state }) => sources.includes(source ?? '') && state !== 'cancelled');
+}
+
+/** Like any criterion without `coveredBy`, an item concerns every task, unless the planner has found that it needs none. */
+function coveringTasks({ coveredBy, item }: PlannedCriterion, work: readonly TaskJson[]): readonly TaskJson[] {
+  if (coveredBy !== undefined) return work.filter(({ id }) => coveredBy.includes(bareId(id)));
+  if (item?.outcome !== undefined) return [];
+  return work.filter((task) => !isRevert(task) && !isItemAnswer(task) && task.source !== LANDING_SOURCE);
+}
+
+/** The last claim that an item is not simply done. One task's share of it being done says nothing about another's. */
+function findClaim(id: string, tasks: readonly TaskJson[]): ItemOutcome | undefined {
+  const claims = tasks.flatMap(({ result, state }) => (state === 'completed' && result?.items) || []);
+  return claims.findLast((claim) => claim.id === id && claim.is !== 'done');
+}
+
+function claimedOutcome(claim: ItemOutcome | undefined, tasks: readonly TaskJson[]): Outcome {
+  const stopped = tasks.find(({ state }) => state === 'cancelled' || state === 'failed' || state === 'blocked');
+  if (stopped !== undefined) return { state: 'unmet', reason: `task ${bareId(stopped.id)} is ${stopped.state}` };
+  if (!allCompleted(tasks)) return { state: 'pending' };
+  if (claim !== undefined && claim.is !== 'done') return toOutcome(claim);
+  if (tasks.length === 0) return { state: 'unmet', reason: 'no task covers it' };
+  const isUnchanged = tasks.every(({ result }) => result?.status === 'no-change');
+  return isUnchanged ? { state: 'no-change', ...present({ reason: tasks[0]?.result?.summary }) } : { state: 'done' };
+}
+
+function judgedOutcome({ evidence, outcome, status }: CriterionVerdict): Outcome {
+  return { ...toOutcome(outcome ?? { is: status === 'met' ? 'done' : 'partial' }), evidence };
+}
+
+function toOutcome({ is, of, reason }: ItemOutcome): Outcome {
+  return { state: is === 'partial' ? 'unmet' : is, ...present({ of, reason }) };
+}
+
+/** Marks the done items of the `reverted` tasks, and gives a duplicate the state of an original that is not achieved. */
+export function withRevertedItems(
+  items: readonly ItemJson[],
+  reverted: readonly { readonly id: string }[],
+): readonly ItemJson[] {
+  const marked = items.map((item): ItemJson => {
+    const isReverted = item.run === undefined && reverted.some(({ id }) => item.tasks.includes(id));
+    return isReverted && (item.state === 'done' || item.state === 'unmet') ? { ...item, state: 'reverted' } : item;
+  });
+  return marked.map((item) => {
+    if (item.state !== 'duplicate') return item;
+    const { state = 'unmet' } = findOriginal(item, marked) ?? {};
+    if (state === 'done' || state === 'no-change') return item;
+    return { ...item, state, reason: `It is a duplicate of ${item.of}, which is ${state}.` };
+  });
+}
+
+/** The end of a chain of duplicates. Undefined if that leaves the items, or is a circle. */
+function findOriginal(duplicate: ItemJson, items: readonly ItemJson[]): ItemJson | undefined {
+  const seen = new Set<ItemJson>();
+  let item: ItemJson | undefined = duplicate;
+  while (item?.state === 'duplicate' && !seen.has(item)) {
+    seen.add(item);
+    const { of }: ItemJson = item;
+    item = items.find(({ id }) => id === of);
+  }
+  return item?.state === 'duplicate' ? undefined : item;
+}
+
+/** The items of a run with what the follow-up `run` has made of them. One that it has no answer for is not opened again. */
+export function withFollowUp(
+  items: readonly ItemJson[],
+  run: { readonly id: string; readonly items: readonly ItemJson[] },
+): readonly ItemJson[] {
+  return items.map((item) => {
+    const later = run.items.find(({ id }) => id === item.id);
+    return later === undefined || (later.tasks.length === 0 && item.state !== 'open')
+      ? item
+      : { ...later, run: run.id };
+  });
+}
+
+/** The prompt of the task that has continued an item, which has the user's answer. Undefined if `tasks` have none. */
+export function readFollowUp(item: ItemJson, tasks: readonly TaskRecord[]): string | undefined {
+  return tasks.find(({ id, spec }) => isItemAnswer(spec) && item.tasks.includes(bareId(id)))?.spec.prompt;
+}

@@ -1,0 +1,75 @@
+/** An item: one of the separate wishes of a backlog, which the user reads, answers and closes by itself. */
+
+import { MAX_ITEMS } from '#base/limits/tasks.ts';
+
+/** First level at which a criterion may be an item, and agents report the outcomes of items. */
+export const ITEM_LEVEL = 12;
+
+export const ITEM_OUTCOMES = ['done', 'partial', 'no-change', 'duplicate', 'open'] as const;
+
+/** What an agent says has become of an item. That of the tester counts, and any other is a claim. */
+export interface ItemOutcome {
+  /**
+   * - `partial`: the result has only a part of it.
+   * - `no-change`: it was true before the run.
+   * - `open`: it needs the user, and the result has none of its changes.
+   */
+  readonly is: (typeof ITEM_OUTCOMES)[number];
+  /** The id of the item that a duplicate repeats, or for which an open item waits. */
+  readonly of?: string;
+  /** Why it is not simply done. For an open item, the question for the user, with any recommendation. */
+  readonly reason?: string;
+}
+
+/** What a coder says about an item. An imported issue has the id of its task. */
+export interface ItemClaim extends ItemOutcome {
+  readonly id: string;
+}
+
+/** What makes a criterion an item. The text of the criterion is then only a title, and the goal has the wish. */
+export interface PlannedItem {
+  /** The GitHub issue that it stands for, as `OWNER/NAME#NUMBER`. */
+  readonly source?: string;
+  /** The planner's claim about an item that needs no task. */
+  readonly outcome?: ItemOutcome;
+}
+
+/** An item of a run, and what has become of it. */
+export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<PlannedItem, 'source'> {
+  readonly id: string;
+  readonly title: string;
+  /**
+   * One of the outcomes, or:
+   * - `unmet`: it was tried or dropped, and is not done.
+   * - `reverted`: a user has taken its work out again.
+   * - `pending`: one of its tasks is unfinished.
+   */
+  readonly state: Exclude<ItemOutcome['is'], 'partial'> | 'pending' | 'reverted' | 'unmet';
+  /** What the tester ran and saw. Absent if no tester has judged the item, so that its state is only a claim. */
+  readonly evidence?: string;
+  /** The bare ids of the tasks that were to do it. */
+  readonly tasks: readonly string[];
+  /** Present if a follow-up has taken the item over: the id of its run, to which the other fields belong. */
+  readonly run?: string;
+}
+
+/** Whether an outcome or a state says that the run is to build nothing for its item. */
+export function needsNoWork(state: ItemJson['state'] | ItemOutcome['is']): state is 'duplicate' | 'no-change' | 'open' {
+  return state === 'duplicate' || state === 'no-change' || state === 'open';
+}
+
+/** The `source` of a task that continues an open item with the user's answer. */
+export function formatAnswerSource(itemId: string): string {
+  return `item:${itemId}`;
+}
+
+/** Whether a task continues an open item. */
+export function isItemAnswer({ source }: { readonly source?: string | null }): boolean {
+  return source?.startsWith(formatAnswerSource('')) === true;
+}
+
+/** The claims of several answers, oldest first. The last about each item counts. Undefined if there is none. */
+export function joinClaims(...lists: readonly (readonly ItemClaim[] | undefined)[]): readonly ItemClaim[] | undefined {
+  const latest = new Map(lists.flatMap((list) => list ?? []).map((claim) => [claim.id, claim]));
+  return latest.size === 0 ? undefined : [...latest.values()].slice(-MAX_ITEMS);
+}

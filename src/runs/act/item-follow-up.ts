@@ -1,0 +1,130 @@
+/** Continues an open item of a backlog with the user's answer. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { clip, oneLine, withoutMiddle } from '#base/values/text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { PlannedCriterion, RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { formatAnswerSource, isItemAnswer } from '#consensus/tasks/goal/item.ts';
+import { settingsOf } from '#consensus/tasks/goal/proposal.ts';
+import { latestCheck } from '#consensus/tasks/goal/round.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { isRevert } from '#consensus/tasks/task/reverts.ts';
+import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { asBlock } from '#prompts/blocks.ts';
+import { listWaitingItems } from '#views/item-report.ts';
+import { planContinuation } from '../prepare/continuation.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
+import type { Project } from '../project/project.ts';
+import type { NamedRun } from '../project/run.ts';
+import { findBacklogKey } from '../read/later-items.ts';
+import type { FollowUpRequest } from './follow-up.ts';
+import { checkedFollowUp, followUpId, MAX_QUOTED_CHARS } from './follow-up-task.ts';
+
+/** An item, and the latest run that has it. */
+interface FoundItem {
+  readonly run: NamedRun;
+  readonly item: ItemJson;
+}
+
+/** Finds an item by `RUN/ITEM`, or by a bare id in the newest run that has it. Undefined if there is none. */
+export async function findItem(project: Project, name: string): Promise<FoundItem | undefined> {
+  const { run: runName, task: id } = splitTaskId(name);
+  const itemIn = ({ record }: NamedRun) => record.goal?.items?.find((one) => one.id === id);
+  const runs = await project.runs();
+  const named = runs.find((one) => itemIn(one) !== undefined && (runName ?? one.id) === one.id);
+  if (named === undefined) return undefined;
+  // The run of the backlog knows which follow-up has the item now.
+  const first = runs.find(({ record }) => record.key === findBacklogKey(named.record)) ?? named;
+  const run = runs.find((one) => one.id === itemIn(first)?.run) ?? first;
+  const item = itemIn(run);
+  return item && { run, item };
+}
+
+/**
+ * Builds what adds the answer to the item's run, or if that has ended, a run that continues it. The new run has all open
+ * items, so that further answers can join it.
+ *
+ * @throws SwarmError WRONG_STATE unless the item is open; BAD_INPUT for the text; the errors of `planContinuation`.
+ */
+export async function planItemFollowUp(
+  { item, run }: FoundItem,
+  request: Pick<FollowUpRequest, 'id' | 'text'>,
+): Promise<{ readonly spec: TaskSpec; readonly continuation?: PlannedRun }> {
+  const { context, record } = run;
+  checkOpen(item, record.id);
+  const tasks = await run.tasks();
+  // A check has the defaults of its run, without what a single task has set.
+  const model =
+    latestCheck(tasks) ?? tasks.findLast((task) => task.isPrompt && task.role === undefined && !isRevert(task));
+  const [settings, detail] = model === undefined ? [] : await Promise.all([run.spec(model.id), run.task(model.id)]);
+  if (settings == null || record.plannedGoal === undefined)
+    throw new SwarmError(
+      'WRONG_STATE',
+      `run ${record.id} has no task whose settings ${item.id} could take; use "raft-manager plan"`,
+    );
+  const earlier = tasks.find((task) => isItemAnswer(task) && item.tasks.includes(task.id));
+  const { gate: _gate, ...defaults } = settingsOf(settings as TaskSpec<FullId>);
+  const spec = {
+    ...defaults,
+    id:
+      request.id ??
+      followUpId(
+        item.id,
+        tasks.map(({ id }) => id),
+      ),
+    title: clip(oneLine(item.title), MAX_LINE_CHARS),
+    source: formatAnswerSource(item.id),
+    prompt: answerPrompt(item, {
+      answer: checkedFollowUp(request.text),
+      earlier: earlier && (await run.spec(earlier.id))?.prompt,
+    }),
+  };
+  if (!hasEnded(record.state)) return { spec };
+  const planned = await planContinuation(context, spec, record);
+  const goal = goalOfOpenItems(
+    { ...record.plannedGoal, ...present({ specification: detail?.specification }) },
+    listWaitingItems(record),
+  );
+  return {
+    spec,
+    continuation: { ...planned, goal, settings: { ...planned.settings, itemsOf: findBacklogKey(record) } },
+  };
+}
+
+function checkOpen({ id, state, tasks: [task] }: ItemJson, runId: string): void {
+  if (state === 'open') return;
+  const verb = state === 'pending' ? 'comment' : 'follow-up';
+  const remedy = task === undefined ? 'raft-manager plan "GOAL"' : `raft-manager task ${verb} ${runId}/${task} TEXT`;
+  throw new SwarmError(
+    'WRONG_STATE',
+    `the state of ${id} is ${state}, not open; to ask for more work on it, run: ${remedy}`,
+  );
+}
+
+function answerPrompt(
+  { id, reason = '' }: ItemJson,
+  { answer, earlier }: { readonly answer: string; readonly earlier: string | undefined },
+): string {
+  return [
+    `Do ${id} of the goal, and the items that wait for it. It was left open with this question:\n${asBlock('question', reason)}`,
+    `The user has answered, which overrides the goal:\n${answer}`,
+    ...(earlier === undefined
+      ? []
+      : [`The prompt of the previous try was:\n${withoutMiddle(earlier, MAX_QUOTED_CHARS)}`]),
+  ].join('\n\n');
+}
+
+/** The goal of a follow-up. Its agents need the text of the whole backlog, but must neither build nor demand the rest. */
+function goalOfOpenItems(goal: RunGoal, open: readonly ItemJson[]): RunGoal {
+  const ids = open.map(({ id }) => id);
+  const notice = `An earlier run has dealt with the text above. This run only continues ${ids.join(', ')}, and of those only the ones that the user has answered. Nothing else is to be built or checked.`;
+  const criteria = open.map(({ id, of, reason, source, title }): PlannedCriterion => {
+    const outcome = { is: 'open', ...present({ of: ids.find((other) => other === of), reason }) } as const;
+    return { id, text: title, item: { ...present({ source }), outcome } };
+  });
+  return { ...goal, specification: `${goal.specification ?? ''}\n\n${notice}`.trim(), criteria };
+}

@@ -1,0 +1,33 @@
+/** Finds the runs that continue the open items of a backlog. Each may be in a log of its own. */
+
+import { withFollowUp } from '#consensus/tasks/goal/collect-items.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { readOrigins } from './later-reverts.ts';
+
+/** The key of the run that first had the items of `run`. */
+export function findBacklogKey(run: RunJson): string {
+  return readOrigins(run).itemsOf ?? run.key;
+}
+
+/** The follow-ups among `runs` that have taken over items of `run`, oldest first. One that the user has given up does not count. */
+export function listFollowUps(run: RunJson, runs: readonly RunJson[]): readonly RunJson[] {
+  if (run.goal?.items === undefined) return [];
+  const key = findBacklogKey(run);
+  const isGivenUp = ({ goal, result, state }: RunJson): boolean =>
+    (result?.into ?? result?.pullRequest) == null &&
+    (state === 'cancelled' || (state === 'finished' && isGoalOpen(goal)));
+  return runs
+    .filter(
+      (other) =>
+        other.goal?.items && other.createdAt > run.createdAt && findBacklogKey(other) === key && !isGivenUp(other),
+    )
+    .sort((one, other) => one.createdAt - other.createdAt);
+}
+
+/** The record of a run, with what the follow-ups among `runs` have made of its items. */
+export function withLaterItems(run: RunJson, runs: readonly RunJson[]): RunJson {
+  const later = listFollowUps(run, runs).map(({ goal, id }) => ({ id, items: goal?.items ?? [] }));
+  if (run.goal?.items === undefined || later.length === 0) return run;
+  return { ...run, goal: { ...run.goal, items: later.reduce(withFollowUp, run.goal.items) } };
+}

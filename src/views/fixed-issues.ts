@@ -1,0 +1,55 @@
+/** Which GitHub issues the work of a run has fixed, and so may close once it has reached its target. */
+
+import { parseIssueSource } from '#base/values/issue-source.ts';
+import { oneLine } from '#base/values/text.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+
+/** Whether an item is done, and a tester has shown that unless the run has none. */
+export function isFixedItem({ evidence, state }: ItemJson, goal: Pick<GoalJson, 'status'>): boolean {
+  return state === 'done' && (evidence !== undefined || goal.status === 'off');
+}
+
+/** Why a completed task has not fixed the issue from which it was imported; undefined if it has. */
+export function whyNotFixed({
+  merged,
+  result,
+  revertedBy,
+}: Pick<TaskJson, 'merged' | 'result' | 'revertedBy'>): string | undefined {
+  if (revertedBy !== undefined) return `its work was reverted by ${revertedBy}`;
+  if (!merged) return `it changed nothing${result?.summary ? `: ${oneLine(result.summary)}` : ''}`;
+  return isPartialFix({ result }) ? 'it did only a part of its issue' : undefined;
+}
+
+/** Whether the coder of an imported issue says that it has done only a part. */
+export function isPartialFix({ result }: { readonly result?: TaskJson['result'] | undefined }): boolean {
+  return result?.items?.some(({ is }) => is === 'partial') === true;
+}
+
+/** The sources of the issues that a run itself has fixed, as items or as imported tasks. */
+export function listFixedIssues({ goal }: Pick<RunJson, 'goal'>, tasks: readonly TaskJson[]): readonly string[] {
+  const items = goal?.items?.filter((item) => item.run === undefined && isFixedItem(item, goal)) ?? [];
+  const imported = tasks.filter((task) => task.state === 'completed' && whyNotFixed(task) === undefined);
+  return [...items, ...imported].flatMap(({ source }) => (source && parseIssueSource(source) ? source : []));
+}
+
+/** The `gh` commands that apply `verb` to the issues with these sources: one for each repository. */
+export function formatIssueCommands(
+  verb: 'close' | 'reopen',
+  sources: readonly (string | null | undefined)[],
+): readonly string[] {
+  const issues = [...new Set(sources)].flatMap((source) => parseIssueSource(source) ?? []);
+  return [...new Set(issues.map(({ path }) => path))].map((path) => {
+    const numbers = issues.flatMap((issue) => (issue.path === path ? issue.number : []));
+    const command = `gh issue ${verb} --repo=${path}`;
+    return numbers.length === 1 ? `${command} ${numbers[0]}` : `echo ${numbers.join(' ')} | xargs -n 1 ${command}`;
+  });
+}
+
+/** The advice to close the fixed issues of a run that has landed on a local branch. Empty for any other run. */
+export function closingLines(run: RunJson, tasks: readonly TaskJson[]): readonly string[] {
+  const sources = run.result?.into == null ? [] : listFixedIssues(run, tasks);
+  return formatIssueCommands('close', sources).map((command) => `to close the fixed issues after a push: ${command}`);
+}

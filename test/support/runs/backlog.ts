@@ -1,0 +1,35 @@
+import { chmodSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { GoalProject } from './goal.ts';
+
+const TRACKER = readFileSync(new URL('issue-tracker.mjs', import.meta.url), 'utf8');
+
+/** A project whose repository has a remote, and these issues on GitHub. */
+export class BacklogProject extends GoalProject {
+  readonly bare = join(this.repository.folder, 'origin.git');
+
+  constructor(issues: readonly object[]) {
+    super();
+    const { project, repository } = this;
+    repository.git('clone', '--quiet', '--bare', '.', this.bare);
+    repository.git('remote', 'add', 'origin', this.bare);
+    project.write('github.json', JSON.stringify({ issues }));
+    chmodSync(project.write('gh', `#!/bin/sh\nexec node '${project.write('gh.mjs', TRACKER)}' "$@"`), 0o755);
+    project.env.PATH = `${project.folder}:${project.env.PATH}`;
+  }
+
+  get github() {
+    return JSON.parse(this.project.read('github.json'));
+  }
+
+  changeGithub(change: (state) => void): void {
+    const { github } = this;
+    change(github);
+    this.project.write('github.json', JSON.stringify(github));
+  }
+
+  /** An executor that runs `script` with the file of its prompt as `$1`, and the project's directory as `$here`. */
+  agent(script: string): string {
+    return `exec: bash ${this.project.write('agent.sh', `here='${this.project.folder}'\n${script}`)} {promptFile}`;
+  }
+}
