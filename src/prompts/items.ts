@@ -22,12 +22,12 @@ const FINDING_LABEL = 'Name the id of its item in the text of each finding or co
 
 /** Tells the planner when and how to write items. */
 export const PLANNER_ITEMS = `If the goal lists separate wishes, such as issues or tickets, each of them is an item, and the user gets a report on each. The requirements of one feature are no items, since none should land without the others. Write one criterion for each item, in the order of the goal, with "item": true, an id such as "item-3101" or "item-7", and a short title as its "text"; the tester takes the requirement from the goal. Omit and merge none, however many there are, but group them into few tasks as usual. Each item has one task. Add a plain criterion only for what the goal asks beyond its items, or for a place where items meet.
-An item that needs no task has an empty "coveredBy" and an "outcome", whose "is" is "no-change" (it is true already), "duplicate" or "open". ${OPEN_ITEM} ${OUTCOME_FIELDS} If only running the code can tell, give the item to a task, whose coder can say the same. Do not guess, and do not repeat an outcome in "assumptions". If no item needs a task, return them with an empty list of tasks. For more than ${MAX_ITEMS} items, write no plan, and say in "noPlanReason" that the user must plan at most ${MAX_ITEMS} at a time.`;
+An item that needs no task has an empty "coveredBy" and an "outcome", whose "is" is "no-change" (it is true already), "duplicate" or "open". ${OPEN_ITEM} ${OUTCOME_FIELDS} If only running the code can tell, give the item to a task, whose coder can say the same. Never assume what the goal reserves for the user, and do not repeat an outcome in "assumptions". If no item needs a task, return them with an empty list of tasks. For more than ${MAX_ITEMS} items, write no plan, and say in "noPlanReason" that the user must plan at most ${MAX_ITEMS} at a time.`;
 
 /** Tells a coder or a second pass how to report items. `how` names the place in its client's format. */
 export function coderItemRules(how: string): readonly string[] {
   return [
-    `The goal lists separate wishes, and "items" names those of your task. Finish every item that you can: one that cannot be done is no reason to ask a question or to report a block. Leave it out, remove its changes, and do the others. Do not build one whose "state" is "open". ${FINDING_LABEL}`,
+    `The goal lists separate wishes, and "items" names those of your task. Finish every item that you can: unlike the rules above, one that cannot be done or rests on a wrong premise is no reason to ask a question or to report a block. Leave it out, remove its changes, and do the others. Do not build one whose "state" is "open". ${FINDING_LABEL}`,
     `Report each item that is not simply done ${how}, with its "id" and with "is": "no-change" (it was true already), "duplicate", "partial" or "open". ${OPEN_ITEM} ${OUTCOME_FIELDS} To take back an earlier report, give "done". If no item needs a change, report that the task requires none.`,
     'In a commit message, name the items that you have worked on as the goal names them, such as "#3101", and no others. Use no keyword that closes an issue, such as "Fixes".',
   ];
@@ -41,7 +41,7 @@ export function claimParagraphs(
   const claims = items && result?.items;
   if (claims === undefined) return [];
   const notice =
-    'The author says this about items. One that needs the user is rightly left out, if the change has nothing of it. One that is only difficult is a missing part.';
+    'The author says this about items, which stands unless it is corrected. One that needs the user is rightly left out, if the change has nothing of it. One that is only difficult is a missing part.';
   return [`${notice}\nauthor-items: ${asData(claims)}`];
 }
 
@@ -61,7 +61,7 @@ export function testerItemParagraphs(items: readonly ItemJson[], tasks: readonly
 - "duplicate", with "met": it asks for the same as another item
 - "open", with "unmet": you agree that it needs the user, and the result has none of its changes. It is then neither repaired nor an unbuilt part, and the other items land. ${OPEN_ITEM}
 - "partial", with "unmet": it fails, is half done or was left out without need, or it needs the user but was built on a guess. It is sent for repair, so say in the evidence whether to finish it or to take it out
-${OUTCOME_FIELDS} Leave both out to keep those of a claim that you confirm. ${FINDING_LABEL}`,
+${OUTCOME_FIELDS} Leave "of" and "reason" out to keep those of a claim that you confirm. ${FINDING_LABEL}`,
   ];
 }
 

@@ -5,6 +5,7 @@ import { oneLine } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { needsNoWork } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { findingRating } from './finding-text.ts';
 import type { ReportItem } from './report.ts';
@@ -28,7 +29,7 @@ export function countItems(items: readonly ItemJson[]): string {
 
 /** Whether an item has an outcome that no tester has confirmed. */
 export function isClaimed({ evidence, state }: ItemJson): boolean {
-  return evidence === undefined && state !== 'pending' && state !== 'reverted';
+  return evidence === undefined && (state === 'done' || needsNoWork(state));
 }
 
 /** The open items of a run that no follow-up has taken over. */
@@ -69,6 +70,6 @@ function toRow(item: ItemJson): ReportItem {
     text: title,
     outcome: { state, text: isClaimed(item) ? `${words}, claimed` : words },
     ...present({ evidence: [...details].filter(Boolean).join('\n') || undefined }),
-    isUrgent: state === 'open' || state === 'unmet' || state === 'reverted',
+    isUrgent: state === 'open' || (state === 'unmet' && evidence !== undefined),
   };
 }

@@ -54,7 +54,7 @@ export async function readResultWork(context: ReadContext, store: RunStore): Pro
 /** What the description of a pull request covers. A follow-up or revert gets the goal of the run that it continues. */
 export async function describedWork(context: ReadContext, store: RunStore): Promise<Work> {
   const run = await store.run();
-  const earlier = await entriesOf(context, await continuedRuns(context, run));
+  const earlier = await describedRuns(context, run);
   const tasks: TaskJson[] = [];
   const verify = new Set<string>();
   for (const one of [...earlier.toReversed().map((entry) => readerOf(entry.log, entry.run.id)), store]) {
@@ -64,6 +64,18 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   const marked = markReverted(tasks);
   const goal = combineGoals([...earlier.map((entry) => entry.run).reverse(), run], marked);
   return { goal, tasks: marked, verify: [...verify], notices: run.queue?.notices };
+}
+
+/** The runs that `run` continues, and the other follow-ups and reverts of those that are in their pull request. Newest first. */
+async function describedRuns(context: ReadContext, run: RunJson): Promise<readonly CatalogEntry[]> {
+  const continued = await continuedRuns(context, run);
+  const all = continued.length === 0 ? [] : await new Catalog(context).runs();
+  const urls = all.flatMap(({ run: { id, result } }) => (continued.includes(id) && result?.pullRequest) || []);
+  const isSibling = (other: RunJson): boolean =>
+    other.id !== run.id &&
+    urls.includes(other.result?.pullRequest ?? '') &&
+    settingsOf(context.project, other).worktrees?.continues?.some((id) => continued.includes(id)) === true;
+  return all.filter(({ run: other }) => continued.includes(other.id) || isSibling(other));
 }
 
 /** The first goal of `runs`, which are oldest first, with what reverts and follow-ups have made of its items. */

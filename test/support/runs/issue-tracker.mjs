@@ -33,7 +33,12 @@ function graphql({ query, variables: { input } }) {
   });
   const pullRequest = pullNode();
   const nodes = pullRequest?.state === 'OPEN' ? [{ ...pullRequest, headRepositoryOwner: { login: 'acme' } }] : [];
-  const repository = { id: 'R', defaultBranchRef: { name: 'main' }, pullRequest, pullRequests: { nodes, pageInfo: {} } };
+  const repository = {
+    id: 'R',
+    defaultBranchRef: { name: 'main' },
+    pullRequest,
+    pullRequests: { nodes, pageInfo: {} },
+  };
   const changes = { createPullRequest: { pullRequest }, updatePullRequest: { clientMutationId: null } };
   return { data: { repository: { ...repository, ...Object.fromEntries(issues) }, ...changes } };
 }

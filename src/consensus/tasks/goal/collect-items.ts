@@ -1,7 +1,7 @@
 /** Derives the items of a run from its goal, its tasks and its latest verdict. Prompts and views read nothing else. */
 
 import { present } from '#base/values/present.ts';
-import { allCompleted } from '../run/completion.ts';
+import { allCompleted, isFinal } from '../run/completion.ts';
 import { isRevert, markReverted, revertedAmong } from '../task/reverts.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
@@ -30,7 +30,7 @@ export function collectItems(goal: RunGoal, all: readonly TaskJson[], verdicts?:
     const isJudged = verdicts !== undefined && (answer === undefined || !isAnswerAfter(answer, verdicts.startedAt));
     const verdict = isJudged ? verdicts.criteria.find((one) => one.id === id && one.text === title) : undefined;
     const claim = findClaim(id, since) ?? (answer === undefined ? item.outcome : undefined);
-    const outcome = verdict === undefined ? claimedOutcome(claim, tasks) : judgedOutcome(verdict);
+    const outcome = verdict === undefined ? claimedOutcome(claim, { tasks, work }) : judgedOutcome(verdict);
     return { id, title, ...present({ source: item.source }), ...outcome, tasks: tasks.map((one) => bareId(one.id)) };
   });
   return withRevertedItems(items, revertedAmong(work) ?? []);
@@ -60,9 +60,13 @@ function findClaim(id: string, tasks: readonly TaskJson[]): ItemOutcome | undefi
   return claims.findLast((claim) => claim.id === id && claim.is !== 'done');
 }
 
-function claimedOutcome(claim: ItemOutcome | undefined, tasks: readonly TaskJson[]): Outcome {
-  const stopped = tasks.find(({ state }) => state === 'cancelled' || state === 'failed' || state === 'blocked');
-  if (stopped !== undefined) return { state: 'unmet', reason: `task ${bareId(stopped.id)} is ${stopped.state}` };
+/** The outcome of an item with these `tasks`, of the run's `work`. A failed task can be resumed, unlike a dropped one. */
+function claimedOutcome(
+  claim: ItemOutcome | undefined,
+  { tasks, work }: Record<'tasks' | 'work', readonly TaskJson[]>,
+): Outcome {
+  const dropped = tasks.find(({ state }) => state === 'cancelled' || (state === 'blocked' && isFinal(work)));
+  if (dropped !== undefined) return { state: 'unmet', reason: `task ${bareId(dropped.id)} is ${dropped.state}` };
   if (!allCompleted(tasks)) return { state: 'pending' };
   if (claim !== undefined && claim.is !== 'done') return toOutcome(claim);
   if (tasks.length === 0) return { state: 'unmet', reason: 'no task covers it' };

@@ -33,7 +33,10 @@ function confirm(
   { evidence, outcome }: Required<Omit<Verdict, 'status'>>,
   items: readonly ItemJson[],
 ): Verdict | string {
-  const whole = { ...(item.state === outcome.is && present({ of: item.of, reason: item.reason })), ...outcome };
+  const whole = {
+    ...present({ of: item.of, reason: item.state === outcome.is ? item.reason : undefined }),
+    ...outcome,
+  };
   const isOther = whole.of !== item.id && items.some(({ id }) => id === whole.of);
   if (!isOther && (outcome.is === 'duplicate' || whole.of !== undefined))
     return `the outcome of ${asData(item.id)} needs the id of another item in "of"`;

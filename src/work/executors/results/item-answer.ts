@@ -41,6 +41,6 @@ export function claimsIn({
   output,
   result,
 }: Pick<ExecutionResult, 'output' | 'result'>): readonly ItemClaim[] | undefined {
-  const values = itemLinesIn(output).map((line) => parseJson(line.slice(0, line.lastIndexOf('}') + 1)));
+  const values = itemLinesIn(output).map((line) => parseJson(line.slice(line.indexOf('{'), line.lastIndexOf('}') + 1)));
   return joinClaims(readClaims(values), result?.items);
 }

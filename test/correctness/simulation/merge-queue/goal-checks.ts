@@ -5,7 +5,7 @@ import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { latestCheck } from '#consensus/tasks/goal/round.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { Violation } from '../violation.ts';
-import { countUnmet, wasShownToWork } from './goal.ts';
+import { countUnmet, hasAnswer, wasShownToWork } from './goal.ts';
 import { QUEUE } from './plan.ts';
 import type { SharedLog } from './shared-log.ts';
 import type { World } from './world.ts';
@@ -32,6 +32,7 @@ export class GoalChecks {
   /** The host moves the target to `commit`. */
   onLanding(commit: string): void {
     this.#checkMayLand(commit);
+    this.#checkItems(commit);
     this.#world.note('host', `landed ${this.#log.machine.describeRuns(QUEUE)[0]?.goal?.status}`);
   }
 
@@ -52,6 +53,23 @@ export class GoalChecks {
       );
     }
     this.#world.note('host', 'not landed');
+  }
+
+  /** An item and its duplicate are open exactly if what lands lacks the answer. Only a user lands an item without a verdict. */
+  #checkItems(commit: string): void {
+    const { items, status } = this.#log.machine.describeRuns(QUEUE)[0]?.goal ?? {};
+    if (items === undefined || status === 'accepted') return;
+    const isAnswered = hasAnswer(this.#world, commit);
+    const states = items.map(({ evidence, state }) => (evidence === undefined ? 'claimed' : state)).join();
+    if (
+      `${status}: ${states}` !==
+      (isAnswered ? 'met: done,done,done,done,done,duplicate' : 'unmet: done,done,done,done,open,open')
+    )
+      throw new Violation(
+        'One truth',
+        `${commit} lands ${isAnswered ? 'with' : 'without'} the answer, as ${status}: ${states}`,
+      );
+    this.#world.note('host', isAnswered ? 'answer landed' : 'landed beside open items');
   }
 
   /** An acceptance also covers later commits of the target, but no further work. */

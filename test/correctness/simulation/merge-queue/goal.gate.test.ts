@@ -14,6 +14,8 @@ const EVENTS = [
   'role lost',
   'further round of areas',
   'host replaced',
+  'landed beside open items',
+  'answer landed',
 ];
 
 const seen = new Set<string>();
@@ -43,6 +45,15 @@ test("despite faults, a reviewer's last request goes to the planner once, and no
   const plan = { tasks, hasRun: true, hasChecks: true, hasStrictReviewer: true, unmetCriteria: 0 } as const;
   for (let seed = SEED; seed < SEED + SEEDS_PER_PART / 2; seed++) {
     const { counts, failure } = await simulateQueue({ seed, plan: { ...plan, faultsUntil: 150_000 } });
+    expect(failure, `seed ${seed}: ${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
+    for (const name of counts.keys()) seen.add(name);
+  }
+});
+
+test('despite faults, open items keep nothing from landing, and an answer lands only with a verdict', async () => {
+  for (let seed = SEED; seed < SEED + SEEDS_PER_PART; seed++) {
+    const plan = { hasRun: true, hasItems: true, unmetCriteria: seed % 3, areas: 1 + (seed % 2), faultsUntil: 150_000 };
+    const { counts, failure } = await simulateQueue({ seed, plan });
     expect(failure, `seed ${seed}: ${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
     for (const name of counts.keys()) seen.add(name);
   }

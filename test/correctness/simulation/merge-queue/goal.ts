@@ -1,6 +1,8 @@
 /** A run with a goal: which results meet it, and the attempts of its tester and planner. */
 
+import { present } from '#base/values/present.ts';
 import { LANDING_SOURCE, type RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { ItemOutcome } from '#consensus/tasks/goal/item.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
@@ -10,11 +12,25 @@ import type { Host, World } from './world.ts';
 
 export const FIX = 'goal-fix';
 
-export function goalOf({ plan: { areas } }: World): RunGoal {
+export const ANSWER = 'goal-answer';
+
+/** The planner's claims about the items of a backlog. */
+const CLAIMS: Readonly<Record<string, ItemOutcome>> = {
+  c4: { is: 'open', reason: 'Which?' },
+  c5: { is: 'duplicate', of: 'c4' },
+};
+
+/** Whether `commit` has the work on the user's answer to the open item. */
+export function hasAnswer({ repository }: World, commit: string): boolean {
+  return repository.changesOf(commit).some(({ taskId }) => taskId?.endsWith(ANSWER));
+}
+
+export function goalOf({ plan: { areas, hasItems } }: World): RunGoal {
   const criteria = Array.from({ length: 6 }, (_, at) => ({
     id: `c${at}`,
     text: 'holds',
     ...(areas !== undefined && { area: `part${at % areas}` }),
+    ...(hasItems && { item: present({ outcome: CLAIMS[`c${at}`] }) }),
   }));
   return { criteria, assumptions: [], tester: {}, planner: {} };
 }
@@ -32,7 +48,7 @@ export function countUnmet({ plan, repository }: World, commit: string): number 
 
 /** Undefined unless the planner or a host has added the task. */
 export function addedTask({ id, spec }: TaskRecord): PlannedTask | undefined {
-  if (!id.includes(FIX) && spec.source !== LANDING_SOURCE) return undefined;
+  if (!id.includes(FIX) && !id.endsWith(ANSWER) && spec.source !== LANDING_SOURCE) return undefined;
   const effect = spec.source === LANDING_SOURCE ? { fixes: TARGET_TEST } : {};
   return { id: bareId(id), verify: spec.worktree?.verify, dependsOn: [], effect, isStubborn: false, isLate: false };
 }
@@ -67,11 +83,13 @@ export async function roleAttempt(world: World, host: Host, attempt: RoleAttempt
 
 /** The outcome of a tester that has tried the criteria of its area on `commit`. */
 export function checkGoal(world: World, { spec: { role } }: TaskRecord, commit: string) {
-  const criteria = goalOf(world).criteria.flatMap(({ area, id, text }, at) => {
-    const verdict = { id, text, status: at < countUnmet(world, commit) ? 'unmet' : 'met', evidence: '' } as const;
+  const criteria = goalOf(world).criteria.flatMap(({ area, id, item, text }, at) => {
+    const outcome = item?.outcome?.is === 'open' && hasAnswer(world, commit) ? undefined : item?.outcome;
+    const isUnmet = outcome === undefined ? at < countUnmet(world, commit) : outcome.is === 'open';
+    const verdict = { id, text, status: isUnmet ? 'unmet' : 'met', evidence: '', ...present({ outcome }) } as const;
     return (role?.area ?? area) === area ? [verdict] : [];
   });
-  const unmet = criteria.filter(({ status }) => status === 'unmet').length;
+  const unmet = criteria.filter(({ outcome, status }) => status === 'unmet' && outcome === undefined).length;
   if ((role?.round ?? 0) > 1) world.note('tester', 'further round of areas');
   const check = { commit, tree: commit, criteria, uncovered: [], resolvedConcerns: [] };
   const result = { status: 'done', summary: '', check } as const;

@@ -65,6 +65,8 @@ export interface QueuePlan {
   readonly unmetCriteria?: number;
   /** The number of areas into which the criteria of the goal are divided. Default: they have none. */
   readonly areas?: number;
+  /** Whether the criteria are items, of which one and its duplicate are open until the user answers. */
+  readonly hasItems?: boolean;
   /** Of each worker. */
   readonly capacities: readonly number[];
   /** Tests of `MAIN_VERIFY` that fail on the base. */

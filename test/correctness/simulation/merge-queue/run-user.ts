@@ -3,6 +3,9 @@
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { formatAnswerSource } from '#consensus/tasks/goal/item.ts';
+import { settingsOf } from '#consensus/tasks/goal/proposal.ts';
+import { latestCheck } from '#consensus/tasks/goal/round.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -13,7 +16,7 @@ import { HostProcess, type HostSite } from '../hosts/host-process.ts';
 import { clientOptionsOf } from '../hosts/log-link.ts';
 import { continuedRun, runSettings, TARGET } from '../hosts/planned-run.ts';
 import { Violation } from '../violation.ts';
-import { goalOf } from './goal.ts';
+import { ANSWER, goalOf } from './goal.ts';
 import type { GoalChecks } from './goal-checks.ts';
 import { LEASE_MS, OUTAGE_LIMIT_MS, QUEUE } from './plan.ts';
 import type { SharedLog } from './shared-log.ts';
@@ -79,6 +82,7 @@ export class RunUser {
     const { phase } = log.machine.runs.get(QUEUE) ?? {};
     if (phase !== undefined && hasEnded(phase)) return;
     goal?.checkRounds();
+    if (plan.hasItems && chance.happens(0.05)) this.#answerItem();
     // Another host would time an outage from its own start.
     if (goal !== undefined && time.now < plan.faultsUntil && chance.happens(plan.faultRate)) {
       note('host', 'host replaced');
@@ -109,6 +113,15 @@ export class RunUser {
     const reason = event.text.slice(STOPPING.length);
     log.delays.onLimit(reason);
     this.#stop = { reason, until: world.time.now + world.chance.integer(1, MAX_STOP_MS) };
+  }
+
+  /** Answers the open item once a tester has begun. The log rejects a second answer, and one to a run that is landing. */
+  #answerItem(): void {
+    const { log } = this.#options;
+    const check = latestCheck([...log.machine.tasks.values()]);
+    if (check === undefined) return;
+    const task = { ...settingsOf(check.spec), id: `${QUEUE}/${ANSWER}`, source: formatAnswerSource('c4') };
+    log.execute({ kind: 'submit', key: ANSWER, tasks: [task] });
   }
 
   #review(goal: GoalChecks): void {

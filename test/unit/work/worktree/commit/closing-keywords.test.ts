@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { closingOnlyOwn } from '#work/worktree/commit/closing-keywords.ts';
-import { fallbackMessage } from '#work/worktree/commit/commit-message.ts';
+import { fallbackMessage, withItemIssues } from '#work/worktree/commit/commit-message.ts';
 
 test.each([
   ['Fixes #1', 'Fixes (#1)'],
@@ -72,4 +72,19 @@ test('no list after a keyword keeps a foreign issue, and a second pass changes n
       expect(closingOnlyOwn(message, { prompt: '#7' })).toBe(message);
     }),
   );
+});
+
+test.each([
+  { why: 'work on a backlog', scope: { prompt: 'Do #7.', items: [] } },
+  { why: 'a partial fix', scope: { prompt: 'Do it.', source: 'acme/app#7', claims: [{ id: 'gh-7', is: 'partial' }] } },
+])('$why closes no issue', ({ scope }) => {
+  expect(closingOnlyOwn('Fixes #7', scope)).toBe('Fixes (#7)');
+});
+
+test('a commit names the issues of the items that its task has worked on, and a repair names none by itself', () => {
+  const items = [1, 2, 3, 11].map((number) => ({ id: `i${number}`, source: `acme/app#${number}` }));
+  const task = { items, claims: [{ id: 'i2', is: 'open' }] };
+  const message = 'Fix dates (#11)\n\nSigned-off-by: A';
+  expect(withItemIssues(message, task)).toBe('Fix dates (#11)\n\nRefs: #1\nRefs: #3\nSigned-off-by: A');
+  expect(withItemIssues(message, { ...task, replannedFor: 'defects' })).toBe(message);
 });

@@ -1,0 +1,114 @@
+import { expect, test } from 'vitest';
+import { goalAt, levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
+import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
+import { supportedGoal } from '#runs/record/unattended-keys.ts';
+import { isWorkDone } from '#views/run-result.ts';
+import { BacklogLog } from '../../../../support/tasks/backlog-log.ts';
+import { restored } from '../../../../support/tasks/log.ts';
+
+const OPEN = { id: 'i2', is: 'open', reason: 'Which input?' };
+
+test('an open item leaves the goal unmet, and keeps neither the run from ending nor the rest from landing', () => {
+  const log = new BacklogLog();
+  expect(log.outcomes).toBe('pending pending open pending');
+  expect(log.deliver().land()).toBe('WRONG_STATE');
+  expect(log.judge()).toBeUndefined();
+  expect([log.outcomes, log.goal.status, log.due]).toEqual(['done done open duplicate', 'unmet', undefined]);
+  expect(log.goal.items[2]).toMatchObject({ reason: 'Red or blue?', evidence: 'ran i3' });
+  expect([log.close(), log.land(), isWorkDone(log, log.tasks)]).toEqual(['landing', 'ok', false]);
+});
+
+test.each([
+  { why: 'confirmed, it opens its duplicate', verdict: { outcome: { is: 'open' } }, states: 'done open open open' },
+  { why: 'the tester shows that it works', verdict: { outcome: { is: 'done' } }, states: 'done done open duplicate' },
+  { why: 'it was true before', verdict: { outcome: { is: 'no-change' } }, states: 'done no-change open duplicate' },
+  { why: 'it was only difficult', verdict: { status: 'unmet' }, states: 'done unmet open unmet', next: 'replan' },
+  {
+    why: 'half of it is there',
+    verdict: { outcome: { is: 'partial' } },
+    states: 'done unmet open unmet',
+    next: 'replan',
+  },
+])("the tester decides on a coder's claim: $why", ({ next = 'check', states, verdict }) => {
+  const log = new BacklogLog().deliver({ items: [OPEN] });
+  expect(log.judge({ i2: verdict })).toBeUndefined();
+  expect(log.outcomes).toBe(states);
+  expect(Object.keys(log.states).at(-1)).toContain(next);
+});
+
+test.each([
+  { why: '"met" for an item that was left out', verdict: { i3: { outcome: undefined } }, error: 'needs an "outcome"' },
+  { why: 'a duplicate of itself', verdict: { i1: { outcome: { is: 'duplicate', of: 'i1' } } }, error: 'another item' },
+  { why: 'a duplicate of nothing', verdict: { i1: { outcome: { is: 'duplicate' } } }, error: 'another item' },
+])('a tester must correct $why, and nothing lands meanwhile', ({ error, verdict }) => {
+  const log = new BacklogLog().deliver();
+  expect(log.judge(verdict)).toEqual([expect.stringContaining(error)]);
+  expect(log.land()).toBe('WRONG_STATE');
+});
+
+test("the tester gets the coder's claim", () => {
+  const { message } = new BacklogLog().deliver({ items: [OPEN] }).ask();
+  expect(message).toContain('item: {"id":"i2","claim":{"is":"open","reason":"Which input?"}}');
+});
+
+test('two items that are duplicates of each other are not done', () => {
+  const log = new BacklogLog().deliver();
+  log.judge({ i2: { outcome: { is: 'duplicate', of: 'i4' } } });
+  expect(log.outcomes).toBe('done unmet open unmet');
+});
+
+test('without a tester, the claims stand, and a dropped or reverted task takes its items along', () => {
+  const log = new BacklogLog({ tester: undefined }).deliver({ items: [{ id: 'i1', is: 'partial' }] });
+  expect([log.outcomes, log.goal.items.some(({ evidence }) => evidence)]).toEqual(['unmet done open duplicate', false]);
+  log.work('undo', { source: revertSourceOf(log.tasks[0]) });
+  expect(log.outcomes).toBe('reverted reverted open reverted');
+  const dropped = new BacklogLog({ tester: undefined });
+  dropped.ok({ kind: 'cancel', taskId: 'r/a' });
+  expect(dropped.outcomes).toBe('unmet unmet open unmet');
+});
+
+test('an answer needs a new verdict even if it changes nothing, and the tester gets it', () => {
+  const log = new BacklogLog().deliver();
+  log.judge();
+  log.add('answer', {}, { source: 'item:i3', prompt: 'Blue, as it is.' });
+  expect([log.outcomes, log.land()]).toEqual(['done done pending duplicate', 'WRONG_STATE']);
+  const work = { branch: 'raft/r/task/answer', merged: false, verified: false };
+  log.ok({ kind: 'complete', ...log.held('answer'), work, result: { status: 'no-change', summary: 'It is blue.' } });
+  expect([log.goal.status, log.due]).toEqual(['unchecked', { kind: 'add' }]);
+  expect(log.ask().message).toContain('"followUp":"Blue, as it is."');
+});
+
+test('a task gets its own items, and a repair gets all, with those that it must not build', () => {
+  const log = new BacklogLog().deliver();
+  log.judge({ i1: { status: 'unmet' } });
+  log.propose('fix');
+  const itemsOf = (id: string) => planContextOf(log.task(id), log.machine).items.map((one) => one.state ?? one.id);
+  expect([itemsOf('r/a'), itemsOf('r/fix')]).toEqual([
+    ['i1', 'i2'],
+    ['i1', 'i2', 'open', 'duplicate'],
+  ]);
+});
+
+test('a snapshot keeps claims and verdicts', () => {
+  const log = new BacklogLog().deliver({ items: [OPEN] });
+  log.judge({ i2: { outcome: { is: 'open' } } });
+  const copy = restored(Array.from({ [Symbol.iterator]: () => log.machine.capture() }));
+  expect(copy.describeRuns('r')[0].goal).toEqual(log.goal);
+});
+
+test('below level 12, items are plain criteria with a warning, and no claim is sent', async () => {
+  const goal = new BacklogLog().run('r').plannedGoal;
+  const warnings: string[] = [];
+  const atLevel11 = (one) =>
+    supportedGoal({ query: async () => ({ level: 11 }) }, one, { waitMs: 0, warn: (text) => warnings.push(text) });
+  expect([goal, await atLevel11(goal)].map((one) => levelOf({ kind: 'start-run', plan: { goal: one } }))).toEqual([
+    12, 9,
+  ]);
+  expect(warnings).toEqual([expect.stringContaining('items are plain criteria')]);
+  expect(goalAt(12, goal)).toBe(goal);
+  await expect(atLevel11({ ...goal, criteria: Array(51).fill(goal.criteria[0]) })).rejects.toThrow('plan fewer items');
+  const report = { kind: 'complete', result: { status: 'done', summary: '', items: [OPEN] } };
+  expect([report, resultAt(11, report)].map(levelOf)).toEqual([12, 6]);
+  expect(levelOf({ kind: 'record-pass', author: report })).toBe(12);
+});

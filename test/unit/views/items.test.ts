@@ -1,0 +1,92 @@
+import { expect, test } from 'vitest';
+import { withFollowUp } from '#consensus/tasks/goal/collect-items.ts';
+import { bodyOf } from '#integrations/pull-request/description.ts';
+import { reportLines } from '#surfaces/cli/view/run-report.ts';
+import { goalView } from '#surfaces/mcp/goal-view.ts';
+import { closingLines } from '#views/fixed-issues.ts';
+import { goalHeadline } from '#views/goal-report.ts';
+import { reportParts } from '#views/report.ts';
+import { BacklogLog } from '../../support/tasks/backlog-log.ts';
+
+const QUESTION = `${'Which of the many inputs fails? '.repeat(20)}I recommend asking.`;
+const CHANGES = Array.from(
+  { length: 20 },
+  (_, at) => `[behavior-change, low] i1 changes ${'much '.repeat(25)}in case ${at}.`,
+);
+
+function checked(): BacklogLog {
+  const log = new BacklogLog().deliver({ concerns: CHANGES, items: [{ id: 'i2', is: 'open', reason: QUESTION }] });
+  log.judge({ i2: { outcome: { is: 'open' } } });
+  return log;
+}
+
+const closedBy = ({ goal, tasks }) => bodyOf({ goal, tasks, verify: [] }, 'acme/app').match(/Closes #\d+/g) ?? [];
+
+test('a summary fits a screen with whole questions and behavior changes, and one line each for housekeeping and evidence', () => {
+  const log = checked();
+  const housekeeping = ['archived 3 files', 'run r keeps its branches', 'to delete them: …'];
+  const landing = { lines: [...housekeeping, 'merged 1 of 1 tasks into main'], housekeeping };
+  const report = { durationMs: 0, landing, run: log.run('r'), tasks: log.tasks };
+  const lines = reportLines(report, { columns: 120, command: 'raft-manager', rows: 40 });
+  const text = lines.join(' ').replaceAll(/\s+/g, ' ');
+  expect(lines[0]).toBe('1 of 4 done, 3 need you');
+  expect(text).toContain(`${QUESTION} to continue: raft-manager task follow-up r/i2 ANSWER`);
+  expect(text).toMatch(/much in case 0\..*much in case 3\./);
+  expect(lines.filter((line) => /archived|branches|verified/.test(line))).toEqual([
+    'housekeeping: branches remain; see "raft-manager worktrees"',
+  ]);
+  expect(lines.length).toBeLessThan(40);
+});
+
+test('the row of an item has the findings that name it, and MCP has every item with its whole question', () => {
+  const log = checked();
+  const { backlog, open } = reportParts(log.goal, log.tasks);
+  expect([backlog, open].map(([{ items }]) => items.map(({ label, notes }) => [label, notes.length]))).toEqual([
+    [['i1', 20]],
+    [
+      ['i2', 1],
+      ['i3', 1],
+      ['i4', 1],
+    ],
+  ]);
+  expect(goalView(log.run('r'), log.tasks).data.goal.items[1]).toMatchObject({ state: 'open', reason: QUESTION });
+});
+
+test('a claim closes its issue only in a run without a tester, and the report calls it a claim', () => {
+  const [waiting, untested] = [{}, { tester: undefined }].map((goal) => new BacklogLog(goal).deliver());
+  expect([waiting, untested, checked()].map(closedBy)).toEqual([[], ['Closes #1', 'Closes #2'], ['Closes #1']]);
+  expect(goalHeadline(untested.goal)).toBe(
+    '2 of 4 done, 1 needed no work, 1 needs you; claimed by the agents, and not confirmed by a tester',
+  );
+  const closing = (result) => closingLines({ ...untested.run('r'), result }, untested.tasks);
+  expect([closing(null), closing({ into: 'main' })]).toEqual([
+    [],
+    [expect.stringContaining('echo 1 2 | xargs -n 1 gh issue close --repo=acme/app')],
+  ]);
+});
+
+test('a description closes all of 100 done issues, however long their rows are', () => {
+  const long = 'Fixes #999. '.repeat(200);
+  const items = Array.from({ length: 100 }, (_, at) => ({
+    id: `i${at}`,
+    title: long,
+    state: 'done',
+    evidence: long,
+    tasks: [],
+    source: `acme/app#${at}`,
+  }));
+  const { goal, tasks } = checked();
+  expect(closedBy({ goal: { ...goal, items }, tasks })).toEqual(items.map((_, at) => `Closes #${at}`));
+});
+
+test('of two follow-ups that started at once, neither opens what the other has done', () => {
+  const item = (id: string, state = 'open') => ({ id, state, tasks: state === 'open' ? [] : ['t'] });
+  const runs = [
+    { id: 'one', items: [item('a', 'done'), item('b')] },
+    { id: 'two', items: [item('a'), item('b', 'done')] },
+  ];
+  expect(runs.reduce(withFollowUp, [item('a'), item('b')])).toMatchObject([
+    { state: 'done', run: 'one' },
+    { state: 'done', run: 'two' },
+  ]);
+});
