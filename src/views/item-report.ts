@@ -57,14 +57,17 @@ export function listItemRows(
 }
 
 function nextStepOf({ id, run, state }: ItemJson, runId: string): readonly string[] {
-  if (state === 'open') return [`to continue: raft-manager task follow-up ${run ?? runId}/${id} ANSWER`];
+  if (state === 'open') return [`to continue: raft-manager task follow-up ${run ?? runId}/${id} "ANSWER"`];
   return run === undefined ? [] : [`continued in run ${run}`];
 }
 
 function toRow(item: ItemJson): ReportItem {
   const { evidence, id, of, reason, state, title } = item;
   const details = new Set(state === 'open' ? [reason] : [reason, evidence]);
-  const words = state === 'duplicate' ? `duplicate of ${of}` : state.replace('-', ' ');
+  const relation = state === 'duplicate' ? ' of' : ', waits for';
+  const words =
+    state.replace('-', ' ') +
+    (of !== undefined && (state === 'duplicate' || state === 'open') ? `${relation} ${of}` : '');
   return {
     label: id,
     text: title,

@@ -9,8 +9,7 @@ import {
   MAX_STATEMENT_CHARS,
 } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import type { AgentChoice, PlannedCriterion, TaskRole } from '#consensus/tasks/goal/goal.ts';
-import type { PlannedItem } from '#consensus/tasks/goal/item.ts';
+import type { AgentChoice, PlannedCriterion, TaskRole, WrittenCriterion } from '#consensus/tasks/goal/goal.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import * as agentTypes from './agent-value-types.ts';
 import { findItemErrors, ITEM_SCHEMA, readItem } from './item-key.ts';
@@ -90,19 +89,7 @@ function readCriterion(item: YamlValue, ids: Set<string>, problems: Problem[]): 
   return { id: id ?? '', ...criterion };
 }
 
-const CRITERIA: types.ValueType<
-  readonly PlannedCriterion[],
-  readonly (
-    | string
-    | {
-        readonly id?: string;
-        readonly text: string;
-        readonly coveredBy?: readonly string[];
-        readonly area?: string;
-        readonly item?: PlannedItem | boolean;
-      }
-  )[]
-> = {
+const CRITERIA: types.ValueType<readonly PlannedCriterion[], readonly WrittenCriterion[]> = {
   ...types.list('strings, or maps with `id`, `text`, `coveredBy`, `area` and `item`', MAX_ENTRIES, {
     anyOf: [
       STATEMENT.schema,

@@ -55,7 +55,13 @@ function readOutcome(value: YamlValue, problems: Problem[]): ItemOutcome | undef
 /** Reads `item` from the entries of a criterion. Undefined if the criterion is no item. */
 export function readItem(criterion: YamlEntries, problems: Problem[]): PlannedItem | undefined {
   const value = criterion.get('item')?.value;
-  if (value?.kind !== 'map') return readKey(types.BOOLEAN, 'item', criterion, problems) ? {} : undefined;
+  if (value === undefined) return undefined;
+  if (value.kind !== 'map') {
+    const isItem = readKey(types.BOOLEAN, 'item', criterion, []);
+    if (isItem === undefined)
+      reject(value, '`item` must be `true`, `false`, or a map with `source` or `outcome`', problems);
+    return isItem ? {} : undefined;
+  }
   entriesOf(value, { what: '`item`', keys: ['source', 'outcome'] }, problems);
   const source = readKey(types.LINE, 'source', value.entries, problems);
   if (source !== undefined && parseIssueSource(source) === undefined)

@@ -3,7 +3,7 @@
 import { hasCode, ifCode, invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
 import { SHARED_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
@@ -22,6 +22,7 @@ import type { RunContext } from '../record/context.ts';
 import type { AddRequest } from '../submit/add.ts';
 import { isSharedResult } from '../submit/worktree-plan.ts';
 import { followUpId, followUpSpec } from './follow-up-task.ts';
+import type { FoundItem } from './item-follow-up.ts';
 import { findItem, planItemFollowUp } from './item-follow-up.ts';
 import { receivingRun } from './submit.ts';
 
@@ -61,17 +62,17 @@ export async function addFollowUp(project: Project, request: FollowUpRequest): P
     item?.item.state === 'open' ? undefined : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
   if (task !== undefined) return followTask(project, task, request);
   invariant(item !== undefined, 'a name that is neither a task nor an item is rejected');
+  return followItem(project, item, request);
+}
+
+async function followItem(project: Project, found: FoundItem, request: FollowUpRequest): Promise<FollowUp> {
+  const addition = await planItemFollowUp(found, request);
   try {
-    return await add(project, item.run, await planItemFollowUp(item, request));
+    return await add(project, found.run, { ...addition, base: found.base });
   } catch (error) {
     // A run that is landing takes no tasks, and is about to end.
-    if (
-      !hasCode(error, 'WRONG_STATE', 'NOT_RUNNING') ||
-      item.item.state !== 'open' ||
-      item.run.record.state !== 'running'
-    )
-      throw error;
-    await item.run.wait({});
+    if (found.run.record.state !== 'running' || !hasCode(error, 'WRONG_STATE', 'NOT_RUNNING')) throw error;
+    await found.run.wait({});
     return addFollowUp(project, request);
   }
 }
@@ -87,7 +88,11 @@ async function followTask(project: Project, found: FoundTask, request: FollowUpR
 async function add(
   project: Project,
   earlier: Run,
-  { continuation, spec }: { readonly spec: TaskSpec; readonly continuation?: PlannedRun },
+  {
+    base = earlier.record,
+    continuation,
+    spec,
+  }: { readonly spec: TaskSpec; readonly continuation?: PlannedRun; readonly base?: RunJson },
 ): Promise<FollowUp> {
   const [{ context }, { record }] = [project, earlier];
   const isNewRun = continuation !== undefined;
@@ -96,7 +101,7 @@ async function add(
   const { runId, taskIds, warnings } = (await run.add(addition, { resume: 'if-needed-review' })).result;
   // The warnings of the submission would say that the run is stopped.
   const hasNewHost = isNewRun || record?.state === 'needs-review';
-  const ofLanding = isNewRun && record && spec.worktree !== undefined ? landingWarnings(context, record, runId) : [];
+  const ofLanding = isNewRun && base && spec.worktree !== undefined ? landingWarnings(context, base, runId) : [];
   const shown = hasNewHost ? [...warningsAbout(spec), ...ofLanding] : warnings;
   return { taskId: taskIds[0] ?? spec.id, runId, isNewRun, warnings: shown };
 }
@@ -104,8 +109,14 @@ async function add(
 /** Tells the user if the run `runId`, which continues `earlier`, leaves the landing to them because of the goal. */
 function landingWarnings(context: RunContext, earlier: RunJson, runId: string | null): readonly string[] {
   const into = withheldTarget(context, earlier);
-  if (into === undefined || runId === null) return [];
-  const cause = `run ${earlier.id} did not land, and a follow-up does not check its goal`;
+  if (runId === null) return [];
+  if (into === undefined) {
+    const isKept = earlier.goal?.items !== undefined && earlier.into === null && awaitsLanding(earlier);
+    return isKept
+      ? [`run ${earlier.id} has not landed; to land both when the follow-up has finished: ${landCommand(runId)}`]
+      : [];
+  }
+  const cause = `run ${earlier.id} did not land, and a follow-up does not check ${earlier.goal?.items ? 'its other items' : 'its goal'}`;
   const land = landCommand(runId, { into });
   return [`${into} will not be updated: ${cause}; to land both when the follow-up has finished: ${land}`];
 }

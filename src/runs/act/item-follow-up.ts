@@ -11,23 +11,27 @@ import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { formatAnswerSource, isItemAnswer } from '#consensus/tasks/goal/item.ts';
 import { settingsOf } from '#consensus/tasks/goal/proposal.ts';
 import { latestCheck } from '#consensus/tasks/goal/round.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { isRevert } from '#consensus/tasks/task/reverts.ts';
 import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import { asBlock } from '#prompts/blocks.ts';
 import { listWaitingItems } from '#views/item-report.ts';
+import { isResultEmpty } from '#views/run-result.ts';
 import { planContinuation } from '../prepare/continuation.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
-import { findBacklogKey } from '../read/later-items.ts';
+import { findBacklogKey, listFollowUps } from '../read/later-items.ts';
 import type { FollowUpRequest } from './follow-up.ts';
 import { checkedFollowUp, followUpId, MAX_QUOTED_CHARS } from './follow-up-task.ts';
 
 /** An item, and the latest run that has it. */
-interface FoundItem {
+export interface FoundItem {
   readonly run: NamedRun;
   readonly item: ItemJson;
+  /** The latest run of the backlog that has changed something, or else its first. Further work builds on its result. */
+  readonly base: RunJson;
 }
 
 /** Finds an item by `RUN/ITEM`, or by a bare id in the newest run that has it. Undefined if there is none. */
@@ -41,7 +45,13 @@ export async function findItem(project: Project, name: string): Promise<FoundIte
   const first = runs.find(({ record }) => record.key === findBacklogKey(named.record)) ?? named;
   const run = runs.find((one) => one.id === itemIn(first)?.run) ?? first;
   const item = itemIn(run);
-  return item && { run, item };
+  const followUps = listFollowUps(
+    first.record,
+    runs.map(({ record }) => record),
+  );
+  return (
+    item && { run, item, base: followUps.findLast((one) => hasEnded(one.state) && !isResultEmpty(one)) ?? first.record }
+  );
 }
 
 /**
@@ -51,7 +61,7 @@ export async function findItem(project: Project, name: string): Promise<FoundIte
  * @throws SwarmError WRONG_STATE unless the item is open; BAD_INPUT for the text; the errors of `planContinuation`.
  */
 export async function planItemFollowUp(
-  { item, run }: FoundItem,
+  { base, item, run }: FoundItem,
   request: Pick<FollowUpRequest, 'id' | 'text'>,
 ): Promise<{ readonly spec: TaskSpec; readonly continuation?: PlannedRun }> {
   const { context, record } = run;
@@ -84,7 +94,11 @@ export async function planItemFollowUp(
     }),
   };
   if (!hasEnded(record.state)) return { spec };
-  const planned = await planContinuation(context, spec, record);
+  const planned = await planContinuation(
+    context,
+    { ...spec, ...(spec.worktree && { worktree: { ...spec.worktree, run: base.id } }) },
+    base,
+  );
   const goal = goalOfOpenItems(
     { ...record.plannedGoal, ...present({ specification: detail?.specification }) },
     listWaitingItems(record),
@@ -98,7 +112,8 @@ export async function planItemFollowUp(
 function checkOpen({ id, state, tasks: [task] }: ItemJson, runId: string): void {
   if (state === 'open') return;
   const verb = state === 'pending' ? 'comment' : 'follow-up';
-  const remedy = task === undefined ? 'raft-manager plan "GOAL"' : `raft-manager task ${verb} ${runId}/${task} TEXT`;
+  const remedy =
+    task === undefined ? 'raft-manager plan "GOAL" --out FILE' : `raft-manager task ${verb} ${runId}/${task} TEXT`;
   throw new SwarmError(
     'WRONG_STATE',
     `the state of ${id} is ${state}, not open; to ask for more work on it, run: ${remedy}`,
@@ -110,7 +125,7 @@ function answerPrompt(
   { answer, earlier }: { readonly answer: string; readonly earlier: string | undefined },
 ): string {
   return [
-    `Do ${id} of the goal, and the items that wait for it. It was left open with this question:\n${asBlock('question', reason)}`,
+    `Do ${id} of the goal, and any other item of this task. It was left open with this question:\n${asBlock('question', reason)}`,
     `The user has answered, which overrides the goal:\n${answer}`,
     ...(earlier === undefined
       ? []
@@ -121,10 +136,11 @@ function answerPrompt(
 /** The goal of a follow-up. Its agents need the text of the whole backlog, but must neither build nor demand the rest. */
 function goalOfOpenItems(goal: RunGoal, open: readonly ItemJson[]): RunGoal {
   const ids = open.map(({ id }) => id);
-  const notice = `An earlier run has dealt with the text above. This run only continues ${ids.join(', ')}, and of those only the ones that the user has answered. Nothing else is to be built or checked.`;
-  const criteria = open.map(({ id, of, reason, source, title }): PlannedCriterion => {
+  const notice = `An earlier run has dealt with the text above. This run only continues ${ids.join(', ')}. Those that the user has not answered stay open. Nothing else is to be built or checked.`;
+  const criteria = open.map(({ id, of, reason, source, title: text }): PlannedCriterion => {
     const outcome = { is: 'open', ...present({ of: ids.find((other) => other === of), reason }) } as const;
-    return { id, text: title, item: { ...present({ source }), outcome } };
+    return { id, text, item: { ...present({ source }), outcome } };
   });
-  return { ...goal, specification: `${goal.specification ?? ''}\n\n${notice}`.trim(), criteria };
+  const title = clip(`Open items${goal.title ? `: ${goal.title.replace(/^Open items: /, '')}` : ''}`, MAX_LINE_CHARS);
+  return { ...goal, title, specification: `${goal.specification ?? ''}\n\n${notice}`.trim(), criteria };
 }

@@ -83,7 +83,8 @@ export class ReviewQueue {
     if (found === undefined) {
       const ids = pending.slice(0, MAX_LISTED).map(({ fullId }) => fullId);
       const advice = `list the tasks that do with "raft-manager review"${ids.length === 0 ? '' : ` (${ids.join(', ')})`}`;
-      throw new SwarmError('UNKNOWN_TASK', `${name} does not need review${await this.#stateOf(name)}; ${advice}`);
+      const message = `${name} does not need review${await this.#stateOf(name)}; ${advice}`;
+      throw await this.#project.withOpenItems(new SwarmError('UNKNOWN_TASK', message));
     }
     if (matches.length > 1) {
       throw ambiguousTaskAmong(name, matches.map(({ fullId }) => fullId).toReversed());

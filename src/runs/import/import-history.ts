@@ -1,6 +1,7 @@
 /** Warns when an import repeats work that another run has done or is doing. Each run has its own tasks. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
+import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
@@ -8,7 +9,7 @@ import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { Proposal } from '#integrations/import/proposal.ts';
 import { namesText } from '#views/evidence-text.ts';
-import { listFixedIssues } from '#views/fixed-issues.ts';
+import { listFixedIssues, whyNotFixed } from '#views/fixed-issues.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { ReadContext } from '../record/context.ts';
 import type { SubmitContext } from '../submit/submit-target.ts';
@@ -28,7 +29,7 @@ export async function otherRunWarnings(
 }
 
 interface History {
-  readonly runs: readonly Pick<RunJson, 'id' | 'state'>[];
+  readonly runs: readonly Pick<RunJson, 'id' | 'into' | 'result' | 'state'>[];
   readonly tasks: readonly TaskJson[];
 }
 
@@ -46,7 +47,7 @@ export function warningsIn(
     const { id, runId, source, state } = task;
     if (runId == null || runId === ownRunId || !sources.has(source ?? '')) continue;
     if (!isFinished(state) && !ended.has(runId)) unfinished.add(runId);
-    if (state !== 'completed' || task.revertedBy !== undefined) continue;
+    if (state !== 'completed' || task.revertedBy !== undefined || isLeftOpen(task, runs)) continue;
     if (completed.get(runId)?.push(bareId(id)) === undefined) completed.set(runId, [bareId(id)]);
   }
   return [
@@ -59,6 +60,12 @@ export function warningsIn(
         `run ${runId} has unfinished tasks for the same items; to import into that run instead, use --run ${runId}`,
     ),
   ];
+}
+
+/** Whether `--write-back` is no remedy for a completed task: its issue is not fixed, or is for its pull request to close. */
+function isLeftOpen(task: TaskJson, runs: History['runs']): boolean {
+  const run = parseIssueSource(task.source) && runs.find(({ id }) => id === task.runId);
+  return run?.result?.pullRequest != null || (run?.into != null && whyNotFixed(task) !== undefined);
 }
 
 /** The latest pull request in which a run has fixed each issue, by its source. Logs that cannot be read are left out. */

@@ -32,10 +32,9 @@ export interface WriteBackJob {
  * branch, and GitHub issues also if it opens a pull request.
  */
 export function waitsForLanding(run: RunJson, { context, source }: WriteBackJob): boolean {
-  const isProposed = (worktreesOf(context.project, run)?.pullRequest ?? run.result?.pullRequest) != null;
-  return source.readProposal === undefined
-    ? run.into !== null && worktreesOf(context.project, run)?.pullRequest === undefined
-    : run.into !== null || isProposed;
+  const isProposed = worktreesOf(context.project, run)?.pullRequest !== undefined;
+  if (source.readProposal === undefined) return run.into !== null && !isProposed;
+  return run.into !== null || isProposed || run.result?.pullRequest != null;
 }
 
 /**

@@ -83,7 +83,7 @@ async function assignmentsIn(
 }
 
 /** The title, criteria and assumptions of a goal, without empty lists. */
-export function summaryOf({ assumptions = [], criteria = [], title }: GoalSummary = {}): GoalSummary {
+function summaryOf({ assumptions = [], criteria = [], title }: GoalSummary = {}): GoalSummary {
   return {
     ...present({ title }),
     ...(criteria.length > 0 && { criteria }),

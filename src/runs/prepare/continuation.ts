@@ -9,10 +9,12 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { resultComments } from '#prompts/passages.ts';
 import { newClusterId } from '#swarm/data-dir/roster.ts';
 import { newRunKey, type RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { isResultEmpty } from '#views/run-result.ts';
 import { commitOf, type RunPlace, resultBranch, resultTip } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { usableRoot } from '#work/worktree/checkout/worktree-root.ts';
 import { hasLandedIn } from '#work/worktree/result/later-base.ts';
+import { Catalog } from '../read/catalog.ts';
 import type { RunContext } from '../record/context.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import { fetchBase } from '../result/landing-base.ts';
@@ -42,12 +44,14 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
   } = settingsOf(context.project, run).worktrees ?? (await newPlace(context));
   await fetchRunResult(context, run);
   const onForge = await baseOnForge(run, { ...place, run: run.id }, stored);
-  const { base, isResult } = onForge ?? (await baseAfter(run, { ...place, run: spec.worktree.run }));
+  const later = onForge === undefined ? await findLaterProposal(context, run) : undefined;
+  const latest = later ?? run;
+  const { base, isResult } = onForge ?? (await baseAfter(latest, { ...place, run: later?.id ?? spec.worktree.run }));
   const pullRequest = onForge?.pullRequest ?? stored;
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
   const target = keepsTarget(context, run) ? { into: run.into ?? undefined, pullRequest } : {};
   const inherited = isResult
-    ? { continues: [...(await continuedRuns(context, run)), run.id], withBase }
+    ? { continues: [...(await continuedRuns(context, latest)), latest.id], withBase }
     : { continues: [] };
   return {
     ...planned,
@@ -59,6 +63,20 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
     base,
     ...present({ into: target.into }),
   };
+}
+
+/** The latest run that has added work to the pull request of `run`. A result without that work would open a second one. */
+async function findLaterProposal(context: RunContext, run: RunJson): Promise<RunJson | undefined> {
+  const url = run.result?.pullRequest;
+  const runs = url == null ? [] : (await new Catalog(context).runs()).map((entry) => entry.run);
+  const later = runs.find(
+    (other) =>
+      other.result?.pullRequest === url &&
+      !isResultEmpty(other) &&
+      settingsOf(context.project, other).worktrees?.continues?.includes(run.id),
+  );
+  if (later !== undefined) await fetchRunResult(context, later);
+  return later;
 }
 
 const EARLIER_MESSAGES =
@@ -141,7 +159,8 @@ export function keepsTarget(context: Pick<RunContext, 'project'>, run: RunJson):
  */
 export function withheldTarget({ project }: Pick<RunContext, 'project'>, run: RunJson): string | undefined {
   const { follow, goal, into, result, state } = run;
-  if (state !== 'finished' || result?.into != null || !(hasPassedCheck(goal) || isGoalOpen(goal))) return undefined;
+  const hasCheckedWork = hasPassedCheck(goal) && !isResultEmpty(run);
+  if (state !== 'finished' || result?.into != null || !(hasCheckedWork || isGoalOpen(goal))) return undefined;
   const isFollowed = follow !== undefined && follow.state !== 'closed';
   return isFollowed || settingsOf(project, run).worktrees?.pullRequest !== undefined ? undefined : (into ?? undefined);
 }

@@ -1,7 +1,7 @@
 /** Finds the runs and tasks of a project by the names that users give them. */
 
 import { resolve } from 'node:path';
-import { hasCode, ifSwarmError } from '#base/errors/errors.ts';
+import { hasCode, ifSwarmError, reworded, type SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { BareId } from '#base/values/ids.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
@@ -13,6 +13,8 @@ import { chooseScope, findRun, type Scope } from '#swarm/client/run-scope.ts';
 import { idSeenFrom, type TaskClient } from '#swarm/client/run-view.ts';
 import { findSwarmOrJoined, isUp, runFolders } from '#swarm/data-dir/discovery.ts';
 import { isResumable } from '#swarm/data-dir/run-folder.ts';
+import { namesText } from '#views/evidence-text.ts';
+import { listWaitingItems } from '#views/item-report.ts';
 import type { StartContext } from '../host/detach.ts';
 import { Catalog } from '../read/catalog.ts';
 import { impliedRun, type RunPurpose } from '../read/implied-run.ts';
@@ -151,7 +153,25 @@ export class Project {
    *
    * @throws SwarmError UNKNOWN_TASK or UNKNOWN_RUN with the candidates.
    */
-  async task(name: string, { run, view }: TaskLookup = {}): Promise<FoundTask> {
+  async task(name: string, lookup: TaskLookup = {}): Promise<FoundTask> {
+    try {
+      return await this.#findTask(name, lookup);
+    } catch (error) {
+      throw hasCode(error, 'UNKNOWN_TASK') ? await this.withOpenItems(error) : error;
+    }
+  }
+
+  /** Adds the open items to the error for an unknown task, because the user may have meant one. */
+  async withOpenItems(error: SwarmError): Promise<SwarmError> {
+    const entries = await new Catalog({ ...this.context, warn: () => undefined }, 'reachable')
+      .currentRuns()
+      .catch(ifSwarmError);
+    const names = (entries ?? []).flatMap(({ run }) => listWaitingItems(run).map(({ id }) => `${run.id}/${id}`));
+    const advice = `to answer an open item, use "raft-manager task follow-up" with one of: ${namesText(names)}`;
+    return names.length === 0 ? error : reworded(error, `${error.message}; ${advice}`);
+  }
+
+  async #findTask(name: string, { run, view }: TaskLookup): Promise<FoundTask> {
     if (run !== undefined) return this.#taskInRun(await this.run(run), name, view);
     return this.#search(
       view,

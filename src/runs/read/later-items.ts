@@ -2,7 +2,9 @@
 
 import { withFollowUp } from '#consensus/tasks/goal/collect-items.ts';
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { isResultEmpty } from '#views/run-result.ts';
 import { readOrigins } from './later-reverts.ts';
 
 /** The key of the run that first had the items of `run`. */
@@ -27,7 +29,20 @@ export function listFollowUps(run: RunJson, runs: readonly RunJson[]): readonly 
 
 /** The record of a run, with what the follow-ups among `runs` have made of its items. */
 export function withLaterItems(run: RunJson, runs: readonly RunJson[]): RunJson {
-  const later = listFollowUps(run, runs).map(({ goal, id }) => ({ id, items: goal?.items ?? [] }));
+  const later = listFollowUps(run, runs).map((one) => ({ id: one.id, items: itemsSeenFrom(run, one) }));
   if (run.goal?.items === undefined || later.length === 0) return run;
   return { ...run, goal: { ...run.goal, items: later.reduce(withFollowUp, run.goal.items) } };
+}
+
+/** The items of `followUp`. Beside work that has reached its target, one is done only when it has too. */
+function itemsSeenFrom(run: RunJson, followUp: RunJson): readonly ItemJson[] {
+  const items = followUp.goal?.items ?? [];
+  if (isDelivered(followUp) || !isDelivered(run)) return items;
+  return items.map((item) =>
+    item.state === 'done' ? { ...item, state: 'pending', reason: 'Its work has not landed.' } : item,
+  );
+}
+
+function isDelivered(run: RunJson): boolean {
+  return (run.result?.into ?? run.result?.pullRequest) != null || isResultEmpty(run);
 }

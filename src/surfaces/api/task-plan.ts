@@ -1,8 +1,7 @@
 /** The task file, as an object. */
 
 import type { Priority } from '#consensus/tasks/commands/command.ts';
-import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
-import type { PlannedItem } from '#consensus/tasks/goal/item.ts';
+import type { AgentChoice, WrittenCriterion } from '#consensus/tasks/goal/goal.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import type { SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
 import type { FileKey, TaskKey, Written } from '#definitions/task-file/fields.ts';
@@ -94,16 +93,7 @@ export interface TaskPlan extends WorkspaceKeys {
   /** A short name for the run. */
   readonly title?: string;
   /** What can be observed once the goal is reached; at most 50, and 100 items. The default ids are `c1`, `c2` and so on. Each `area` has its own tester. */
-  readonly criteria?: readonly (
-    | string
-    | {
-        readonly id?: string;
-        readonly text: string;
-        readonly coveredBy?: readonly string[];
-        readonly area?: string;
-        readonly item?: PlannedItem | boolean;
-      }
-  )[];
+  readonly criteria?: readonly WrittenCriterion[];
   /** What the plan takes for granted, for the report. */
   readonly assumptions?: readonly string[];
   /** The agent that checks `criteria` before the result lands, which requires worktrees. Default: `true`. */

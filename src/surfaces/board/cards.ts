@@ -83,7 +83,8 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
   return {
     id: task.id,
     title: (isUntitled(task) && summary) || task.title,
-    ...present({ role: task.role, verdict: verdictOf(task), revertedBy: task.revertedBy, version: task.version }),
+    ...verdictOf(task),
+    ...present({ role: task.role, revertedBy: task.revertedBy, version: task.version }),
     column,
     state: task.state,
     phase: task.phase ?? null,
@@ -109,8 +110,11 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
   };
 }
 
-function verdictOf({ result }: CachedTask): Card['verdict'] {
-  return result?.check && (result.check.criteria.every(isPassing) ? 'met' : 'unmet');
+function verdictOf({ result }: CachedTask): Pick<Card, 'hasOnlyOpenItems' | 'verdict'> {
+  const criteria = result?.check?.criteria;
+  if (criteria === undefined) return {};
+  if (criteria.every(({ status }) => status === 'met')) return { verdict: 'met' };
+  return { verdict: 'unmet', ...(criteria.every(isPassing) && { hasOnlyOpenItems: true }) };
 }
 
 /** The id of a shell command, such as `lint`, says more than the start of its script. */

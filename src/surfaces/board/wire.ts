@@ -63,6 +63,8 @@ export interface Card {
   readonly role?: TaskRole['name'];
   /** What a tester has found. Its task can be completed without `met`, after a revision of the plan or an approval. */
   readonly verdict?: 'met' | 'unmet';
+  /** Present if the verdict is `unmet` only because items need the user. */
+  readonly hasOnlyOpenItems?: true;
   readonly column: Column;
   /** The task state: queued, assigned, running, completed, failed, cancelled, blocked or parked. */
   readonly state: string;

@@ -34,7 +34,8 @@ const AGENT = `: \${TASK_ID:=plan}; cp "$1" "$here/prompt-$TASK_ID"
       echo hello >item-1
       printf '%s\\n' 'CONCERN: [behavior-change, low] item-1 now prints a line.' DONE \\
         'ITEM: {"id": "item-2", "is": "open", "reason": "Which input crashes?"}' 'COMMIT: Greet' '' 'Fixes #2' ;;
-    *) until [ -e "$here/go" ]; do sleep 0.05; done; echo x >"\${TASK_ID%-follow-up}"; echo DONE ;;
+    *) grep -q 'as it is' "$1" && { echo 'NO CHANGES: It stays.'; exit; }
+      until [ -e "$here/go" ]; do sleep 0.05; done; echo x >"\${TASK_ID%-follow-up}"; echo DONE ;;
   esac`;
 
 async function night(...flags: readonly string[]) {
@@ -43,7 +44,7 @@ async function night(...flags: readonly string[]) {
   const again = () => backlog.command(...plan, '--force');
   const ended = await backlog.command(...plan, '--run', '--yes', '--agents', '1', ...flags);
   const answer = (id: string, text: string) => {
-    const [, name = ''] = new RegExp(`raft-manager task follow-up (\\S+/${id}) ANSWER`).exec(ended.stdout) ?? [];
+    const [, name = ''] = new RegExp(`raft-manager task follow-up (\\S+/${id}) "ANSWER"`).exec(ended.stdout) ?? [];
     return backlog.command('task', 'follow-up', name, text, '--json');
   };
   return { again, answer, backlog, ended };
@@ -62,6 +63,7 @@ test('the done items of a backlog land, and two answers to the open ones land in
   expect(ended.stdout).toContain('gh issue close --repo=acme/app 1\n');
   expect(repository.git('log', '-1', '--format=%B', 'main')).toMatch(/^Greet\n\nFixes \(#2\)\n\nRefs: #1\n/);
   expect((await backlog.command('status')).stdout).toContain('has 2 open items: item-2, item-3');
+  expect((await backlog.command('task', 'answer', 'item-2', 'x')).stderr).toMatch(/task follow-up.*item-2, .*item-3/);
   const { run } = await backlog.show();
   expect(run).toMatchObject({ goal: { status: 'unmet' }, result: { into: 'main' } });
 
@@ -78,6 +80,17 @@ test('the done items of a backlog land, and two answers to the open ones land in
   expect(backlog.github.issues).toEqual(ISSUES);
 });
 
+test('an answer that needs no change does not keep the next one from landing', async () => {
+  const { answer, backlog } = await night();
+  backlog.project.write('go', '');
+  for (const [id, text] of [
+    ['item-2', 'Leave it as it is.'],
+    ['item-3', 'Make it green.'],
+  ])
+    await backlog.command('runs', 'watch', JSON.parse((await answer(id, text)).stdout).runId);
+  expect(backlog.filesOnMain()).toEqual(['base.txt', 'item-1', 'item-3']);
+});
+
 test('a pull request closes only done issues, follows an answer and a revert, and the next night skips its issues', async () => {
   const { again, answer, backlog } = await night('--pr');
   const closed = () => backlog.github.pull.body.match(/(?:clos|fix)\w* #\d+/gi) ?? [];
@@ -85,6 +98,9 @@ test('a pull request closes only done issues, follows an answer and a revert, an
   expect(closed()).toEqual(['Closes #1']);
   expect(backlog.github.pull.body).toContain('**open** `item-2`: Crash, please fix (#2)\n  - Which input crashes?');
   expect((await again()).stderr).toContain('acme/app#1 is done in the open pull request');
+
+  await backlog.command('runs', 'watch', JSON.parse((await answer('item-2', 'Leave it as it is.')).stdout).runId);
+  expect(backlog.github.pull.body).toContain('**no change** `item-2`');
 
   backlog.project.write('go', '');
   const { runId } = JSON.parse((await answer('item-3', 'Make it green.')).stdout);

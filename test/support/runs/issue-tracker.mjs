@@ -25,14 +25,15 @@ function pullNode() {
   return { ...pull, id: 'PR', number: 1, url: `${SITE}/pull/1`, headRefOid, isCrossRepository: false };
 }
 
-function graphql({ query, variables: { input } }) {
+function graphql({ query, variables: { head, input } }) {
+  if (query.includes('createPullRequest') && state.pull) return { errors: [{ message: 'a second pull request' }] };
   if (query.startsWith('mutation')) state.pull = { state: 'OPEN', ...state.pull, ...input };
   const issues = [...query.matchAll(/(\w+): issue\(number: (\d+)/g)].map(([, alias, number]) => {
     const { comments, ...node } = issueNode(state.issues.find((one) => one.number === Number(number)));
     return [alias, query.includes('comments(') ? { ...node, comments } : node];
   });
   const pullRequest = pullNode();
-  const nodes = pullRequest?.state === 'OPEN' ? [{ ...pullRequest, headRepositoryOwner: { login: 'acme' } }] : [];
+  const nodes = pullRequest?.state === 'OPEN' && (head ?? pullRequest.headRefName) === pullRequest.headRefName ? [{ ...pullRequest, headRepositoryOwner: { login: 'acme' } }] : [];
   const repository = {
     id: 'R',
     defaultBranchRef: { name: 'main' },

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { withFollowUp } from '#consensus/tasks/goal/collect-items.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
+import { withLaterItems } from '#runs/read/later-items.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { goalView } from '#surfaces/mcp/goal-view.ts';
 import { closingLines } from '#views/fixed-issues.ts';
@@ -30,7 +31,7 @@ test('a summary fits a screen with whole questions and behavior changes, and one
   const lines = reportLines(report, { columns: 120, command: 'raft-manager', rows: 40 });
   const text = lines.join(' ').replaceAll(/\s+/g, ' ');
   expect(lines[0]).toBe('1 of 4 done, 3 need you');
-  expect(text).toContain(`${QUESTION} to continue: raft-manager task follow-up r/i2 ANSWER`);
+  expect(text).toContain(`${QUESTION} to continue: raft-manager task follow-up r/i2 "ANSWER"`);
   expect(text).toMatch(/much in case 0\..*much in case 3\./);
   expect(lines.filter((line) => /archived|branches|verified/.test(line))).toEqual([
     'housekeeping: branches remain; see "raft-manager worktrees"',
@@ -77,6 +78,24 @@ test('a description closes all of 100 done issues, however long their rows are',
   }));
   const { goal, tasks } = checked();
   expect(closedBy({ goal: { ...goal, items }, tasks })).toEqual(items.map((_, at) => `Closes #${at}`));
+});
+
+test('beside a landed run, an answered item is done only when its follow-up has landed too', () => {
+  const run = { ...checked().run('r'), state: 'finished', result: { into: 'main' } };
+  const goal = { ...run.goal, items: [{ id: 'i3', state: 'done', tasks: ['answer'] }] };
+  const later = {
+    ...run,
+    id: 'later',
+    createdAt: run.createdAt + 1,
+    goal,
+    settings: JSON.stringify({ itemsOf: run.key }),
+  };
+  const stateWith = (changes: object) => withLaterItems(run, [{ ...later, ...changes }]).goal.items[2].state;
+  expect([{}, { result: null }, { result: null, state: 'cancelled' }].map(stateWith)).toEqual([
+    'done',
+    'pending',
+    'open',
+  ]);
 });
 
 test('of two follow-ups that started at once, neither opens what the other has done', () => {

@@ -6,7 +6,7 @@ import { isRevert, markReverted, revertedAmong } from '../task/reverts.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import type { CriterionVerdict, PlannedCriterion, RunGoal } from './goal.ts';
-import { LANDING_SOURCE } from './goal.ts';
+import { isPassing, LANDING_SOURCE } from './goal.ts';
 import type { ItemJson, ItemOutcome } from './item.ts';
 import { formatAnswerSource, isItemAnswer } from './item.ts';
 
@@ -26,7 +26,9 @@ export function collectItems(goal: RunGoal, all: readonly TaskJson[], verdicts?:
     if (item === undefined) return [];
     const answer = findAnswerTask(criterion, work);
     const since = answer === undefined ? work : work.slice(work.indexOf(answer));
-    const tasks = answer === undefined ? coveringTasks(criterion, work) : [answer];
+    const own = answer === undefined ? coveringTasks(criterion, work) : [answer];
+    const repairs = findRepairs(id, all);
+    const tasks = work.filter((task) => own.includes(task) || repairs.has(bareId(task.id)));
     const isJudged = verdicts !== undefined && (answer === undefined || !isAnswerAfter(answer, verdicts.startedAt));
     const verdict = isJudged ? verdicts.criteria.find((one) => one.id === id && one.text === title) : undefined;
     const claim = findClaim(id, since) ?? (answer === undefined ? item.outcome : undefined);
@@ -52,6 +54,18 @@ function coveringTasks({ coveredBy, item }: PlannedCriterion, work: readonly Tas
   if (coveredBy !== undefined) return work.filter(({ id }) => coveredBy.includes(bareId(id)));
   if (item?.outcome !== undefined) return [];
   return work.filter((task) => !isRevert(task) && !isItemAnswer(task) && task.source !== LANDING_SOURCE);
+}
+
+/** The ids of the tasks that the planner has added or changed after a tester found the item unmet. */
+function findRepairs(id: string, tasks: readonly TaskJson[]): ReadonlySet<string> {
+  const repairs = new Set<string>();
+  let isUnmet = false;
+  for (const { result } of tasks) {
+    const verdict = result?.check?.criteria.find((one) => one.id === id);
+    if (verdict !== undefined) isUnmet = !isPassing(verdict);
+    if (isUnmet) for (const task of result?.proposed ?? []) repairs.add(task.id);
+  }
+  return repairs;
 }
 
 /** The last claim that an item is not simply done. One task's share of it being done says nothing about another's. */

@@ -47,7 +47,7 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly state: Exclude<ItemOutcome['is'], 'partial'> | 'pending' | 'reverted' | 'unmet';
   /** What the tester ran and saw. Absent if no tester has judged the item, so that its state is only a claim. */
   readonly evidence?: string;
-  /** The bare ids of the tasks that were to do it. */
+  /** The bare ids of the tasks that were to do it, and of those that were to repair it while it was unmet. */
   readonly tasks: readonly string[];
   /** Present if a follow-up has taken the item over: the id of its run, to which the other fields belong. */
   readonly run?: string;

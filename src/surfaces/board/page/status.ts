@@ -38,7 +38,7 @@ export function statusOf(card: Card, now: number): Status {
       return activeStatusOf(card);
     case 'done':
       if (card.revertedBy != null) return REVERTED;
-      if (card.role === 'tester') return VERDICTS[card.verdict ?? 'unchecked'];
+      if (card.role === 'tester') return testerStatus(card);
       return { kind: 'done', label: branch === null ? 'Completed' : 'Merged' };
     case 'ready':
       return queuedStatusOf(card, now);
@@ -58,6 +58,12 @@ function queuedStatusOf({ state, waitsFor, waitsUntil }: Card, now: number): Sta
   return (waitsUntil ?? 0) > now ? { kind: 'waiting', label: 'Delayed' } : { kind: 'ready', label: 'Ready' };
 }
 
+const OPEN_ITEMS: Status = { kind: 'review', label: 'Open items' };
+
+function testerStatus({ hasOnlyOpenItems, verdict }: Card): Status {
+  return hasOnlyOpenItems ? OPEN_ITEMS : VERDICTS[verdict ?? 'unchecked'];
+}
+
 const RUN_STATUS: Readonly<Record<string, Status>> = {
   running: { kind: 'running', label: 'Running' },
   'needs-review': { kind: 'review', label: 'Needs review' },
@@ -67,7 +73,7 @@ const RUN_STATUS: Readonly<Record<string, Status>> = {
 };
 
 export function runStatusOf({ goalStatus, hasOnlyOpenItems, state }: RunEntry): Status {
-  if (state === 'finished' && hasOnlyOpenItems) return { kind: 'review', label: 'Open items' };
+  if (state === 'finished' && hasOnlyOpenItems) return OPEN_ITEMS;
   if (state === 'finished' && (goalStatus === 'unmet' || goalStatus === 'unchecked')) return VERDICTS[goalStatus];
   return RUN_STATUS[state] ?? { kind: 'stopped', label: 'Stopped' };
 }

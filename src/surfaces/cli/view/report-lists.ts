@@ -42,7 +42,7 @@ function detailedLines(item: ReportItem): readonly string[] {
 function briefLines(item: ReportItem): readonly string[] {
   const { evidence, outcome, rating, status, text } = item;
   const line = `  - ${oneLine(plain(itemText(rating === undefined ? item : { rating, text })))}`;
-  return (status || (outcome && outcome.state !== 'done')) && evidence
-    ? [line, `      ${oneLine(plain(evidence))}`]
-    : [line];
+  const [reason] = outcome === undefined || outcome.state === 'done' ? [] : plainLines(evidence ?? '');
+  if (reason) return [line, `      ${reason}`];
+  return status && evidence ? [line, `      ${oneLine(plain(evidence))}`] : [line];
 }

@@ -65,6 +65,9 @@ const COLUMNS: readonly Column<TaskJson>[] = [
 /** The height for which a summary is shortened even on a taller screen. With the lines around it, it has at most 40. */
 const MAX_ROWS = 39;
 
+/** The changes for existing users that the summary of a backlog shows even if its questions fill the screen. */
+const MIN_CHANGES = 5;
+
 /** The summary of a run. Without `rows`, it has every item with its details. */
 export function reportLines(report: StoppedRun, options: ReportOptions): readonly string[] {
   const { exhausted = null, landing, tasks, toFollow } = report;
@@ -173,9 +176,13 @@ function findingsAndChecks(
     const listed = problems.filter(({ key }) => key !== 'abandoned');
     return [
       ...listed.flatMap((list) =>
-        list.key === 'behavior' ? wrappedFindings(list, brief) : briefSections([list], brief),
+        list.key === 'behavior'
+          ? wrappedFindings(list, { columns, limit: Math.max(detail.findings, MIN_CHANGES) })
+          : briefSections([list], brief),
       ),
-      ...lists(backlog, detail.notes),
+      ...(detail.notes === 0 && !backlog[0]?.items.some(({ isUrgent }) => isUrgent)
+        ? []
+        : lists(backlog, detail.notes)),
       '',
       ...evidenceLine(tasks, columns),
       ...lists([...unchecked, ...messageSection(tasks)], detail.notes),
@@ -196,7 +203,7 @@ function evidenceLine(tasks: readonly TaskJson[], columns: number): readonly str
   const parts = [
     ...verified.map((one) => `verified ${one.tasks}: ${one.tests}`),
     ...(notes.length === 0 ? [] : [counted(notes.length, 'note')]),
-    ...totals,
+    ...totals.toReversed(),
   ];
   return parts.length === 0 ? [] : [cut(plain(`evidence: ${parts.join('; ')}`), columns)];
 }

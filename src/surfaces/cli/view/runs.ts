@@ -22,9 +22,9 @@ import { followStateText } from '#views/follow.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '#views/history.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { resumeArguments, runCountsText, shownQueue } from '#views/interruption.ts';
-import { countItems } from '#views/item-report.ts';
+import { countItems, isClaimed } from '#views/item-report.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
-import { reportParts } from '#views/report.ts';
+import { describeCriterion, reportParts } from '#views/report.ts';
 import {
   isResultEmpty,
   remainingBranch,
@@ -109,7 +109,10 @@ function resultAndGoal(run: RunJson): string {
   const result = deliveryText(run);
   if (goal?.isInRepair) return 'goal in repair';
   if (goal === undefined || state === 'running' || (goal.status === 'off' && goal.items === undefined)) return result;
-  const verdict = goal.items === undefined || isGoalOpen(goal) ? `goal ${goal.status}` : countItems(goal.items);
+  const verdict =
+    goal.items === undefined || isGoalOpen(goal)
+      ? `goal ${goal.status}`
+      : `${countItems(goal.items)}${goal.items.some(isClaimed) ? ' (claimed)' : ''}`;
   return `${verdict}${result === '-' ? '' : `, ${result}`}`;
 }
 
@@ -316,7 +319,7 @@ export function previewLines(
     { title: 'VERIFY', value: ({ worktree }) => worktree?.verify ?? '-', least: 10 },
     { title: 'WORK', value: ({ prompt, run }) => firstLine(prompt ?? run ?? ''), least: 12 },
   ];
-  const criteria = goal?.criteria.map(({ id, text }) => `${id}: ${plain(firstLine(text))}`) ?? [];
+  const criteria = goal?.criteria.map((one) => `${one.id}: ${plain(firstLine(describeCriterion(one).text))}`) ?? [];
   const target = into === null ? 'stays on its branch' : `goes into ${plain(into)}`;
   const prose = [
     ...section(`criteria (${goal?.tester ? 'checked by a tester' : 'not checked'}):`, criteria),

@@ -90,6 +90,17 @@ test('a task gets its own items, and a repair gets all, with those that it must 
   ]);
 });
 
+test('an item is reverted with the repair that made it work', () => {
+  const log = new BacklogLog().deliver();
+  log.judge({ i1: { status: 'unmet' } });
+  log.propose('fix');
+  log.work('fix');
+  log.judge();
+  expect(log.outcomes).toBe('done done open duplicate');
+  log.work('undo', { source: revertSourceOf(log.tasks.find(({ id }) => id === 'r/fix')) });
+  expect(log.outcomes).toBe('reverted done open duplicate');
+});
+
 test('a snapshot keeps claims and verdicts', () => {
   const log = new BacklogLog().deliver({ items: [OPEN] });
   log.judge({ i2: { outcome: { is: 'open' } } });
