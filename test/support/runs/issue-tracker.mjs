@@ -33,7 +33,10 @@ function graphql({ query, variables: { head, input } }) {
     return [alias, query.includes('comments(') ? { ...node, comments } : node];
   });
   const pullRequest = pullNode();
-  const nodes = pullRequest?.state === 'OPEN' && (head ?? pullRequest.headRefName) === pullRequest.headRefName ? [{ ...pullRequest, headRepositoryOwner: { login: 'acme' } }] : [];
+  const nodes =
+    pullRequest?.state === 'OPEN' && (head ?? pullRequest.headRefName) === pullRequest.headRefName
+      ? [{ ...pullRequest, headRepositoryOwner: { login: 'acme' } }]
+      : [];
   const repository = {
     id: 'R',
     defaultBranchRef: { name: 'main' },
