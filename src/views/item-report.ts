@@ -8,7 +8,7 @@ import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { needsNoWork } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { findingRating } from './finding-text.ts';
-import type { ReportItem } from './report.ts';
+import type { ReportItem } from './report-item.ts';
 
 /** The states in the order of a report: what needs attention comes first. */
 const STATES: readonly ItemJson['state'][] = ['open', 'unmet', 'reverted', 'pending', 'no-change', 'duplicate', 'done'];

@@ -4,7 +4,6 @@ import { counted, oneLine } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '#consensus/tasks/findings/collect.ts';
 import { type Finding, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { GoalJson, PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { namesChangedFiles } from '#consensus/tasks/queue/queue-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
@@ -21,26 +20,7 @@ import {
 import { messagedTasks, plainCriteria, type ReportedTask } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
 import { listItemRows } from './item-report.ts';
-
-/** A finding, a criterion, an item of a backlog or a remark in a report. */
-export interface ReportItem {
-  /** The id of a finding or criterion, or the tasks that the text is about. */
-  readonly label?: string;
-  readonly text: string;
-  /** The verdict on a criterion. */
-  readonly status?: GoalJson['criteria'][number]['status'];
-  /** What has become of an item of a backlog. */
-  readonly outcome?: { readonly state: ItemJson['state']; readonly text: string };
-  /** Further lines about such an item: its findings, and how to continue it. */
-  readonly notes?: readonly string[];
-  /** The kind and severity of a finding. */
-  readonly rating?: string;
-  readonly evidence?: string;
-  /** Who has established the state of a finding, and on which commit. */
-  readonly provenance?: string;
-  /** Whether a shortened list must keep the item. */
-  readonly isUrgent?: boolean;
-}
+import type { ReportItem } from './report-item.ts';
 
 /** A list of a report. It is never empty. */
 export interface ReportSection {

@@ -23,7 +23,6 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import type { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
 import { findBacklogKey, listFollowUps } from '../read/later-items.ts';
-import type { FollowUpRequest } from './follow-up.ts';
 import { checkedFollowUp, followUpId, MAX_QUOTED_CHARS } from './follow-up-task.ts';
 
 /** An item, and the latest run that has it. */
@@ -62,7 +61,7 @@ export async function findItem(project: Project, name: string): Promise<FoundIte
  */
 export async function planItemFollowUp(
   { base, item, run }: FoundItem,
-  request: Pick<FollowUpRequest, 'id' | 'text'>,
+  request: { readonly id?: string | undefined; readonly text: string },
 ): Promise<{ readonly spec: TaskSpec; readonly continuation?: PlannedRun }> {
   const { context, record } = run;
   checkOpen(item, record.id);

@@ -9,7 +9,7 @@ import type { RoundItem } from '../record/follow-journal.ts';
 import { type AgentAnswer, answersIn } from './prompt.ts';
 
 /** The reply for one item. `isFinal` means that no decision of the user can change it. */
-export interface ItemOutcome extends Reply {
+export interface RoundOutcome extends Reply {
   readonly isFinal: boolean;
 }
 
@@ -29,9 +29,9 @@ export interface RepairResult {
  * The outcome of an item according to its repair task. Undefined while the task can still progress by itself. A check
  * or a conflict is judged by the next reading instead.
  */
-export function outcomeOf({ number, revision }: RoundItem, repaired: RepairResult): ItemOutcome | undefined {
+export function outcomeOf({ number, revision }: RoundItem, repaired: RepairResult): RoundOutcome | undefined {
   const { isDelivered, runState, task } = repaired;
-  const undecided = (why: string): ItemOutcome => ({ revision, outcome: 'needs-decision', text: why, isFinal: true });
+  const undecided = (why: string): RoundOutcome => ({ revision, outcome: 'needs-decision', text: why, isFinal: true });
   if (task?.state !== 'completed' || (task.merged && !isDelivered)) {
     if (hasEnded(runState) || task?.state === 'cancelled') return undecided('The work on this comment was cancelled.');
     const isWaiting =

@@ -1,17 +1,14 @@
 /** Warns when an import repeats work that another run has done or is doing. Each run has its own tasks. */
 
-import { ifSwarmError } from '#base/errors/errors.ts';
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { Proposal } from '#integrations/import/proposal.ts';
 import { namesText } from '#views/evidence-text.ts';
-import { listFixedIssues, whyNotFixed } from '#views/fixed-issues.ts';
+import { whyNotFixed } from '#views/fixed-issues.ts';
 import { Catalog } from '../read/catalog.ts';
-import type { ReadContext } from '../record/context.ts';
 import type { SubmitContext } from '../submit/submit-target.ts';
 
 const MAX_LISTED_IDS = 10;
@@ -66,20 +63,4 @@ export function warningsIn(
 function isLeftOpen(task: TaskJson, runs: History['runs']): boolean {
   const run = parseIssueSource(task.source) && runs.find(({ id }) => id === task.runId);
   return run?.result?.pullRequest != null || (run?.into != null && whyNotFixed(task) !== undefined);
-}
-
-/** The latest pull request in which a run has fixed each issue, by its source. Logs that cannot be read are left out. */
-export async function readProposedIssues(context: Omit<ReadContext, 'warn'>): Promise<ReadonlyMap<string, Proposal>> {
-  const proposed = new Map<string, Proposal>();
-  const entries = await new Catalog({ ...context, warn: () => undefined }, 'reachable')
-    .currentRuns()
-    .catch(ifSwarmError);
-  for (const { log, run } of (entries ?? []).toReversed()) {
-    const url = run.result?.pullRequest;
-    if (url == null) continue;
-    const tasks = markReverted((await log.tasks(run.id).catch(ifSwarmError)) ?? [], run.reverted?.tasks);
-    for (const source of listFixedIssues(run, tasks))
-      proposed.set(source, { url, endedAt: run.endedAt ?? run.createdAt });
-  }
-  return proposed;
 }

@@ -35,6 +35,7 @@ import { secretWarning } from '#views/secrets.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { receivingRun } from '../act/submit.ts';
 import { Project } from '../project/project.ts';
+import { readProposedIssues } from '../read/proposed-issues.ts';
 import type { RunContext } from '../record/context.ts';
 import { withSecondPassFallback } from '../record/second-pass-fallback.ts';
 import {
@@ -49,7 +50,7 @@ import { type SubmitContext, type SubmitTarget, targetOf } from '../submit/submi
 import { warningsAbout } from '../submit/submit-warnings.ts';
 import { checkPlacement, planBranches } from '../submit/submit-worktrees.ts';
 import { checkNoWorktrees } from '../submit/worktree-plan.ts';
-import { otherRunWarnings, readProposedIssues } from './import-history.ts';
+import { otherRunWarnings } from './import-history.ts';
 import { markAfterLanding, markWhenCompleted, type WriteBackJob, waitsForLanding } from './import-write-back.ts';
 
 /**

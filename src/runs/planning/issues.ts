@@ -12,7 +12,7 @@ import { planImport } from '#integrations/import/plan.ts';
 import type { Item, ParsedSource } from '#integrations/import/source.ts';
 import { sourceOf } from '#integrations/import/source.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
-import { readProposedIssues } from '../import/import-history.ts';
+import { readProposedIssues } from '../read/proposed-issues.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
 import { MAX_SPECIFICATION_BYTES } from './specification.ts';

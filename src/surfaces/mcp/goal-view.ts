@@ -8,7 +8,8 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { witnessName } from '#views/finding-text.ts';
 import { goalHeadline } from '#views/goal-report.ts';
-import { itemText, type ReportItem, type ReportSection, reportSections, shortenedList } from '#views/report.ts';
+import { itemText, type ReportSection, reportSections, shortenedList } from '#views/report.ts';
+import type { ReportItem } from '#views/report-item.ts';
 import { currentGoalStatus } from '#views/run-result.ts';
 
 const MAX_ITEMS = 10;

@@ -1,6 +1,7 @@
 /** Criteria, assumptions and findings, as a plan, a run and a task show them. */
 import type { JSX } from 'preact';
-import type { ReportItem, ReportList } from '#views/report.ts';
+import type { ReportList } from '#views/report.ts';
+import type { ReportItem } from '#views/report-item.ts';
 import { Fold, Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
 import { StatusLabel } from './status-label.tsx';

@@ -2,7 +2,8 @@
 
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
-import type { ReportItem, ReportSection } from '#views/report.ts';
+import type { ReportSection } from '#views/report.ts';
+import type { ReportItem } from '#views/report-item.ts';
 import { html, type Markup } from './html-page.ts';
 
 export const EVIDENCE_STYLE = `

@@ -2,7 +2,8 @@
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { oneLine } from '#base/values/text.ts';
-import { itemText, type ReportItem, type ReportList, shortenedList } from '#views/report.ts';
+import { itemText, type ReportList, shortenedList } from '#views/report.ts';
+import type { ReportItem } from '#views/report-item.ts';
 import { cut } from './table.ts';
 import { wrapLines } from './wrap.ts';
 

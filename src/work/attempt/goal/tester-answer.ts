@@ -33,7 +33,7 @@ import { type CompletedAttempt, type FailedAttempt, parked } from '../outcome.ts
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
 import type { RoleQuestion } from './port.ts';
 import { type FindingContext, findingFieldsSchema, OFFERED_FIELDS, readFindings } from './tester-findings.ts';
-import type { Verdict } from './tester-items.ts';
+import type { ItemVerdict } from './tester-items.ts';
 import { judgeItem } from './tester-items.ts';
 import { unbuiltVerdicts } from './unbuilt-parts.ts';
 
@@ -108,7 +108,11 @@ export function readCheck(
 }
 
 /** The one verdict on the criterion `id`, or what the tester must correct. */
-function readVerdict(id: string, all: z.output<typeof verdicts>, { items = [], whyUnproven }: Asked): Verdict | string {
+function readVerdict(
+  id: string,
+  all: z.output<typeof verdicts>,
+  { items = [], whyUnproven }: Asked,
+): ItemVerdict | string {
   const [given, second] = all.filter((one) => one.id === id);
   if (given === undefined || second !== undefined)
     return `${asData(id)} has ${given ? 'several verdicts' : 'no verdict'}`;

@@ -7,7 +7,7 @@ import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { needsNoWork } from '#consensus/tasks/goal/item.ts';
 
 /** What a tester says about one criterion. */
-export type Verdict = Pick<CriterionVerdict, 'evidence' | 'outcome' | 'status'>;
+export type ItemVerdict = Pick<CriterionVerdict, 'evidence' | 'outcome' | 'status'>;
 
 /**
  * The verdict as the log takes it, or what the tester must correct. An open item is `unmet`, a duplicate is `met`, and any
@@ -15,9 +15,9 @@ export type Verdict = Pick<CriterionVerdict, 'evidence' | 'outcome' | 'status'>;
  */
 export function judgeItem(
   item: ItemJson,
-  { evidence, outcome, status }: Verdict,
+  { evidence, outcome, status }: ItemVerdict,
   items: readonly ItemJson[],
-): Verdict | string {
+): ItemVerdict | string {
   // A tester may write "met" to confirm that an item was rightly left out, which must not close its issue.
   if (outcome === undefined && status === 'met' && needsNoWork(item.state))
     return `${asData(item.id)} is claimed to be ${item.state}, so its verdict needs an "outcome"`;
@@ -30,9 +30,9 @@ export function judgeItem(
 /** The verdict on an item that needs no work. The claim supplies what the tester has not repeated. */
 function confirm(
   item: ItemJson,
-  { evidence, outcome }: Required<Omit<Verdict, 'status'>>,
+  { evidence, outcome }: Required<Omit<ItemVerdict, 'status'>>,
   items: readonly ItemJson[],
-): Verdict | string {
+): ItemVerdict | string {
   const whole = {
     ...present({ of: item.of, reason: item.state === outcome.is ? item.reason : undefined }),
     ...outcome,

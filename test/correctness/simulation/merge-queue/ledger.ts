@@ -190,7 +190,10 @@ export class QueueLedger {
     if (added.map(({ taskId }) => taskId).join() !== tasks.map(({ taskId }) => taskId).join()) {
       throw new Violation('Completed means merged', `the decision does not name ${added.map(({ name }) => name)}`);
     }
-    checkTests(added.filter(({ name }) => !this.#approved.get(name)?.includes('test-loss')));
+    const isAccepted = ({ name }: Change) => this.#approved.get(name)?.includes('test-loss');
+    // Once someone has accepted that a command reports no tests, nothing can show a further loss.
+    const silent = after.filter((change) => change.alters?.how === 'vanish' && isAccepted(change));
+    checkTests(added.filter((change) => !isAccepted(change) && !silent.some(({ verify }) => verify === change.verify)));
     for (const change of added) this.#checkWork(change);
     for (const { name, taskId = '', verify } of added) {
       if (verify !== undefined && !repository.hasPassed(verify, to)) {

@@ -82,7 +82,7 @@ export class RunUser {
     const { phase } = log.machine.runs.get(QUEUE) ?? {};
     if (phase !== undefined && hasEnded(phase)) return;
     goal?.checkRounds();
-    if (plan.hasItems && chance.happens(0.05)) this.#answerItem();
+    if (plan.hasItems && chance.happens(0.15)) this.#answerItem();
     // Another host would time an outage from its own start.
     if (goal !== undefined && time.now < plan.faultsUntil && chance.happens(plan.faultRate)) {
       note('host', 'host replaced');

@@ -191,7 +191,8 @@ test('only a task file with a goal gets the installed client, and options outran
 });
 
 describe('a specification', () => {
-  const read = (bytes: Buffer, goal = '') => readObjective({ goal, from: '-', stdin: Readable.from([bytes]) }, '/');
+  const read = (bytes: Buffer, goal = '') =>
+    readObjective({ goal, from: '-', stdin: Readable.from([bytes]) }, { cwd: '/' });
 
   test.each([
     { why: 'a byte order mark and CRLF', bytes: Buffer.from('\ufeff# Rosé\r\n\r\nSell.\r\n') },
@@ -218,7 +219,7 @@ describe('a specification', () => {
     { from: '.', error: 'is a directory' },
     { from: '/dev/zero', error: 'exceeds the limit' },
   ])('is not read from $from', async ({ error, from }) => {
-    await expect(readObjective({ from }, '/')).rejects.toThrow(error);
+    await expect(readObjective({ from }, { cwd: '/' })).rejects.toThrow(error);
   });
 });
 

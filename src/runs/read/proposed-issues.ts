@@ -1,0 +1,24 @@
+/** Finds the issues that this clone's runs have fixed in a pull request. */
+
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import type { Proposal } from '#integrations/import/proposal.ts';
+import { listFixedIssues } from '#views/fixed-issues.ts';
+import type { ReadContext } from '../record/context.ts';
+import { Catalog } from './catalog.ts';
+
+/** The latest pull request in which a run has fixed each issue, by its source. Logs that cannot be read are left out. */
+export async function readProposedIssues(context: Omit<ReadContext, 'warn'>): Promise<ReadonlyMap<string, Proposal>> {
+  const proposed = new Map<string, Proposal>();
+  const entries = await new Catalog({ ...context, warn: () => undefined }, 'reachable')
+    .currentRuns()
+    .catch(ifSwarmError);
+  for (const { log, run } of (entries ?? []).toReversed()) {
+    const url = run.result?.pullRequest;
+    if (url == null) continue;
+    const tasks = markReverted((await log.tasks(run.id).catch(ifSwarmError)) ?? [], run.reverted?.tasks);
+    for (const source of listFixedIssues(run, tasks))
+      proposed.set(source, { url, endedAt: run.endedAt ?? run.createdAt });
+  }
+  return proposed;
+}

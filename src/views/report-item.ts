@@ -1,0 +1,24 @@
+/** An entry of a report's list, which each surface renders. */
+
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+
+/** A finding, a criterion, an item of a backlog or a remark in a report. */
+export interface ReportItem {
+  /** The id of a finding or criterion, or the tasks that the text is about. */
+  readonly label?: string;
+  readonly text: string;
+  /** The verdict on a criterion. */
+  readonly status?: GoalJson['criteria'][number]['status'];
+  /** What has become of an item of a backlog. */
+  readonly outcome?: { readonly state: ItemJson['state']; readonly text: string };
+  /** Further lines about such an item: its findings, and how to continue it. */
+  readonly notes?: readonly string[];
+  /** The kind and severity of a finding. */
+  readonly rating?: string;
+  readonly evidence?: string;
+  /** Who has established the state of a finding, and on which commit. */
+  readonly provenance?: string;
+  /** Whether a shortened list must keep the item. */
+  readonly isUrgent?: boolean;
+}
