@@ -192,7 +192,7 @@ export class QueueLedger {
     }
     const isAccepted = ({ name }: Change) => this.#approved.get(name)?.includes('test-loss');
     // Once someone has accepted that a command reports no tests, nothing can show a further loss.
-    const silent = after.filter((change) => change.alters?.how === 'vanish' && isAccepted(change));
+    const silent = before.filter((change) => change.alters?.how === 'vanish' && isAccepted(change));
     checkTests(added.filter((change) => !isAccepted(change) && !silent.some(({ verify }) => verify === change.verify)));
     for (const change of added) this.#checkWork(change);
     for (const { name, taskId = '', verify } of added) {
