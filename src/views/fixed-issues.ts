@@ -1,6 +1,6 @@
 /** Which GitHub issues the work of a run has fixed, and so may close once it has reached its target. */
 
-import { parseIssueSource } from '#base/values/issue-source.ts';
+import { listIssueSources, parseIssueSource } from '#base/values/issue-source.ts';
 import { oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
@@ -32,7 +32,7 @@ export function isPartialFix({ result }: { readonly result?: TaskJson['result'] 
 export function listFixedIssues({ goal }: Pick<RunJson, 'goal'>, tasks: readonly TaskJson[]): readonly string[] {
   const items = goal?.items?.filter((item) => item.run === undefined && isFixedItem(item, goal)) ?? [];
   const imported = tasks.filter((task) => task.state === 'completed' && whyNotFixed(task) === undefined);
-  return [...items, ...imported].flatMap(({ source }) => (source && parseIssueSource(source) ? source : []));
+  return listIssueSources([...items, ...imported]);
 }
 
 /** The `gh` commands that apply `verb` to the issues with these sources: one for each repository. */

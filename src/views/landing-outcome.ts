@@ -28,7 +28,7 @@ export interface LandingFacts {
   readonly follow: string | undefined;
   /** What the user must know besides the outcome. Some notices come from the log, so they are text. */
   readonly notices: readonly string[];
-  /** Those of `notices` that only say which archives and branches remain. */
+  /** The notices about remaining archives and branches, which `notices` has too. */
   readonly housekeeping?: readonly string[];
   /** What happened to the git state that all worktrees share. */
   readonly sharedGitState?: readonly string[];

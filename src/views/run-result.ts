@@ -30,6 +30,11 @@ export function isResultEmpty({ base, queue, state }: RunJson): boolean {
   return state === 'finished' && queue != null && queue.head === base;
 }
 
+/** Whether the result of a run has landed, or is in a pull request. */
+export function isDelivered({ result }: Pick<RunJson, 'result'>): boolean {
+  return (result?.into ?? result?.pullRequest) != null;
+}
+
 /** The result branch; null once it is deleted, because it has landed or is empty. */
 export function remainingBranch(run: RunJson): string | null {
   return run.result?.into != null || run.follow?.state === 'merged' || isResultEmpty(run) ? null : run.branch;

@@ -17,3 +17,8 @@ export function parseIssueSource(source: string | null | undefined): IssueName |
   const [, path = '', repository = '', number] = ISSUE_SOURCE.exec(source ?? '') ?? [];
   return number === undefined ? undefined : { path, repository, number };
 }
+
+/** The sources of those tasks or items that stand for an issue. */
+export function listIssueSources(work: readonly { readonly source?: string | null }[]): readonly string[] {
+  return work.flatMap(({ source }) => (source && parseIssueSource(source) ? source : []));
+}

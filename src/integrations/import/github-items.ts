@@ -52,7 +52,7 @@ interface SelectionContext {
   /** The issues that the user listed by number. */
   readonly named: ReadonlySet<number>;
   readonly wanted: ReadonlySet<number>;
-  /** For each issue that a pull request of this clone has fixed, why it is skipped; undefined if a user has reopened it. */
+  /** The issues that a pull request of this clone has fixed, by number, with the reason to skip each. A reopened one has none. */
   readonly proposed?: ReadonlyMap<number, string | undefined>;
   accessOf(text: Authored): Access;
 }

@@ -1,6 +1,6 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
 
-import { parseIssueSource } from '#base/values/issue-source.ts';
+import { listIssueSources } from '#base/values/issue-source.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -61,7 +61,7 @@ export async function startRevert(project: Project, plan: PlannedRevert): Promis
 async function issueWarnings(project: Project, name: string): Promise<readonly string[]> {
   const { id, run, task } = await project.task(name);
   const items = run.record?.goal?.items?.filter(({ state, tasks }) => tasks.includes(id) && state !== 'open') ?? [];
-  const sources = [task, ...items].flatMap(({ source }) => (source && parseIssueSource(source) ? source : []));
+  const sources = listIssueSources([task, ...items]);
   return formatIssueCommands('reopen', sources).map(
     (command) => `if this work has closed ${sources.join(', ')}, the revert leaves that so; to reopen: ${command}`,
   );

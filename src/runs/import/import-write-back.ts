@@ -9,6 +9,7 @@ import type { ParsedSource } from '#integrations/import/source.ts';
 import { keyIn, openKeys } from '#integrations/import/source.ts';
 import type { Source } from '#integrations/import/sources.ts';
 import { whyNotFixed } from '#views/fixed-issues.ts';
+import { isDelivered } from '#views/run-result.ts';
 import { Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
 import type { RunChange } from '../read/watch.ts';
@@ -103,9 +104,7 @@ export async function markAfterLanding({ id, into, key, state }: RunJson, job: W
   const project = quietProject(context);
   await (await project.run(key)).wait({ signal });
   const { run, tasks } = await (await project.run(key)).read();
-  const url = run.result?.pullRequest ?? undefined;
-  const isPending =
-    run.state === 'running' || ((run.result?.into ?? url) === undefined && tasks.some(({ merged }) => merged));
+  const isPending = run.state === 'running' || (!isDelivered(run) && tasks.some(({ merged }) => merged));
   const reasons = new Map(
     isPending ? tasks.map((task) => [task.id, notLanded(run)]) : await revertedTasks(context, run),
   );

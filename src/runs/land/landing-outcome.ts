@@ -31,7 +31,7 @@ export interface Landing {
   readonly lines: readonly string[];
   /** How many of `lines` are notices, which precede the outcome. Absent: none. */
   readonly noticeCount?: number;
-  /** Those of `lines` that only say which archives and branches remain. Absent if there are none. */
+  /** The notices about remaining archives and branches, which `lines` has too. Absent if there are none. */
   readonly housekeeping?: readonly string[];
   /** The outcome to record in the log. Absent if no delivery was attempted. */
   readonly record?: RunResult;

@@ -22,7 +22,7 @@ export interface GoalRequest extends PlanningKeys {
   readonly stdin?: Readable;
   /** Adds the open GitHub issues that have all these labels, as items. */
   readonly label?: readonly string[];
-  /** Adds these GitHub issues as items, whoever wrote them. */
+  /** Adds these GitHub issues as items, regardless of their authors. */
   readonly issue?: readonly number[];
   /** The executor of the tasks, which the file then names. Default: the installed client. */
   readonly executor?: ExecutorName;

@@ -16,7 +16,7 @@ import { isResumable } from '#swarm/data-dir/run-folder.ts';
 import { namesText } from '#views/evidence-text.ts';
 import { listWaitingItems } from '#views/item-report.ts';
 import type { StartContext } from '../host/detach.ts';
-import { Catalog } from '../read/catalog.ts';
+import { Catalog, listReadableRuns } from '../read/catalog.ts';
 import { impliedRun, type RunPurpose } from '../read/implied-run.ts';
 import { SwarmLog } from '../read/log-reader.ts';
 import { ambiguousTaskAmong, bestMatches, fullIdInRun, unknownTaskAmong } from '../read/names.ts';
@@ -163,10 +163,8 @@ export class Project {
 
   /** Adds the open items to the error for an unknown task, because the user may have meant one. */
   async withOpenItems(error: SwarmError): Promise<SwarmError> {
-    const entries = await new Catalog({ ...this.context, warn: () => undefined }, 'reachable')
-      .currentRuns()
-      .catch(ifSwarmError);
-    const names = (entries ?? []).flatMap(({ run }) => listWaitingItems(run).map(({ id }) => `${run.id}/${id}`));
+    const entries = await listReadableRuns(this.context);
+    const names = entries.flatMap(({ run }) => listWaitingItems(run).map(({ id }) => `${run.id}/${id}`));
     const advice = `to answer an open item, use "raft-manager task follow-up" with one of: ${namesText(names)}`;
     return names.length === 0 ? error : reworded(error, `${error.message}; ${advice}`);
   }

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
+import { ifCode, ifSwarmError, orElse, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
@@ -148,4 +148,11 @@ function foldersOf(project: ProjectFolder): readonly SwarmFolder[] {
   const joined = swarmFolders(project).filter(({ root }) => dirname(root) === project.joined);
   const main = [standing, ...joined].find(hasLiveNode) ?? standing;
   return [...(existsSync(main.roster) ? [main] : []), ...runFolders(project)];
+}
+
+/** The current runs for an optional lookup. It warns of nothing, and leaves out what cannot be read. */
+export async function listReadableRuns(context: Omit<ReadContext, 'warn'>): Promise<readonly CatalogEntry[]> {
+  return (
+    (await new Catalog({ ...context, warn: () => undefined }, 'reachable').currentRuns().catch(ifSwarmError)) ?? []
+  );
 }

@@ -4,7 +4,7 @@ import { withFollowUp } from '#consensus/tasks/goal/collect-items.ts';
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { isResultEmpty } from '#views/run-result.ts';
+import { isDelivered, isResultEmpty } from '#views/run-result.ts';
 import { readOrigins } from './later-reverts.ts';
 
 /** The key of the run that first had the items of `run`. */
@@ -16,9 +16,8 @@ export function findBacklogKey(run: RunJson): string {
 export function listFollowUps(run: RunJson, runs: readonly RunJson[]): readonly RunJson[] {
   if (run.goal?.items === undefined) return [];
   const key = findBacklogKey(run);
-  const isGivenUp = ({ goal, result, state }: RunJson): boolean =>
-    (result?.into ?? result?.pullRequest) == null &&
-    (state === 'cancelled' || (state === 'finished' && isGoalOpen(goal)));
+  const isGivenUp = (other: RunJson): boolean =>
+    !isDelivered(other) && (other.state === 'cancelled' || (other.state === 'finished' && isGoalOpen(other.goal)));
   return runs
     .filter(
       (other) =>
@@ -37,12 +36,12 @@ export function withLaterItems(run: RunJson, runs: readonly RunJson[]): RunJson 
 /** The items of `followUp`. Beside work that has reached its target, one is done only when it has too. */
 function itemsSeenFrom(run: RunJson, followUp: RunJson): readonly ItemJson[] {
   const items = followUp.goal?.items ?? [];
-  if (isDelivered(followUp) || !isDelivered(run)) return items;
+  if (hasNothingToLand(followUp) || !hasNothingToLand(run)) return items;
   return items.map((item) =>
     item.state === 'done' ? { ...item, state: 'pending', reason: 'Its work has not landed.' } : item,
   );
 }
 
-function isDelivered(run: RunJson): boolean {
-  return (run.result?.into ?? run.result?.pullRequest) != null || isResultEmpty(run);
+function hasNothingToLand(run: RunJson): boolean {
+  return isDelivered(run) || isResultEmpty(run);
 }

@@ -8,6 +8,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { isDelivered } from '#views/run-result.ts';
 import type { LogReader } from './run-log.ts';
 
 interface LoggedRun {
@@ -44,25 +45,21 @@ export function laterRevertsAmong(all: readonly LoggedRun[]): (logged: LoggedRun
       return revertedAmong(markReverted(known).filter(({ runId }) => runId === run.id)) ?? [];
     };
     // A revert counts once it is merged, but a task is restored only once that is delivered, with the runs before it.
-    const delivered = later.filter((_, at) => later.slice(0, at + 1).some(isDelivered));
+    const delivered = later.filter((_, at) => later.slice(0, at + 1).some((one) => isDelivered(one.run)));
     const stillReverted = revertedAfter(delivered).filter(({ by }) => splitTaskId(by).run !== run.id);
     const revertedTasks = [
       ...new Map([...stillReverted, ...revertedAfter(later)].map((one) => [one.id, one])).values(),
     ];
     const reverted = revertedTasks.filter(({ by }) => splitTaskId(by).run !== run.id);
     const latest = later.find(
-      (one) => isDelivered(one) || reverted.some(({ by }) => splitTaskId(by).run === one.run.id),
+      (one) => isDelivered(one.run) || reverted.some(({ by }) => splitTaskId(by).run === one.run.id),
     );
     if (reverted.length === 0 || latest === undefined) return run;
     return withReverts(run, {
       revertedTasks,
-      reverted: { tasks: reverted, run: latest.run.id, isDelivered: isDelivered(latest) },
+      reverted: { tasks: reverted, run: latest.run.id, isDelivered: isDelivered(latest.run) },
     });
   };
-}
-
-function isDelivered({ run: { result } }: LoggedRun): boolean {
-  return (result?.into ?? result?.pullRequest) != null;
 }
 
 /**

@@ -5,15 +5,12 @@ import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { Proposal } from '#integrations/import/proposal.ts';
 import { listFixedIssues } from '#views/fixed-issues.ts';
 import type { ReadContext } from '../record/context.ts';
-import { Catalog } from './catalog.ts';
+import { listReadableRuns } from './catalog.ts';
 
 /** The latest pull request in which a run has fixed each issue, by its source. Logs that cannot be read are left out. */
 export async function readProposedIssues(context: Omit<ReadContext, 'warn'>): Promise<ReadonlyMap<string, Proposal>> {
   const proposed = new Map<string, Proposal>();
-  const entries = await new Catalog({ ...context, warn: () => undefined }, 'reachable')
-    .currentRuns()
-    .catch(ifSwarmError);
-  for (const { log, run } of (entries ?? []).toReversed()) {
+  for (const { log, run } of (await listReadableRuns(context)).toReversed()) {
     const url = run.result?.pullRequest;
     if (url == null) continue;
     const tasks = markReverted((await log.tasks(run.id).catch(ifSwarmError)) ?? [], run.reverted?.tasks);

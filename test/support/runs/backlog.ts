@@ -1,6 +1,7 @@
-import { chmodSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GoalProject } from './goal.ts';
+import { installGh } from './install-gh.ts';
 
 const TRACKER = readFileSync(new URL('issue-tracker.mjs', import.meta.url), 'utf8');
 
@@ -14,8 +15,7 @@ export class BacklogProject extends GoalProject {
     repository.git('clone', '--quiet', '--bare', '.', this.bare);
     repository.git('remote', 'add', 'origin', this.bare);
     project.write('github.json', JSON.stringify({ issues }));
-    chmodSync(project.write('gh', `#!/bin/sh\nexec node '${project.write('gh.mjs', TRACKER)}' "$@"`), 0o755);
-    project.env.PATH = `${project.folder}:${project.env.PATH}`;
+    installGh(project, `#!/bin/sh\nexec node '${project.write('gh.mjs', TRACKER)}' "$@"`);
   }
 
   get github() {

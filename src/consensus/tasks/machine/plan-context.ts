@@ -6,7 +6,6 @@ import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '../findings/collect.ts';
 import { bySeverity, type Finding, isOpenFinding, needsRepair, readFindingIds } from '../findings/finding.ts';
 import { readFollowUp } from '../goal/collect-items.ts';
-import type { RunGoal } from '../goal/goal.ts';
 import { hasItems, LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
 import { needsNoWork } from '../goal/item.ts';
 import { toGoalJson } from '../goal/status.ts';
@@ -63,7 +62,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
       MAX_TOTAL_CHARS,
       goal?.criteria.filter((one) => !one.item && concernsTask(one, task, machine)).map(textOf),
     ),
-    items: goal !== undefined && hasItems(goal) ? itemsFor(task, goal, machine) : undefined,
+    items: listTaskItems(task, machine),
     assumptions: within(MAX_TOTAL_CHARS, goal?.assumptions),
     otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),
     dependencies: dependencies.length === 0 ? undefined : dependencies,
@@ -134,7 +133,10 @@ function concernsResult({ replannedFor, spec }: TaskRecord): boolean {
   return (replannedFor ?? spec.role) !== undefined || spec.source === LANDING_SOURCE;
 }
 
-function itemsFor(task: TaskRecord, goal: RunGoal, machine: TaskMachine): readonly TaskItem[] {
+/** The items that concern a task. Undefined for a shell command, and if the goal of its run is no backlog. */
+export function listTaskItems(task: TaskRecord, machine: TaskMachine): readonly TaskItem[] | undefined {
+  const goal = machine.runs.get(task.runId ?? '')?.plan.goal;
+  if (task.spec.prompt === undefined || goal === undefined || !hasItems(goal)) return undefined;
   const tasks = machine.tasksOfRun(task.runId ?? '');
   const others = tasks.filter(({ id }) => id !== task.id);
   return (toGoalJson(goal, tasks, undefined).items ?? [])

@@ -49,7 +49,7 @@ export function definePlan(command: Command): void {
       'work through the open GitHub issues that have this label (repeatable: all of them)',
       collect,
     )
-    .option('--issue <number>', 'work on this GitHub issue, whoever wrote it (repeatable)', collectIssueNumbers)
+    .option('--issue <number>', 'work on this GitHub issue, regardless of its author (repeatable)', collectIssueNumbers)
     .option('--out <file>', 'task file to write', 'plan.yaml')
     .option('--force', 'overwrite the task file if it exists')
     .addOption(

@@ -4,7 +4,7 @@ import { fullDiskError } from '#base/shell/full-disk.ts';
 import { present } from '#base/values/present.ts';
 import type { HookRecord } from '#consensus/tasks/commands/command.ts';
 import { usageAt } from '#consensus/tasks/commands/level.ts';
-import { baseMessagesOf, planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { baseMessagesOf, listTaskItems } from '#consensus/tasks/machine/plan-context.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
@@ -181,7 +181,7 @@ class WorkerAttempt {
     const refused = await refuseAttempt(this.#context, this.#others);
     if (refused !== undefined) return refused;
     const { env, envFrom, role, worktree } = this.#record.spec;
-    const { items } = planContextOf(this.#record, this.#options.machine);
+    const items = listTaskItems(this.#record, this.#options.machine);
     const task = worktree && { ...toDetail(this.#record), env, worktree, ...present({ envFrom, items }) };
     if (role !== undefined && task !== undefined) {
       const attempt = { ...this.#context, role, task, execution: this.#execution() };
