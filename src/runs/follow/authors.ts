@@ -2,7 +2,7 @@
 
 import type { Location } from '#integrations/forge.ts';
 import { gitAt, type RunPlace } from '#work/git/place.ts';
-import { readLog } from '#work/worktree/record/task-start.ts';
+import { readLog } from '#work/worktree/record/task-commits.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 

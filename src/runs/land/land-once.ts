@@ -11,7 +11,7 @@ import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import type { Finding } from '#views/landing-outcome.ts';
 import { checkBranchName, currentBranch, hasCommits, tipOf } from '#work/git/branches.ts';
 import { commitOf, headRef, resultBranch } from '#work/git/place.ts';
-import { hasTaskCommits } from '#work/worktree/result/base-commits.ts';
+import { hasTaskCommits } from '#work/worktree/record/task-commits.ts';
 import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import { lastMerged, type RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';

@@ -12,7 +12,7 @@ import {
   type Refusal,
 } from '#views/landing-outcome.ts';
 import { resultBranch } from '#work/git/place.ts';
-import type { LogEntry } from '#work/worktree/record/task-start.ts';
+import type { LogEntry } from '#work/worktree/record/task-commits.ts';
 import { divideResult } from '#work/worktree/result/base-commits.ts';
 import type { RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';

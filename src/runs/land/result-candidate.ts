@@ -2,8 +2,8 @@
 import type { BaseRefusal } from '#views/landing-outcome.ts';
 import { switchCommand } from '#work/git/branches.ts';
 import { resultBranch } from '#work/git/place.ts';
-import { readLog } from '#work/worktree/record/task-start.ts';
-import { type Division, hasTaskCommits, lackedText } from '#work/worktree/result/base-commits.ts';
+import { hasTaskCommits, readLog } from '#work/worktree/record/task-commits.ts';
+import { type Division, lackedText } from '#work/worktree/result/base-commits.ts';
 import type { ResultUpdate } from '#work/worktree/result/stack.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
 import { fateOfBase, hasDiscarded, type NamedCommit } from '../result/landing-base.ts';

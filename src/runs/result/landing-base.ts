@@ -8,7 +8,7 @@ import { requestName } from '#views/request-name.ts';
 import { tipOf } from '#work/git/branches.ts';
 import { commitOf, isAncestor, type RunPlace } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
-import { readLog } from '#work/worktree/record/task-start.ts';
+import { readLog } from '#work/worktree/record/task-commits.ts';
 import { type Division, lackedText } from '#work/worktree/result/base-commits.ts';
 import { USER_BRANCHES } from '#work/worktree/result/landed.ts';
 import { readCheckout } from '#work/worktree/result/later-base.ts';

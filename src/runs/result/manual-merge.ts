@@ -5,7 +5,7 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { commitOf, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { locateWorktrees } from '#work/worktree/checkout/check.ts';
-import { type LogEntry, readLog } from '#work/worktree/record/task-start.ts';
+import { type LogEntry, readLog } from '#work/worktree/record/task-commits.ts';
 import { divideResult, lackedText } from '#work/worktree/result/base-commits.ts';
 import { type Origin, readCheckout, readResultTips } from '#work/worktree/result/later-base.ts';
 import { updateLocalResult } from '#work/worktree/result/local-result.ts';

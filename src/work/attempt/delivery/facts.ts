@@ -4,7 +4,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { commitOf, gitIn } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { readRecord } from '../../worktree/record/record.ts';
-import { hasMergeOf } from '../../worktree/record/task-start.ts';
+import { hasMergeOf } from '../../worktree/record/task-commits.ts';
 import type { AttemptEntry, AttemptFacts } from '../machine/state.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import { describeWork } from './worktree-steps.ts';

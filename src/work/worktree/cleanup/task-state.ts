@@ -13,8 +13,8 @@ import { uncommittedWork } from '../files/provenance.ts';
 import { listSubstituted, restoreOwnFiles } from '../files/substitutes.ts';
 import { stateOf } from '../open/worktree.ts';
 import { readRecord } from '../record/record.ts';
-import { findStart, isLandingOf, type LogEntry, readLog } from '../record/task-start.ts';
-import { taskTrailer } from '../record/trailer.ts';
+import { isCommitOf, isLandingOf, type LogEntry, listCommitsOf, readLog } from '../record/task-commits.ts';
+import { findStart } from '../record/task-start.ts';
 import { addsNothing, hasLanded } from '../result/landed.ts';
 
 /** A run, and all commits that count as its result: the head, and the result branch where that differs. */
@@ -113,9 +113,11 @@ async function ownCommits(place: RunResults, tips: readonly TaskTip[]): Promise<
   if (tips.length === 0) return new Set();
   const log = await readLog(place, ['--no-walk', '--stdin'], asLines(tips.map(({ commit }) => commit)));
   const entries = new Map(log.map((entry) => [entry.id, entry]));
-  const own = new Set(
-    tips.filter(({ commit, taskId }) => entries.get(commit)?.tasks.includes(`${place.run}/${taskId}`)),
-  );
+  const isOwn = ({ commit, taskId }: TaskTip): boolean => {
+    const entry = entries.get(commit);
+    return entry !== undefined && isCommitOf(entry, place.run, taskId);
+  };
+  const own = new Set(tips.filter(isOwn));
   const others = tips.filter((tip) => !own.has(tip));
   if (others.length === 0) return own;
   // The merge of a tip is newer than the common ancestor of all of them.
@@ -138,9 +140,8 @@ async function judgeOutside(place: RunResults, { commit, record, taskId }: TaskT
     const start = await findStart({ ...place, head }, { taskId, commit, starts, base }).catch(ifSwarmError);
     if (start === commit) return 'unchanged';
     // The branch has not followed when its commits were squashed or restacked.
-    const search = ['rev-list', '--max-count=1', `--grep=^${taskTrailer(place.run, taskId)}$`];
-    const copy = (await gitAt(place, [...search, ...place.results, `^${commit}`, '--'])).stdout.trim();
-    if (copy !== '' && (await addsNothing(place, { commit: copy, tip: commit }))) return 'in-result';
+    const [copy] = await listCommitsOf(place, `${place.run}/${taskId}`, [...place.results, `^${commit}`]);
+    if (copy !== undefined && (await addsNothing(place, { commit: copy.id, tip: commit }))) return 'in-result';
     if (start !== undefined && (await addsNothing(place, { commit: start, tip: commit }))) return 'unchanged';
   }
   return (await hasLanded(place, commit)) ? 'landed' : 'unmerged';

@@ -18,7 +18,7 @@ const MAX_SUBJECT_CHARS = 200;
 
 /** Control characters, direction marks and invisible characters. The joiners inside emoji and words are allowed. */
 const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u200B\u2060-\u206F\uFEFF\u{E0000}-\u{E007F}]/gu;
-const TASK_TRAILER = /^(\s*Raft-(?:Task|Start))\s*:/i;
+const TASK_TRAILER = /^(\s*Raft-(?:Task|Start|Part))\s*:/i;
 const TRAILER = /^[A-Za-z][A-Za-z0-9-]*: \S/;
 /** Matches a patch divider or a scissors line. Git ignores trailers below either. */
 const DIVIDER = /^(?:---(?:\s|$)|\S -{24} >8 -{24}$)/;

@@ -17,8 +17,8 @@ import type { Confinement } from '../isolation/confinement.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../record/record.ts';
 import type { Refusal } from '../record/refusal.ts';
+import { taskTrailer } from '../record/task-commits.ts';
 import { ownStart } from '../record/task-start.ts';
-import { taskTrailer } from '../record/trailer.ts';
 import { closingOnlyOwn } from './closing-keywords.ts';
 import {
   asSubject,

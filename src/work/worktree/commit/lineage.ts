@@ -6,7 +6,8 @@ import { branchPrefix } from '../../git/refs.ts';
 import { emptyTree } from '../../git/versions.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
 import { readRecord } from '../record/record.ts';
-import { type LogEntry, readLog, taskOf } from '../record/task-start.ts';
+import { type LogEntry, readLog } from '../record/task-commits.ts';
+import { taskOf } from '../record/task-start.ts';
 import { baselineOf } from './baseline.ts';
 import { currentBranch, isReset, type Reflog } from './reflog.ts';
 

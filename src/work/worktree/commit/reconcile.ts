@@ -5,7 +5,7 @@ import { rm, writeFile } from '#base/shell/files.ts';
 import { isGitRefusal } from '#base/shell/git-errors.ts';
 import { asData } from '#base/values/text.ts';
 import { quotedPath } from '#prompts/blocks.ts';
-import { commitOf, gitAt, gitIn, isAncestor } from '../../git/place.ts';
+import { commitOf, gitIn, isAncestor } from '../../git/place.ts';
 import { commitSettings } from '../../git/signing.ts';
 import { emptyTree, readRawDiff, unmergedPaths } from '../../git/versions.ts';
 import { widenCheckout } from '../checkout/sparse-checkout.ts';
@@ -24,7 +24,8 @@ import type { Confinement } from '../isolation/confinement.ts';
 import { removeStaleLocks, type TaskWorktree } from '../open/worktree.ts';
 import { changeRecord, readRecord } from '../record/record.ts';
 import type { Refusal } from '../record/refusal.ts';
-import type { LogEntry } from '../record/task-start.ts';
+import type { LogEntry } from '../record/task-commits.ts';
+import { listCommitsOf } from '../record/task-commits.ts';
 import { combinedMessage } from './commit-message.ts';
 import { mergeInto, planTransfer, type Transfer } from './inherited.ts';
 import { leftBehind } from './left-behind.ts';
@@ -245,10 +246,10 @@ class Rebuild {
   }
 
   /** Takes the changes of another task out again, unless the agent has edited the same lines or the start has them too. */
-  async #unpick({ id, parents: [parent], tasks: [task] }: LogEntry): Promise<void> {
+  async #unpick({ id, parents: [parent], part, tasks: [task = ''] }: LogEntry): Promise<void> {
     const worktree = this.#worktree;
-    const search = ['rev-list', '-1', '--fixed-strings', `--grep=Raft-Task: ${task}`, this.#position.checkpoint, '--'];
-    if (parent === undefined || (await gitAt(worktree.place, search)).stdout !== '') return;
+    const known = await listCommitsOf(worktree.place, task, [this.#position.checkpoint]);
+    if (parent === undefined || known.some((entry) => entry.part.number === part.number)) return;
     const ours = (await gitIn(worktree, ['write-tree'])).stdout.trim();
     if (await mergeInto(worktree, { base: id, ours, theirs: parent })) {
       this.#corrections.add(

@@ -4,9 +4,7 @@ import { basename } from 'node:path';
 import type { BareId } from '#base/values/ids.ts';
 import { gitAt, idOf, isAncestor, mergeBase, type RunPlace, resultTip, type Worktree } from '../../git/place.ts';
 import { readRecord } from './record.ts';
-
-/** The trailer of a merge commit that a task starts from. Its value is `RUN/TASK`. */
-export const START_TRAILER = 'Raft-Start';
+import { findCommitBelow, isCommitOf, isCommitOfRun, isLandingOf, readLog } from './task-commits.ts';
 
 export interface TaskCommit {
   readonly taskId: BareId;
@@ -64,34 +62,15 @@ async function successorOf(place: RunPlace, commit: string): Promise<string> {
 
 /**
  * Finds the start of a task whose commit `result` already contains: as the second parent of the task's merge, as the
- * task's one commit, or as its start.
+ * task's last commit, or as its start.
  */
 async function startOfLanded(place: RunPlace, { commit, taskId }: TaskCommit, result: string): Promise<string> {
-  const name = `${place.run}/${taskId}`;
   const merges = await readLog(place, ['--merges', '--ancestry-path', `${commit}..${result}`]);
   const merge = merges.find((entry) => entry.parents[1] === commit && isLandingOf(entry, place.run, taskId));
   if (merge?.parents[0] !== undefined) {
     return findStart({ ...place, head: merge.parents[0] }, { taskId, commit });
   }
-  const [own] = await readLog(place, ['--max-count=1', commit]);
-  return (own?.tasks.includes(name) ? own.parents[0] : undefined) ?? commit;
-}
-
-/** Whether the result has a merge commit of this task whose second parent is `commit`. */
-export async function hasMergeOf(
-  place: RunPlace,
-  { commit, taskId }: Record<'commit' | 'taskId', string>,
-): Promise<boolean> {
-  const merges = await readLog(place, ['--first-parent', '--merges', `${commit}..${place.head ?? commit}`]);
-  return merges.some((merge) => merge.parents[1] === commit && isLandingOf(merge, place.run, taskId));
-}
-
-/**
- * Whether a merge commit of the result belongs to this task. Merge commits of earlier releases have no trailer, and are
- * recognized by their subject.
- */
-export function isLandingOf({ subject, tasks }: LogEntry, run: string, taskId: BareId): boolean {
-  return tasks.includes(`${run}/${taskId}`) || subject.startsWith(`Merge task ${taskId}:`);
+  return (await findCommitBelow(place, { commit, taskId })) ?? commit;
 }
 
 /** Possible starts after `fork` for a task whose record is missing or outdated, latest first. */
@@ -105,37 +84,9 @@ async function startsInHistory(
   const marked = log.find(({ parents, starts }) => parents.length > 1 && starts.includes(name));
   // Commits of other tasks are a former result only below the task's first commit. Above it, they were cherry-picked.
   let former: string | undefined;
-  for (const { id, parents, tasks } of log.toReversed()) {
-    const isOfOther = !tasks.includes(name) && tasks.some((task) => task.startsWith(`${place.run}/`));
-    if (isOfOther) former = id;
-    else if (parents.length < 2) break;
+  for (const entry of log.toReversed()) {
+    if (isCommitOfRun(entry, place.run) && !isCommitOf(entry, place.run, taskId)) former = entry.id;
+    else if (entry.parents.length < 2) break;
   }
   return [marked?.id, former];
-}
-
-export interface LogEntry {
-  readonly id: string;
-  readonly parents: readonly string[];
-  readonly subject: string;
-  /** The values of the commit's `Raft-Task` trailers. */
-  readonly tasks: readonly string[];
-  /** The values of the commit's `Raft-Start` trailers. */
-  readonly starts: readonly string[];
-}
-
-/** The commits that `git rev-list` selects with these arguments. `input` is for `--stdin`. */
-export async function readLog(
-  place: Pick<RunPlace, 'repository'>,
-  selection: readonly string[],
-  input = '',
-): Promise<readonly LogEntry[]> {
-  const trailers = ['Raft-Task', START_TRAILER].map((key) => `%(trailers:key=${key},valueonly,unfold,separator=%x20)`);
-  const format = `--format=${['%H', '%P', ...trailers, '%s'].join('%x00')}`;
-  const { stdout } = await gitAt(place, ['rev-list', format, ...selection, '--'], { input });
-  const words = (text = ''): readonly string[] => text.split(' ').filter((word) => word !== '');
-  return stdout.split('\n').flatMap((line) => {
-    const [id = '', parents, tasks, starts, subject] = line.split('\0');
-    if (subject === undefined) return [];
-    return [{ id, parents: words(parents), subject, tasks: words(tasks), starts: words(starts) }];
-  });
 }

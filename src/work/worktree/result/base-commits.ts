@@ -3,7 +3,7 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { firstItems, shortened } from '#base/values/text.ts';
 import type { RunPlace } from '../../git/place.ts';
-import { type LogEntry, readLog } from '../record/task-start.ts';
+import { isCommitOfRun, isTaskMerge, type LogEntry, readLog } from '../record/task-commits.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
@@ -38,11 +38,6 @@ function isUpdate({ parents: [, merged], subject }: LogEntry): boolean {
   return merged !== undefined && subject.startsWith(updateMessage(merged, '').trim());
 }
 
-/** Whether the second parent of a commit has the commits of a task, as with `history: merge`. */
-export function isTaskMerge({ parents, subject }: LogEntry): boolean {
-  return parents.length > 1 && subject.startsWith('Merge task ');
-}
-
 /** Divides the commits of `head` that `target` lacks. */
 export async function divideResult(
   place: Repository,
@@ -51,8 +46,8 @@ export async function divideResult(
 ): Promise<Division> {
   const log = await readLog(place, ['--topo-order', head, `^${target}`]);
   const entries = new Map(log.map((entry) => [entry.id, entry]));
-  const isOfTask = ({ id, parents: [, merged = id], tasks }: LogEntry): boolean =>
-    taskCommits.has(merged) || tasks.some((task) => runs.some((run) => task.startsWith(`${run}/`)));
+  const isOfTask = (entry: LogEntry): boolean =>
+    taskCommits.has(entry.parents[1] ?? entry.id) || runs.some((run) => isCommitOfRun(entry, run));
 
   const firstParents: LogEntry[] = [];
   for (let entry = entries.get(head); entry && !bases.has(entry.id); entry = entries.get(entry.parents[0] ?? '')) {
@@ -72,21 +67,6 @@ export async function divideResult(
   for (const { id, parents } of log) if (inBase.has(id)) for (const parent of parents) inBase.add(parent);
   const base = log.filter(({ id }) => inBase.has(id));
   return { work: chain.filter((entry) => !isUpdate(entry)), base, baseTips, isEntangled: base.some(isOfTask) };
-}
-
-/**
- * Whether `target` has a commit for each of these tasks (`RUN/TASK`), as after the user's rebase, amend or cherry-pick. The
- * history of `bases` does not count, because an earlier run may have had the same id.
- */
-export async function hasTaskCommits(
-  place: Repository,
-  { bases, target }: { readonly bases: readonly string[]; readonly target: string },
-  tasks: readonly string[],
-): Promise<boolean> {
-  if (tasks.length === 0) return false;
-  const log = await readLog(place, ['--ignore-missing', '--grep=^Raft-Task: ', target, '--not', ...bases]);
-  const found = new Set(log.flatMap((entry) => entry.tasks));
-  return tasks.every((task) => found.has(task));
 }
 
 const MAX_NAMED_COMMITS = 10;

@@ -4,26 +4,13 @@ import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { gitError } from '#base/shell/git-errors.ts';
 import type { BareId } from '#base/values/ids.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import {
-  type AbortOptions,
-  commitOf,
-  gitAt,
-  gitIn,
-  isAncestor,
-  privatePrefix,
-  type RunPlace,
-} from '../../git/place.ts';
+import { type AbortOptions, gitIn, isAncestor, type RunPlace } from '../../git/place.ts';
 import { TreeMerger } from '../../git/tree-merger.ts';
 import { asSubject } from '../commit/commit-message.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
-import { taskTrailer } from '../record/trailer.ts';
+import type { LoggedCommit } from '../record/task-commits.ts';
+import { findAddition, findCopy, readMessages, WHOLE } from '../record/task-commits.ts';
 import { fetchCommits } from './result-branch.ts';
-
-interface LoggedCommit {
-  readonly id: string;
-  readonly parents: readonly string[];
-  readonly message: string;
-}
 
 /** A task as the log has it. `taskId` is the bare id. */
 interface MergedTask {
@@ -47,8 +34,7 @@ export async function findTaskCommit(
 ): Promise<{ readonly commit: string; readonly subject: string }> {
   const { commit, taskId, worktree } = task;
   await fetchCommits(place, [commit], { remote: worktree.remote }).catch(ifSwarmError);
-  const [own] = (await commitOf(place, commit)) === undefined ? [] : await readLog(place, ['--max-count=1', commit]);
-  const found = await findAddition(place, task, own);
+  const found = await findAddition(place, { commit, taskId, part: WHOLE, history: worktree.history });
   if (found === undefined) {
     const message = `cannot revert ${taskId}: ${place.repository} no longer has the commit that merged it; add a task that undoes its changes`;
     throw new SwarmError('WRONG_STATE', message);
@@ -59,26 +45,7 @@ export async function findTaskCommit(
     const message = `cannot revert ${taskId}: its commit ${found.id.slice(0, 12)} also merged your commit ${base.slice(0, 12)}; add a task that undoes its changes`;
     throw new SwarmError('WRONG_STATE', message);
   }
-  return { commit: found.id, subject: revertSubject(own ?? found) };
-}
-
-async function findAddition(
-  place: RunPlace,
-  { commit, taskId, worktree }: MergedTask,
-  own: LoggedCommit | undefined,
-): Promise<LoggedCommit | undefined> {
-  const trailer = taskTrailer(place.run, taskId);
-  const refs = ['--branches', '--remotes', `--glob=${privatePrefix(place.run)}*`, '--fixed-strings'];
-  if (own !== undefined) {
-    const merges = await readLog(place, [...refs, '--merges', `--grep=Merge task ${taskId}:`, `^${commit}`]);
-    const merge = merges.find(({ parents }) => parents.at(-1) === commit);
-    if (merge !== undefined) return merge;
-  }
-  // With `history: merge`, the task's last commit may be only a part of its work.
-  if (worktree.history === 'merge') return undefined;
-  const isOnly = ({ message }: LoggedCommit): boolean => trailersIn(message).join('\n') === trailer;
-  // The user may have rebased the result. A squash has the trailers of other tasks too.
-  return (own === undefined ? await readLog(place, [...refs, `--grep=${trailer}`]) : [own]).find(isOnly);
+  return { commit: found.id, subject: revertSubject(await ownCommitOf(place, found)) };
 }
 
 type RevertOptions = AbortOptions & { readonly remote?: string | undefined };
@@ -144,8 +111,13 @@ export async function previewRevert(
 }
 
 async function revertMessage(place: RunPlace, reverted: LoggedCommit): Promise<string> {
-  const [own = reverted] = reverted.parents.length > 1 ? await readLog(place, ['-1', `${reverted.id}^2`]) : [];
-  return `${revertSubject(own)}\n\nThis reverts commit ${reverted.id}.`;
+  return `${revertSubject(await ownCommitOf(place, reverted))}\n\nThis reverts commit ${reverted.id}.`;
+}
+
+/** The commit with the task's own message: `added`, or what it merges. */
+async function ownCommitOf(place: RunPlace, added: LoggedCommit): Promise<LoggedCommit> {
+  const isMerge = added.parents.length > 1 && added.message.startsWith('Merge task ');
+  return (isMerge ? await readMessages(place, ['-1', `${added.id}^2`]) : [])[0] ?? added;
 }
 
 async function unmergedFiles(worktree: TaskWorktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
@@ -153,18 +125,11 @@ async function unmergedFiles(worktree: TaskWorktree, signal: AbortSignal | undef
   return stdout.split('\0').filter((name) => name !== '');
 }
 
-/**
- * The copy of `commit` on the task's branch, or else `commit` itself. A copy is recognized by its message, which a
- * restack or a rebase keeps, including the task's trailer.
- */
+/** The copy of `commit` on the task's branch, or else `commit` itself. */
 async function currentCopy({ branch, place }: TaskWorktree, commit: string): Promise<LoggedCommit> {
-  const [original] = await readLog(place, ['--max-count=1', commit]);
+  const [original] = await readMessages(place, ['--max-count=1', commit]);
   if (original === undefined) throw new SwarmError('BAD_INPUT', `commit ${commit} is not in ${place.repository}`);
-  const [trailer] = trailersIn(original.message);
-  const tip = `refs/heads/${branch}`;
-  if (trailer === undefined || (await isAncestor(place, commit, tip))) return original;
-  const copies = await readLog(place, ['--fixed-strings', `--grep=${trailer}`, `${commit}..${tip}`]);
-  return copies.find(({ message }) => message === original.message) ?? original;
+  return findCopy(place, original, `refs/heads/${branch}`);
 }
 
 function revertSubject({ message }: LoggedCommit): string {
@@ -174,18 +139,4 @@ function revertSubject({ message }: LoggedCommit): string {
 /** The subject that a `revertSubject` quotes. The log has it only as the title of the revert's task. */
 export function revertedSubject(title: string): string {
   return title.replace(/^Revert "(.*)"$/, '$1');
-}
-
-function trailersIn(message: string): readonly string[] {
-  return (message.match(/^\s*Raft-Task: \S+$/gm) ?? []).map((line) => line.trim());
-}
-
-async function readLog(place: RunPlace, selection: readonly string[]): Promise<readonly LoggedCommit[]> {
-  const format = ['log', '--no-show-signature', '--encoding=UTF-8', '-z', '--format=%H %P%n%B'];
-  const { stdout } = await gitAt(place, [...format, ...selection, '--']);
-  return stdout.split('\0').flatMap((entry) => {
-    const [header = '', ...lines] = entry.split('\n');
-    const [id = '', ...parents] = header.trim().split(' ');
-    return id === '' ? [] : [{ id, parents, message: lines.join('\n').trim() }];
-  });
 }

@@ -2,7 +2,7 @@ import type { BareId } from '#base/values/ids.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import { type AbortOptions, isMergedInto, type RunPlace, type Worktree } from '../../git/place.ts';
 import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
-import { taskTrailer } from '../record/trailer.ts';
+import { taskTrailer } from '../record/task-commits.ts';
 import { updateMessage } from './base-commits.ts';
 import { replay, rewritableCommits } from './restack.ts';
 

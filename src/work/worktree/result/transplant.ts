@@ -5,7 +5,8 @@ import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import type { RunPlace } from '../../git/place.ts';
 import { type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { openCheckout } from '../open/merge-checkout.ts';
-import { type Division, isTaskMerge } from './base-commits.ts';
+import { isTaskMerge } from '../record/task-commits.ts';
+import type { Division } from './base-commits.ts';
 import type { ResultUpdate } from './stack.ts';
 
 /**

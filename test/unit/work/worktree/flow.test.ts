@@ -3,7 +3,7 @@ import { moveTakenResult } from '#work/git/branches.ts';
 import { catchUpWithHead } from '#work/worktree/commit/catch-up.ts';
 import { changedPaths } from '#work/worktree/commit/commit.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
-import { hasMergeOf } from '#work/worktree/record/task-start.ts';
+import { hasMergeOf } from '#work/worktree/record/task-commits.ts';
 import { committed, commitWork, finish, startedRun, write } from '../../../support/worktree/repository.ts';
 
 test('a task goes from its worktree to the result, and its merge is found again', async () => {

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { fateOfBase, hasDiscarded, reviewBase } from '#runs/result/landing-base.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
-import { divideResult, hasTaskCommits } from '#work/worktree/result/base-commits.ts';
+import { hasTaskCommits } from '#work/worktree/record/task-commits.ts';
+import { divideResult } from '#work/worktree/result/base-commits.ts';
 import { type HistoryOptions, stackWork, updateResult } from '#work/worktree/result/stack.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
 import { commitOn } from '../../../../support/worktree/queue.ts';
