@@ -21,7 +21,7 @@ export type {
   GoalJson,
   ProposedTask,
 } from '#consensus/tasks/goal/goal.ts';
-export type { ItemClaim, ItemJson, ItemOutcome, PlannedItem } from '#consensus/tasks/goal/item.ts';
+export type { ItemClaim, ItemCommit, ItemJson, ItemOutcome, PlannedItem } from '#consensus/tasks/goal/item.ts';
 export type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 export type { QueueJson, QueueView } from '#consensus/tasks/queue/queue-view.ts';
 export type { FollowStatus } from '#consensus/tasks/run/follow.ts';

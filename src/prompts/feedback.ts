@@ -232,10 +232,16 @@ export function conflictText(conflicts: readonly Conflict[]): string {
 const LOCK_ADVICE = 'Do not edit a lock file: restore it from HEAD, and update it with its package manager.';
 
 /** The message for an agent whose revert conflicts with later work. `message` is git's commit message for the revert. */
-export function revertConflictText(conflicts: readonly Conflict[], message: string): string {
+export function revertConflictText(
+  conflicts: readonly Conflict[],
+  message: string,
+  remaining: readonly string[] = [],
+): string {
+  const rest = `The conflicts have kept git from reverting these earlier commits. Read them with git show, and undo their changes by editing the files: ${remaining.join(' ')}`;
   return [
     'The revert ("theirs") is applied in this worktree, but it conflicts with later work ("ours") in the files below.',
     "Resolve each conflict so that the reverted task's changes are gone and the later ones are kept, and remove the markers. Do not run git revert, merge, rebase or stash.",
+    ...(remaining.length === 0 ? [] : [rest]),
     ...(conflicts.some(({ isLockFile }) => isLockFile) ? [LOCK_ADVICE] : []),
     HOW_TO_KEEP,
     `${REPORT.thisMessage}:\n${asBlock('message', message)}`,

@@ -67,4 +67,4 @@ ${OUTCOME_FIELDS} Leave "of" and "reason" out to keep those of a claim that you 
 
 /** Tells the planner of a running run what to do about open items. */
 export const REPAIR_ITEMS =
-  'Some criteria are items: separate wishes, whose requirements are in the goal. An open item waits for the user, so plan nothing for it. If another item needs the user too, plan only the removal of its changes, and tell that coder to report it as open.';
+  'Some criteria are items: separate wishes, whose requirements are in the goal. An open item waits for the user, so plan nothing for it, nor for one that the user has reverted. If another item needs the user too, plan only the removal of its changes, and tell that coder to report it as open.';

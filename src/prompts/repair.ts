@@ -58,6 +58,8 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const items = collectItems(goal, tasks.map(toJson));
   const criteria = verdictsIn(goal, check).map((verdict) => {
     const { evidence, id, status, text } = verdict;
+    if (items.some((item) => item.id === id && item.state === 'reverted'))
+      return `${id} (reverted by the user): ${text}`;
     if (status !== 'unchecked')
       return `${id} (${verdictWord(verdict)}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`;
     return `${id}${items.some((item) => item.id === id && item.state === 'open') ? ' (open)' : ''}: ${text}`;

@@ -143,9 +143,10 @@ function droppedWork(tasks: readonly TaskRecord[]): readonly string[] {
   const dropped = tasks
     .filter(({ abandoned, phase }, at) => (phase.state === 'cancelled' && !abandoned) || marked[at]?.revertedBy)
     .filter(({ spec }) => (spec.role ?? spec.worktree?.reverts) === undefined);
-  if (dropped.length === 0) return [];
-  const share = Math.ceil(MAX_DROPPED_CHARS / dropped.length);
-  const texts = dropped.map(({ spec }) => shortened(`${spec.title}\n${spec.prompt ?? ''}`.trim(), share));
+  const items = marked.flatMap(({ revertedItems = [] }) => revertedItems.map(({ id }) => `The work on ${id}`));
+  const all = [...dropped.map(({ spec }) => `${spec.title}\n${spec.prompt ?? ''}`.trim()), ...items];
+  if (all.length === 0) return [];
+  const texts = all.map((text) => shortened(text, Math.ceil(MAX_DROPPED_CHARS / all.length)));
   return [
     `The user has dropped these tasks. That their work is missing is no finding.\n${asBlock('dropped tasks', texts.join('\n\n'))}`,
   ];

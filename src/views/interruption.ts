@@ -33,7 +33,7 @@ export function runCountsText({
   state,
   ...run
 }: Pick<RunJson, 'counts' | 'revertedTasks' | 'state' | 'workCounts'>): string {
-  const reverted = run.revertedTasks?.length ?? 0;
+  const reverted = run.revertedTasks?.filter(({ partOf }) => partOf === undefined).length ?? 0;
   const work = workCountsOf(run);
   const counts = { ...work, completed: work.completed - reverted, reverted };
   const { assigned, running, ...others } = counts;

@@ -4,8 +4,8 @@ import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { needsNoWork } from '#consensus/tasks/goal/item.ts';
+import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
+import { listWords, needsNoWork } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { findingRating } from './finding-text.ts';
 import type { ReportItem } from './report-item.ts';
@@ -44,7 +44,7 @@ export function listItemRows(
   runId: string,
 ): readonly ReportItem[] {
   const named = findings.filter(isOpenFinding).map((finding) => {
-    const words = new Set(finding.summary.match(/\w(?:[\w.-]*\w)?/g));
+    const words = new Set(listWords(finding.summary));
     const ofTask = items.filter(({ run, tasks }) => run === undefined && tasks.includes(finding.raisedBy.task));
     return { finding, about: (item: ItemJson) => words.has(item.id) || (ofTask.length === 1 && ofTask[0] === item) };
   });
@@ -52,7 +52,8 @@ export function listItemRows(
   return sorted.map((item) => {
     const own = named.flatMap(({ about, finding }) => (about(item) ? finding : []));
     const notes = [...own.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`), ...nextStepOf(item, runId)];
-    return { ...toRow(item), ...(notes.length > 0 && { notes }) };
+    const commits = item.commits && { run: item.run ?? runId, list: item.commits };
+    return { ...toRow(item), ...present({ commits }), ...(notes.length > 0 && { notes }) };
   });
 }
 
@@ -75,4 +76,14 @@ function toRow(item: ItemJson): ReportItem {
     ...present({ evidence: [...details].filter(Boolean).join('\n') || undefined }),
     isUrgent: state === 'open' || (state === 'unmet' && evidence !== undefined),
   };
+}
+
+/** Why an item without commits has none, as a clause. */
+export function whyNoCommit({ of, state }: ItemJson): string {
+  return `it has no commit, and ${state === 'duplicate' ? `is a duplicate of ${of}` : `its state is ${state}`}`;
+}
+
+/** The abbreviated ids of an item's commits. */
+export function formatCommits(commits: readonly ItemCommit[]): string {
+  return commits.map(({ commit }) => commit.slice(0, 8)).join(', ');
 }

@@ -1,7 +1,7 @@
 /** An entry of a report's list, which each surface renders. */
 
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
 
 /** A finding, a criterion, an item of a backlog or a remark in a report. */
 export interface ReportItem {
@@ -14,6 +14,8 @@ export interface ReportItem {
   readonly outcome?: { readonly state: ItemJson['state']; readonly text: string };
   /** Further lines about such an item: its findings, and how to continue it. */
   readonly notes?: readonly string[];
+  /** The commits of such an item, and the run of their tasks. */
+  readonly commits?: { readonly run: string; readonly list: readonly ItemCommit[] };
   /** The kind and severity of a finding. */
   readonly rating?: string;
   readonly evidence?: string;

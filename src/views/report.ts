@@ -19,7 +19,7 @@ import {
 } from './finding-text.ts';
 import { messagedTasks, plainCriteria, type ReportedTask } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
-import { listItemRows } from './item-report.ts';
+import { formatCommits, listItemRows } from './item-report.ts';
 import type { ReportItem } from './report-item.ts';
 
 /** A list of a report. It is never empty. */
@@ -170,9 +170,9 @@ export function shortenedList({ heading, items }: ReportList, limit: number): Re
 }
 
 /** An item without its details, such as `[defect, low] parser#2: Tabs are lost.` */
-export function itemText({ label, outcome, rating, status, text }: ReportItem): string {
+export function itemText({ commits, label, outcome, rating, status, text }: ReportItem): string {
   const mark = outcome?.text ?? status ?? rating;
-  return `${mark === undefined ? '' : `[${mark}] `}${label === undefined ? '' : `${label}: `}${text}`;
+  return `${mark === undefined ? '' : `[${mark}] `}${label === undefined ? '' : `${label}: `}${text}${commits ? ` (${formatCommits(commits.list)})` : ''}`;
 }
 
 /** A criterion of a plan, with what the planner says about an item that needs no task. */

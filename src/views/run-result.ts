@@ -5,9 +5,9 @@ import { listText } from '#base/values/text.ts';
 import { type GoalJson, isGoalOpen, ROLES } from '#consensus/tasks/goal/goal.ts';
 import { allCompleted } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { RevertedTask } from '#consensus/tasks/task/reverts.ts';
 import type { StateCounts, TaskJson } from '#consensus/tasks/task/task.ts';
 import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import type { RevertedTask } from '#consensus/tasks/task/worktree.ts';
 
 const MAX_NAMED = 3;
 

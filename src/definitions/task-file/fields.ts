@@ -1,5 +1,7 @@
 /** The sets of keys that follow from their declarations, and the types of their values. */
 import { SwarmError } from '#base/errors/errors.ts';
+import { toWrittenHistory } from '#consensus/tasks/task/history-key.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { EXECUTION } from './execution-keys.ts';
 import { GOAL } from './goal-keys.ts';
 import type { Key, Surface } from './key.ts';
@@ -134,8 +136,8 @@ export function taskDefaults(options: KeyOptions): TaskDefaults {
   return pickFields(SHARED_KEYS, keyOptionsOf(options));
 }
 
-export function mergeOptionsOf(options: MergeOptions = {}): MergeOptions {
-  return pickFields(MERGE_KEYS, options);
+export function mergeOptionsOf(options: MergeOptions & Pick<WorktreeSpec, 'commitPerItem'> = {}): MergeOptions {
+  return pickFields(MERGE_KEYS, { ...options, ...toWrittenHistory(options) });
 }
 
 /** The problem of a key that is set for tasks outside worktrees. */

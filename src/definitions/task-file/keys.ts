@@ -99,12 +99,16 @@ export const FILE_ONLY = {
     page: 'operations/unfinished-work.md',
   },
   history: {
-    type: types.choice(['linear', 'merge']),
+    type: types.choice(['linear', 'items', 'merge']),
     default: '`linear`',
-    description: "`linear` makes one commit per task. `merge` keeps each task's commits and adds a merge commit.",
+    description:
+      "`linear` makes one commit per task, and `items` one per item of a backlog. `merge` keeps each task's commits and adds a merge commit.",
     page: 'reference/git.md#what-is-committed',
     worktree: 'setting',
-    flag: ['--history <style>', 'one commit per task (linear, the default), or merge commits'],
+    flag: [
+      '--history <style>',
+      'one commit per task (linear, the default), one per item (items), or merge commits (merge)',
+    ],
     surfaces: ['api', 'mcpRun'],
   },
   batch: {

@@ -10,6 +10,7 @@ import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { commandText, type EvidenceLine, evidenceLines, namesText, REVERTED } from '#views/evidence-text.ts';
 import { isFixedItem, isPartialFix, whyNotFixed } from '#views/fixed-issues.ts';
 import { goalHeadline, goalTitle, messagedTasks } from '#views/goal-report.ts';
+import { formatCommits } from '#views/item-report.ts';
 import { type ReportSection, reportParts } from '#views/report.ts';
 import type { ReportItem } from '#views/report-item.ts';
 import { sumOf } from '#views/whole-cost.ts';
@@ -198,12 +199,13 @@ function backlogLines(
   { goal, path, room }: Pick<Work, 'goal'> & { readonly path: string | undefined; readonly room: Room },
 ): readonly string[] {
   const limit = key === 'open-items' ? MAX_STATEMENT_CHARS : MAX_LINE_CHARS;
-  const entries = rows.map(({ evidence, label = '', notes = [], outcome, text }): Entry => {
+  const entries = rows.map(({ commits, evidence, label = '', notes = [], outcome, text }): Entry => {
     const item = goal?.items?.find(({ id }) => id === label);
     const issue = issueNumberIn(path, item?.source);
     const closes = issue && item && goal && isFixedItem(item, goal) ? ` Closes #${issue}` : '';
     const head = `- **${markdownText(outcome?.text ?? '')}** ${markdownCode(label)}: ${markdownText(text)}`;
-    const details = [evidence || [], notes].flat().map((one) => `\n  - ${markdownText(one, limit)}`);
+    const texts = [evidence || [], notes].flat().map((one) => markdownText(one, limit));
+    const details = [commits ? formatCommits(commits.list) : [], texts].flat().map((one) => `\n  - ${one}`);
     return { closes, line: `${head}${closes || (issue ? ` (#${issue})` : '')}${details.join('')}` };
   });
   return takeEntries(entries, room, 0.6);

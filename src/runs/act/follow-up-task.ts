@@ -4,9 +4,9 @@ import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { clip, withoutMiddle } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { withoutRevert } from '#consensus/tasks/task/reverts.ts';
 import { isFinished, isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 
 /**
  * How much a follow-up quotes of the earlier prompt, and of the earlier result. The limit also bounds the prompt in a
@@ -56,10 +56,6 @@ export function checkedFollowUp(text: string): string {
   if (request !== '' && request.length <= MAX_TEXT_CHARS) return request;
   const message = `expected the text of the follow-up, with 1 to ${MAX_TEXT_CHARS} characters; got ${request.length}`;
   throw new SwarmError('BAD_INPUT', message);
-}
-
-function withoutRevert({ reverts: _reverts, ...worktree }: WorktreeSpec): WorktreeSpec {
-  return worktree;
 }
 
 /**

@@ -16,14 +16,15 @@ import { historyNameOf } from '../inspect/transcript.ts';
 import { keepsTarget, planContinuation, withheldTarget } from '../prepare/continuation.ts';
 import { destinationIn, type RunDestination } from '../prepare/destination.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
+import type { FoundItem } from '../project/items.ts';
+import { findItem } from '../project/items.ts';
 import type { FoundTask, Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
 import type { RunContext } from '../record/context.ts';
 import type { AddRequest } from '../submit/add.ts';
 import { isSharedResult } from '../submit/worktree-plan.ts';
 import { followUpId, followUpSpec } from './follow-up-task.ts';
-import type { FoundItem } from './item-follow-up.ts';
-import { findItem, planItemFollowUp } from './item-follow-up.ts';
+import { planItemFollowUp } from './item-follow-up.ts';
 import { receivingRun } from './submit.ts';
 
 export interface FollowUpRequest {

@@ -11,47 +11,15 @@ import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { formatAnswerSource, isItemAnswer } from '#consensus/tasks/goal/item.ts';
 import { settingsOf } from '#consensus/tasks/goal/proposal.ts';
 import { latestCheck } from '#consensus/tasks/goal/round.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { isRevert } from '#consensus/tasks/task/reverts.ts';
-import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import { asBlock } from '#prompts/blocks.ts';
 import { listWaitingItems } from '#views/item-report.ts';
-import { isResultEmpty } from '#views/run-result.ts';
 import { planContinuation } from '../prepare/continuation.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
-import type { Project } from '../project/project.ts';
-import type { NamedRun } from '../project/run.ts';
-import { findBacklogKey, listFollowUps } from '../read/later-items.ts';
+import type { FoundItem } from '../project/items.ts';
+import { findBacklogKey } from '../read/later-items.ts';
 import { checkedFollowUp, followUpId, MAX_QUOTED_CHARS } from './follow-up-task.ts';
-
-/** An item, and the latest run that has it. */
-export interface FoundItem {
-  readonly run: NamedRun;
-  readonly item: ItemJson;
-  /** The latest run of the backlog that has changed something, or else its first. Further work builds on its result. */
-  readonly base: RunJson;
-}
-
-/** Finds an item by `RUN/ITEM`, or by a bare id in the newest run that has it. Undefined if there is none. */
-export async function findItem(project: Project, name: string): Promise<FoundItem | undefined> {
-  const { run: runName, task: id } = splitTaskId(name);
-  const itemIn = ({ record }: NamedRun) => record.goal?.items?.find((one) => one.id === id);
-  const runs = await project.runs();
-  const named = runs.find((one) => itemIn(one) !== undefined && (runName ?? one.id) === one.id);
-  if (named === undefined) return undefined;
-  // The run of the backlog knows which follow-up has the item now.
-  const first = runs.find(({ record }) => record.key === findBacklogKey(named.record)) ?? named;
-  const run = runs.find((one) => one.id === itemIn(first)?.run) ?? first;
-  const item = itemIn(run);
-  const followUps = listFollowUps(
-    first.record,
-    runs.map(({ record }) => record),
-  );
-  return (
-    item && { run, item, base: followUps.findLast((one) => hasEnded(one.state) && !isResultEmpty(one)) ?? first.record }
-  );
-}
 
 /**
  * Builds what adds the answer to the item's run, or if that has ended, a run that continues it. The new run has all open

@@ -1,31 +1,37 @@
-/** Validates the revert of a task, and decides which run makes it. Nothing is changed, and no process is started. */
+/** Validates the revert of a task or an item, and decides which run makes it. Nothing is changed, and no process is started. */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { listMergedCommits } from '#consensus/tasks/task/division.ts';
 import { isPrompt, PROMPT_WORK, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { commitOf } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
-import { findTaskCommit } from '#work/worktree/result/revert.ts';
+import type { CommitToRevert } from '#work/worktree/result/revert.ts';
+import { findCommitsToRevert } from '#work/worktree/result/revert.ts';
 import { planContinuation } from '../prepare/continuation.ts';
 import { destinationAfter, destinationIn, type RunDestination } from '../prepare/destination.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { planResume } from '../prepare/resume.ts';
+import { findTaskOrItem } from '../project/items.ts';
 import type { Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
 import type { RunContext } from '../record/context.ts';
 import { checkOutsideRun } from '../record/own-work.ts';
 import { settingsOf } from '../record/settings.ts';
 import { fetchRunResult } from '../result/shared-result.ts';
-import { checkRevertible, dependentsOf, revertSpec } from './revert-task.ts';
+import type { RevertTarget } from './revert-target.ts';
+import { selectWork } from './revert-target.ts';
+import { checkRevertible, revertSpec } from './revert-task.ts';
 
 export interface PlannedRevert {
-  /** The full id of the merged task. */
+  /** The full id of the merged task, or `RUN/ITEM`. */
   readonly reverts: string;
+  readonly sources: RevertTarget['sources'];
   /** The tasks that depend on the merged task, with full ids. */
   readonly dependents: readonly Pick<TaskJson, 'id' | 'state'>[];
   /** The new task, with a bare id. */
@@ -38,23 +44,25 @@ export interface PlannedRevert {
 }
 
 /**
- * Plans the revert of a merged task. `name` is `RUN/TASK`, or a bare id that is in `runName` or unambiguous.
+ * Plans the revert of a merged task or an item. `name` is `RUN/ID`, or a bare id that is in `runName` or unambiguous.
  *
  * @throws SwarmError UNKNOWN_TASK; UNKNOWN_RUN; WRONG_STATE if the task is not merged, is already reverted, or its
- *   commit is gone; OWN_WORK if the caller is a task of the run; NOT_RUNNING or LEVEL_TOO_LOW for the swarm of a task
- *   without a run; the errors of planning a run.
+ *   commit is gone, and if an item shares a commit; OWN_WORK if the caller is a task of the run; NOT_RUNNING or
+ *   LEVEL_TOO_LOW for the swarm of a task without a run; the errors of planning a run.
  */
 export async function planRevert(project: Project, name: string, runName?: string): Promise<PlannedRevert> {
   const { context } = project;
-  const { run: origin, task } = await project.task(name, { run: runName });
-  const tasks = await project.tasks();
+  const named = await findTaskOrItem(project, name, runName);
+  const [origin, tasks] = [named.run, await project.tasks()];
+  const target = selectWork(named, tasks);
+  const { sources, task } = target;
   const run = origin.record && (await latestRun(project, origin.record, tasks));
   const spec = await origin.spec(task.id);
   const runId = run?.id ?? null;
   checkOutsideRun('revert', origin.id, context.environment);
   checkOutsideRun('revert', runId, context.environment);
   const isNewRun = run !== undefined && hasEnded(run.state);
-  checkRevertible(task, tasks, isNewRun ? undefined : run?.id);
+  checkRevertible(target, tasks, isNewRun ? undefined : run?.id);
   if (spec?.worktree === undefined || task.commit === null) {
     throw new SwarmError('WRONG_STATE', `cannot revert ${task.id}: the log has no commit for it`);
   }
@@ -63,18 +71,18 @@ export async function planRevert(project: Project, name: string, runName?: strin
     (run && settingsOf(context.project, run).worktrees) ?? (await checkRepository(context.cwd));
   const place = { repository, root, run: worktree.run };
   await fetchRunResult(context, run);
-  const found = await findTaskCommit(place, { taskId: bareId(task.id), commit: task.commit, worktree });
+  const found = await findCommitsToRevert(place, await describeCommits(origin, target));
   const siblings = isNewRun ? [] : tasks.filter((other) => (other.runId ?? null) === runId);
   const result = run === undefined || run.id === origin.id ? worktree.run : run.id;
   const revert = revertSpec(
-    { ...found, task, spec: { ...spec, worktree: { ...worktree, run: result } } },
+    { ...target, ...found, spec: { ...spec, worktree: { ...worktree, run: result } } },
     {
       hasAgent: run === undefined ? await hasSwarmAgent(origin, task) : hasRunAgent(context, run, spec),
       taken: new Set(siblings.map(({ id }) => bareId(id))),
     },
   );
-  const dependents = dependentsOf(task.id, tasks).map(({ id, state }) => ({ id, state }));
-  const plan = { reverts: task.id, dependents, spec: revert, run };
+  const dependents = target.dependents.map(({ id, state }) => ({ id, state }));
+  const plan = { reverts: target.name, sources, dependents, spec: revert, run };
   if (isNewRun) {
     const newRun = await planRevertRun(context, revert, run);
     return { ...plan, newRun, destination: destinationAfter(run, newRun) };
@@ -83,6 +91,23 @@ export async function planRevert(project: Project, name: string, runName?: strin
   if (run !== undefined && run.state !== 'running')
     await planResume({ run: run.key }, {}, { ...context, warn: () => undefined });
   return { ...plan, destination: destinationIn(context, run) };
+}
+
+/** The commits of a target with what identifies them in git. */
+async function describeCommits(run: Run, { commits }: RevertTarget): Promise<readonly CommitToRevert[]> {
+  const described: CommitToRevert[] = [];
+  for (const { commit, task } of commits) {
+    const { worktree } = (await run.spec(task.id)) ?? {};
+    invariant(worktree !== undefined, 'a merged task has a worktree');
+    const all = listMergedCommits(task);
+    described.push({
+      taskId: bareId(task.id),
+      commit,
+      part: { number: all.indexOf(commit) + 1, count: all.length },
+      worktree,
+    });
+  }
+  return described;
 }
 
 /**

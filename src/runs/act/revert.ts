@@ -1,6 +1,5 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
 
-import { listIssueSources } from '#base/values/issue-source.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -53,15 +52,12 @@ export async function startRevert(project: Project, plan: PlannedRevert): Promis
   const addition = newRun === undefined ? { tasks: [spec], renewsBase: true } : { continuation: newRun };
   const added = await run.add(addition, { resume: 'always' });
   const found = await project.task(added.result.taskIds[0] ?? spec.id);
-  const warnings = [...warningsAfter(added, found.run), ...(await issueWarnings(project, reverts))];
+  const warnings = [...warningsAfter(added, found.run), ...issueWarnings(plan)];
   return describe({ reverts, dependents, isNewRun: newRun !== undefined, warnings }, found);
 }
 
-/** Names the issues of the task `name`, because a revert does not reopen one that its work has closed. */
-async function issueWarnings(project: Project, name: string): Promise<readonly string[]> {
-  const { id, run, task } = await project.task(name);
-  const items = run.record?.goal?.items?.filter(({ state, tasks }) => tasks.includes(id) && state !== 'open') ?? [];
-  const sources = listIssueSources([task, ...items]);
+/** Names the issues of the reverted work, because a revert does not reopen one that it has closed. */
+function issueWarnings({ sources }: PlannedRevert): readonly string[] {
   return formatIssueCommands('reopen', sources).map(
     (command) => `if this work has closed ${sources.join(', ')}, the revert leaves that so; to reopen: ${command}`,
   );

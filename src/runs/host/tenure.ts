@@ -12,7 +12,7 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { logStore, type RunStore } from '../read/run-store.ts';
 import type { RunEvent } from '../record/events.ts';
 import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
-import { withSecondPassFallback } from '../record/second-pass-fallback.ts';
+import { withLevelFallbacks } from '../record/level-fallback.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { fencedClient } from './fenced-client.ts';
@@ -107,7 +107,7 @@ export class Tenure implements TenureSteps {
     }));
     const { runId } = held;
     const isShared = sharing !== undefined;
-    const client = fencedClient(withSecondPassFallback(unfenced, warn), held, () => this.#alarm({ kind: 'replaced' }));
+    const client = fencedClient(withLevelFallbacks(unfenced, warn), held, () => this.#alarm({ kind: 'replaced' }));
     this.#hold = { client, folder, held, runId, store: logStore(client, runId, clock) };
     const { leaseMs } = this.#run.settings.roster;
     const onSilence = (): void => this.#alarm({ kind: 'cut-off' });

@@ -37,7 +37,7 @@ import { receivingRun } from '../act/submit.ts';
 import { Project } from '../project/project.ts';
 import { readProposedIssues } from '../read/proposed-issues.ts';
 import type { RunContext } from '../record/context.ts';
-import { withSecondPassFallback } from '../record/second-pass-fallback.ts';
+import { withLevelFallbacks } from '../record/level-fallback.ts';
 import {
   checkLevelForChecks,
   checkNotLoosened,
@@ -184,7 +184,7 @@ async function importInto(target: SubmitTarget, job: Import): Promise<ImportResu
     checkNotLoosened([...planned.added, ...planned.changed], await defaultsFor(target, context, projectKeys), context);
   }
   const aboutLevel: string[] = [];
-  const submitter = withSecondPassFallback(client, (text) => aboutLevel.push(text));
+  const submitter = withLevelFallbacks(client, (text) => aboutLevel.push(text));
   const plan = request.dryRun ? planned : await applyImport(submitter, parsed, placement, planned);
   const touched = [...plan.added, ...plan.changed];
   const branch = touched.find(({ worktree }) => worktree !== undefined)?.worktree?.run;

@@ -1,11 +1,16 @@
-/** Finds the changes of a task in the repository of its run. */
+/** Finds the changes of a task or an item in the repository of its run. */
 import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
+import { listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { namesText } from '#views/evidence-text.ts';
+import { whyNoCommit } from '#views/item-report.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
-import { type Patch, readPatch } from '#work/worktree/diff/task-work.ts';
-import type { FoundTask } from '../project/project.ts';
+import { atCommit, type Patch, readPatch } from '#work/worktree/diff/task-work.ts';
+import { findTaskOrItem } from '../project/items.ts';
+import type { FoundTask, Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
 import { settingsOf } from '../record/settings.ts';
 
@@ -15,13 +20,52 @@ export async function repositoryOf({ context, folder, record }: Run): Promise<st
   return findRepository(loadRoster(folder).workspace).catch(ifBadInput);
 }
 
+/** The changes of a task or an item. Those of several commits follow each other, and `base` is that of the first. */
+export interface NamedPatch extends Patch {
+  /** The full id of the task, or `RUN/ITEM`. */
+  readonly id: string;
+}
+
+/**
+ * Reads the changes of the task or item `name`. It warns of a commit that an item shares.
+ *
+ * @throws SwarmError UNKNOWN_TASK; WRONG_STATE if the changes are not on this machine, or are withheld, or an item has no commit.
+ */
+export async function readNamedPatch(
+  project: Project,
+  name: string,
+  { destination, run: runName }: { readonly destination: PatchDestination; readonly run?: string | undefined },
+): Promise<NamedPatch> {
+  const found = await findTaskOrItem(project, name, runName);
+  if (!('item' in found)) return { id: found.task.id, ...(await readTaskPatch(found, destination)) };
+  const { item, run } = found;
+  const id = qualifiedId(run.record.id, item.id);
+  const patches: Patch[] = [];
+  for (const { commit, task: taskId } of item.commits ?? []) {
+    const { task } = await project.task(taskId, { run: run.record.key });
+    patches.push(await readTaskPatch({ run, task: atCommit(task, commit) }, destination));
+  }
+  const [first] = patches;
+  if (first === undefined)
+    throw new SwarmError('WRONG_STATE', `cannot show the changes of ${id}: ${whyNoCommit(item)}`);
+  const others = listSharingItems(item, run.record.goal?.items ?? []).map((other) => other.id);
+  if (others.length > 0)
+    project.context.warn(`these changes include those of ${namesText(others)}, with which ${item.id} shares a commit`);
+  return { id, base: first.base, text: patches.map(({ text }) => text).join('') };
+}
+
+type PatchDestination = 'terminal' | 'other';
+
 /**
  * What a task has changed so far, committed or not. Held-back content may be a secret, so it goes only to a terminal:
  * other output often ends up in a log.
  *
  * @throws SwarmError WRONG_STATE if the changes are not on this machine, or are withheld.
  */
-export async function readTaskPatch({ run, task }: FoundTask, destination: 'terminal' | 'other'): Promise<Patch> {
+export async function readTaskPatch(
+  { run, task }: Pick<FoundTask, 'run' | 'task'>,
+  destination: PatchDestination,
+): Promise<Patch> {
   const patch = await readPatch(task, await repositoryOf(run));
   const refusal = (cause: string) => new SwarmError('WRONG_STATE', `cannot show the changes of ${task.id}: ${cause}`);
   if (task.worktree === null) throw refusal('it does not use a worktree');

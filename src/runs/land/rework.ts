@@ -6,6 +6,7 @@
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { withoutRevert } from '#consensus/tasks/task/reverts.ts';
 import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { withRunChecks } from '#definitions/task-file/checks.ts';
@@ -42,13 +43,12 @@ export function reworkSettings(
   const checked =
     failing ?? candidates.findLast(({ worktree }) => worktree?.verify !== undefined) ?? prompted ?? candidates.at(-1);
   if (checked?.worktree === undefined) return undefined;
-  const { reverts: _reverts, ...place } = checked.worktree;
   const { maxCostMicros, maxTokens, maxTurns, requires = [], retries, stallMs, timeoutMs } = prompted ?? {};
   return {
     requires,
     dependsOn: [],
     env: checked.env,
-    worktree: withRunChecks({ ...place, ...start }, defaults),
+    worktree: withRunChecks({ ...withoutRevert(checked.worktree), ...start }, defaults),
     ...present({ envFrom: checked.envFrom, maxCostMicros, maxTokens, maxTurns, model: prompted?.model }),
     ...present({ retries, stallMs, timeoutMs }),
     ...sandboxSpecOf(checked),

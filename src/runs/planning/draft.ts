@@ -9,6 +9,7 @@ import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
 import { whenAborted } from '#base/time/abortable-wait.ts';
 import { present } from '#base/values/present.ts';
 import { listText } from '#base/values/text.ts';
+import { hasItems } from '#consensus/tasks/goal/goal.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
@@ -177,15 +178,15 @@ async function plan(planning: Planning): Promise<GoalPlan> {
 }
 
 /**
- * Returns the text of a plan with its `planner` and `tester` keys, and warns of lost criteria. The first draft with
- * criteria records the requested planner, and turns off a tester that could run nothing.
+ * Returns the text of a plan with the keys that depend on its criteria, and warns of lost criteria. The first draft with
+ * criteria records the requested planner, turns off a tester that could run nothing, and gives a backlog its `history`.
  */
 async function withRoles(
   text: string,
   { environment, model, out, planner, projectKeys, runOptions, warn }: Planning,
   { agent, client, current, repository }: PlannerSource & Pick<Consulted, 'agent'>,
 ): Promise<string> {
-  const { defaults, runGoal, topLevel } = parseTaskFile(out, text, { project: projectKeys });
+  const { defaults, history, runGoal, topLevel } = parseTaskFile(out, text, { project: projectKeys });
   const lost = lostCriteria(current ?? {}, runGoal);
   if (lost.length > 0) warn(`the revision changed or removed these criteria: ${lost.join(', ')}`);
   // Only the first draft with criteria sets `planner` and `tester`; later drafts keep the user's values.
@@ -206,6 +207,7 @@ async function withRoles(
   return withKeys(text, {
     ...(isRequested && runGoal.planner && topLevel.planner === undefined && { planner: choice }),
     ...(reason !== undefined && { tester: false }),
+    ...(hasItems(runGoal) && history === undefined && { history: 'items' }),
   });
 }
 

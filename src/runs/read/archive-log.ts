@@ -3,6 +3,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { followJson, resultJson } from '#consensus/tasks/run/run.ts';
+import { rewriteWork } from '#consensus/tasks/task/division.ts';
 import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
@@ -53,15 +54,20 @@ function decided(archive: RunArchive, { flaky, from, rewritten, to, verified }: 
     const replacement = merged && commit !== null ? ids.get(commit) : undefined;
     return commit === null || replacement === undefined ? [] : [{ taskId, from: commit, to: replacement }];
   });
-  const commits = new Map(moves.map((move) => [move.taskId, move.to]));
   const tasks = archive.tasks.map(({ detail, spec }) => ({
     spec,
-    detail: { ...detail, commit: commits.get(detail.id) ?? detail.commit },
+    detail: detail.merged ? rewriteWork(detail, ids) : detail,
   }));
+  const { goal } = archive.run;
+  const items = goal?.items?.map((item) => ({
+    ...item,
+    ...present({ commits: item.commits?.map((one) => rewriteWork(one, ids)) }),
+  }));
+  const run = { ...archive.run, ...(goal && items && { goal: { ...goal, items } }) };
   const notices = withNotice(archive, flaky && `flaky: with the result, ${flaky}, then passed on the same files`);
   const replaced = rewritten.length > 0 ? from : undefined;
   const queue = { name: archive.run.id, head: to, verified, notices, decision: { from, to, tasks: moves } };
-  return withRecord({ ...archive, tasks }, { ...queue, ...present({ replaced }) });
+  return withRecord({ ...archive, run, tasks }, { ...queue, ...present({ replaced }) });
 }
 
 function recorded(archive: RunArchive, notice: string | undefined): RunArchive {

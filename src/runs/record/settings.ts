@@ -12,10 +12,12 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { toStoredHistory } from '#consensus/tasks/task/history-key.ts';
 import {
   FIXED_KEYS,
   KEYS,
   type MergeOptions,
+  mergeOptionsOf,
   type StartFields,
   type TaskDefaults,
 } from '#definitions/task-file/fields.ts';
@@ -23,6 +25,7 @@ import type { Keys } from '#definitions/task-file/key.ts';
 import { FILE_ONLY, FORGES, REVIEWER, SHARED } from '#definitions/task-file/keys.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { Form } from '#definitions/task-file/value-types.ts';
+import { BOOLEAN } from '#definitions/task-file/value-types.ts';
 import { changePaths, fromStored, parseRoster, type Roster, toStored } from '#swarm/data-dir/roster.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { type RunWorktrees, runFolderOf } from '#swarm/data-dir/run-folder.ts';
@@ -64,7 +67,14 @@ function storedFields<Stored>(keys: Keys): z.ZodMiniType<Stored> {
 }
 
 const defaults = storedFields<TaskDefaults>(SHARED);
-const merging = storedFields<MergeOptions>({ history: FILE_ONLY.history, batch: FILE_ONLY.batch });
+const merging = z.pipe(
+  storedFields<MergeOptions>({
+    history: FILE_ONLY.history,
+    batch: FILE_ONLY.batch,
+    commitPerItem: { type: BOOLEAN, description: '' },
+  }),
+  z.transform((stored) => mergeOptionsOf(stored)),
+);
 const startKeys = storedFields<StartFields>(Object.fromEntries(FIXED_KEYS.map((key) => [key, FILE_ONLY[key]])));
 const projectKeys = storedFields<ProjectKeys>(Object.fromEntries(PROJECT_KEYS.map((key) => [key, KEYS[key]])));
 
@@ -172,7 +182,10 @@ type Project = Pick<ProjectPlace, 'runs'> & Partial<Pick<ProjectPlace, 'project'
  */
 export function encodeSettings(project: Project, key: string, settings: RunSettings): string {
   const { roleFiles, ...roster } = toStored(runFolderOf(project, key), settings.roster);
-  return JSON.stringify({ ...settings, format: 1, storedIn: project.runs, roster, roleFiles });
+  const { effective, given } = settings.merging ?? {};
+  const stored = effective &&
+    given && { merging: { given: toStoredHistory(given), effective: toStoredHistory(effective) } };
+  return JSON.stringify({ ...settings, ...stored, format: 1, storedIn: project.runs, roster, roleFiles });
 }
 
 /**

@@ -19,7 +19,7 @@ import { isLarge, keyOf } from '#swarm/client/large-submission.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { checkSecondPassKept, checkTasksWithin } from '../config/restrictions.ts';
-import { withSecondPassFallback } from '../record/second-pass-fallback.ts';
+import { withLevelFallbacks } from '../record/level-fallback.ts';
 import {
   checkLevelForChecks,
   checkNotLoosened,
@@ -118,7 +118,7 @@ export async function addTasks(target: SubmitTarget, request: AddRequest, contex
   const notes = await checkPlacement(target, context, command.tasks);
   const aboutAgents = await checkAgents(target, context, command.tasks);
   const aboutLevel: string[] = [];
-  const client = withSecondPassFallback(target.client, (text) => aboutLevel.push(text));
+  const client = withLevelFallbacks(target.client, (text) => aboutLevel.push(text));
   const { repeated, taskIds } = await client.execute(command);
   const warnings = [
     ...admitted.warnings,
@@ -179,7 +179,11 @@ function ignoredKeyWarnings(admitted: TaskFile, target: SubmitTarget): readonly 
 }
 
 function stepsOf(worktree: WorktreeSpec): Partial<WorktreeSpec> {
-  return { directory: TOP_DIRECTORY, ...worktreeStepsOf(worktree), ...present({ reverts: worktree.reverts }) };
+  return {
+    directory: TOP_DIRECTORY,
+    ...worktreeStepsOf(worktree),
+    ...present({ reverts: worktree.reverts, revertsAlso: worktree.revertsAlso }),
+  };
 }
 
 function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {

@@ -192,8 +192,9 @@ async function chooseBase(
 
 /** The options of a new task of a result. @throws SwarmError BAD_INPUT if the request would give the result a second style of history. */
 export function inherit(run: string, current: MergeOptions, { merging }: Pick<Request, 'merging'>): MergeOptions {
-  const { history = 'linear' } = current;
-  if ((merging.history ?? history) === history) return { ...mergeOptionsOf(current), ...merging };
+  const { history = 'linear' } = mergeOptionsOf(current);
+  if (((merging.history ?? history) === 'merge') === (history === 'merge'))
+    return { ...mergeOptionsOf(current), ...merging };
   const message = `${resultBranch(run)} has \`history: ${history}\`, so its tasks cannot use \`history: ${merging.history}\`; omit the option, or start a new run`;
   throw new SwarmError('BAD_INPUT', message);
 }

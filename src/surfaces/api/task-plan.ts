@@ -104,8 +104,11 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly retries?: number;
   /** The branch to merge the result into when all tasks are completed. */
   readonly into?: string;
-  /** `linear`: the result has one commit per task. `merge`: each task's commits and a merge commit. Default: `linear`. */
-  readonly history?: 'linear' | 'merge';
+  /**
+   * The commits of the result. `linear`: one per task. `items`: one per item of a backlog. `merge`: each task's commits and a
+   * merge commit. Default: `linear`.
+   */
+  readonly history?: 'linear' | 'items' | 'merge';
   /** Maximum number of tasks that are verified together, 1 to 100. With 1, every commit of the result is verified. */
   readonly batch?: number;
   /** The run stops, resumably, after an outage of this length: seconds, or a duration such as `30m`. Default: `8h`. */

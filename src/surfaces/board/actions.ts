@@ -8,6 +8,7 @@ import { present } from '#base/values/present.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
 import { GRANT_SCOPES } from '#consensus/tasks/task/denial.ts';
+import { withoutRevert } from '#consensus/tasks/task/reverts.ts';
 import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { replaceKeys } from '#definitions/task-file/checks.ts';
@@ -121,8 +122,7 @@ function placed(task: InlineTask, latest: WorktreeSpec | undefined): InlineTask 
   if ((task.workspace ?? task.worktree) !== undefined) return task;
   if (latest === undefined) return { ...task, workspace: 'shared' };
   const { setup, verify, ...rest } = task;
-  const { reverts: _reverts, ...inherited } = latest;
-  return { ...rest, worktree: replaceKeys(inherited, present({ setup, verify })) };
+  return { ...rest, worktree: replaceKeys(withoutRevert(latest), present({ setup, verify })) };
 }
 
 /** Derives a task id, which also names the task's branch: `fix-the-login-3f9a` for "Fix the login!". */

@@ -9,6 +9,7 @@ import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import type { SubmitCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { withoutRevert } from '#consensus/tasks/task/reverts.ts';
 import { qualifiedId, renameTask, splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -122,8 +123,7 @@ function checkedWorktree({ tasks }: TaskMachine, id: FullId): WorktreeSpec | und
   const reviewed = [tasks.get(id), ...others].find((record) => record?.spec.worktree?.review !== undefined);
   const checked = (reviewed ?? tasks.get(id))?.spec.worktree;
   if (checked === undefined || (checked.review ?? checked.verify ?? checked.secondPass) === undefined) return undefined;
-  const { reverts: _reverts, ...worktree } = checked;
-  return withRunChecks(worktree, { secondPass: tasks.get(id)?.spec.worktree?.secondPass ?? false });
+  return withRunChecks(withoutRevert(checked), { secondPass: tasks.get(id)?.spec.worktree?.secondPass ?? false });
 }
 
 /** A linearizable query to the local node. */

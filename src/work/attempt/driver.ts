@@ -6,6 +6,7 @@ import { watchCheckout } from '../git/changes.ts';
 import { guardSubmodules } from '../worktree/isolation/confinement.ts';
 import { changeRecord } from '../worktree/record/record.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
+import { Divider } from './delivery/divider.ts';
 import { readFacts } from './delivery/facts.ts';
 import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
 import { RevertRounds } from './delivery/revert-rounds.ts';
@@ -15,6 +16,7 @@ import { recordRemarks } from './endings/worktree-ending.ts';
 import { runToEnd } from './loop.ts';
 import type { ActiveAttempt } from './open-attempt.ts';
 import type { AttemptOutcome } from './outcome.ts';
+import type { ConsultedCoder } from './port.ts';
 import { restoreSnapshot } from './snapshot/restore.ts';
 
 /** How long to wait for files that another instance has reserved. */
@@ -31,6 +33,8 @@ interface Agent {
   readonly passObstacle?: string | undefined;
   /** Whether another attempt follows if this one fails. */
   readonly hasRetryLeft?: boolean | undefined;
+  /** The same agent for questions. Absent if it takes none. */
+  readonly coder?: ConsultedCoder | undefined;
   /** Lets the agent work. `message` is feedback on its work so far. */
   run(message: string | undefined): Promise<ExecutionResult>;
 }
@@ -46,10 +50,10 @@ export function driveAttempt(attempt: ActiveAttempt, agent: Agent): Promise<Atte
 /** Runs the attempt from the present state of its worktree. The first message to the agent begins with `preface`. */
 function runRounds(attempt: ActiveAttempt, agent: Agent, preface: string | undefined): Promise<AttemptOutcome> {
   const prefaces = [preface];
-  const { reverts } = attempt.spec;
-  const revert = reverts === undefined ? undefined : new RevertRounds(reverts, attempt);
+  const revert = attempt.spec.reverts === undefined ? undefined : new RevertRounds(attempt);
   const isRequested = async (commit: string) => (await revert?.isUnedited(commit)) === true;
-  const steps = new WorktreeSteps({ ...attempt, isRequested }, RESERVED_TIMEOUT_MS);
+  const divider = new Divider(attempt, agent.coder);
+  const steps = new WorktreeSteps({ ...attempt, isRequested }, RESERVED_TIMEOUT_MS, divider);
   const runRound = async (message: string | undefined): Promise<ExecutionResult> => {
     const round = message === undefined && revert !== undefined ? await revert.start() : { message };
     if ('result' in round) return round.result;
@@ -60,7 +64,8 @@ function runRounds(attempt: ActiveAttempt, agent: Agent, preface: string | undef
   return restoreConcerns(attempt, agent)
     .then(() => recoverPass(attempt, passObstacle))
     .then((recovered) => readFacts(recovered, { kind: 'run', last: agent.last }, agent.submitted))
-    .then((facts) => runToEnd({ ...facts, passObstacle, hasRetryLeft: agent.hasRetryLeft }, steps, runRound));
+    .then((facts) => runToEnd({ ...facts, passObstacle, hasRetryLeft: agent.hasRetryLeft }, steps, runRound))
+    .finally(() => divider.stop());
 }
 
 /**

@@ -58,7 +58,7 @@ export interface ActiveAttempt
   extends Omit<OpenedAttempt, 'task'>,
     Pick<AttemptHost, 'confinement'>,
     Pick<TaskLease, 'signal'> {
-  readonly task: Omit<TaskDetail, 'prompt' | 'source'> & {
+  readonly task: Omit<WorktreeTask, 'prompt' | 'source'> & {
     /** The task's prompt. Undefined for a command. */
     readonly prompt: string | undefined;
     /** Where the task was imported from, as `ORIGIN#KEY`. */

@@ -2,10 +2,11 @@
 
 import type { HookRecord, TaskFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { HardBudget } from '../executors/calls/hard-budget.ts';
 import type { WorkEntry } from '../executors/history.ts';
-import type { Execution, ExecutionResult, Executor } from '../executors/port.ts';
+import type { Execution, ExecutionResult, Executor, JsonSchema } from '../executors/port.ts';
 import type { Measure } from '../merge-queue/measure.ts';
 import type { MergeLock } from '../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../merge-queue/port.ts';
@@ -97,4 +98,18 @@ export interface TranscriptSink {
   execute(executor: Pick<Executor, 'execute'>, execution: Execution): Promise<ExecutionResult>;
   /** Ends the transcript. `reason` says why the attempt did not complete. */
   close(reason: string | undefined): Promise<void>;
+}
+
+/** A question about a commit, which needs no tools. `id` is that of the marker of a textual answer. */
+export interface CoderQuestion extends NonNullable<Execution['consultation']>, Pick<Execution, 'signal'> {
+  readonly commit: string;
+  readonly id: string;
+  readonly schema: JsonSchema;
+}
+
+/** The executor and model of a task's coder, for questions in a conversation of their own. Their cost is the coder's. */
+export interface ConsultedCoder {
+  /** Its rules for reading apply to what it is shown. */
+  readonly agent: AgentDefinition;
+  ask(question: CoderQuestion): Promise<ExecutionResult>;
 }

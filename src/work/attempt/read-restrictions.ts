@@ -1,6 +1,7 @@
 /** Which files the user keeps from models. A client cannot apply its rules to a file that we attach or copy. */
 
 import { join, relative, resolve } from 'node:path';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { WORKER_ROLES } from '#definitions/agents/roles.ts';
 import { patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
@@ -18,8 +19,8 @@ import { canonical } from '../sandbox/paths.ts';
 export interface ReadRuleSources {
   readonly cwd: string;
   readonly environment: Environment;
-  /** The agent files whose deny rules apply. If there are none, those of the workers' roles are used. */
-  readonly agentFiles: readonly string[];
+  /** The agents whose deny rules apply, or their paths. If there are none, those of the workers' roles are used. */
+  readonly agentFiles: readonly (AgentDefinition | string)[];
 }
 
 /**
@@ -43,7 +44,9 @@ export async function readRestrictions(
     }
   }
   const agents =
-    agentFiles.length > 0 ? agentFiles.map((path) => loadAgentFile(path)) : await roleAgents({ cwd, environment });
+    agentFiles.length > 0
+      ? agentFiles.map(async (file) => (typeof file === 'string' ? loadAgentFile(file) : file))
+      : await roleAgents({ cwd, environment });
   for (const { source, tools } of await Promise.all(agents)) sources.set(source.path, readPatterns(tools.denied));
   const matches = (pattern: string, path: string): boolean => {
     if (!/^(\/\/|~|\.\.\/)/.test(pattern))

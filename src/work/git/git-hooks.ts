@@ -28,7 +28,7 @@ export async function hooksDirectory(repository: string, signal?: AbortSignal): 
 
 /** Whether the user has a hook for `event`: as a file or, since git 2.54, in the configuration. */
 export async function hasGitHook(
-  event: 'pre-commit' | 'pre-push',
+  event: (typeof COMMIT_HOOKS)[number] | 'pre-push',
   repository: string,
   signal?: AbortSignal,
 ): Promise<boolean> {

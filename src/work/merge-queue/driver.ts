@@ -287,7 +287,7 @@ class Driver {
     { level = 0 }: QueueView,
   ): Promise<void> {
     const { fence, log, signal } = this.#hold;
-    const commits = new Map(candidate?.stacked.map(({ commit, taskId }) => [taskId, commit]));
+    const added = new Map(candidate?.stacked.map((work) => [work.taskId, work]));
     const earlier = this.#policy.earlierFailure(stacked);
     const verified = batch.task.worktree.verify !== undefined;
     const tree = verified ? await this.#options.workspace.treeOf(to) : undefined;
@@ -299,7 +299,7 @@ class Driver {
       ...fence,
       from,
       to,
-      tasks: stacked.map(({ index, taskId }) => ({ taskId, index, commit: commits.get(taskId) ?? to })),
+      tasks: stacked.map(({ index, taskId }) => ({ taskId, index, commit: to, ...added.get(taskId) })),
       rewritten: candidate?.rewritten ?? [],
       verified,
       ...present({ tree, tests: tests?.counts, parentTests, passesEarlierTests }),

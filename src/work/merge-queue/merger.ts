@@ -8,7 +8,7 @@ import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts
 import { retry } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import { isDecided, isInQueue, isQueuedForMerge, QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -173,11 +173,10 @@ export class Merger {
     if (spec.remote !== undefined) await followTasks(place, [{ ...move, taskId: bareId(claim.taskId) }], { signal });
   }
 
-  /** `RequestedWork.files` of the task's latest request; empty if it has none. */
-  async submittedFiles(): Promise<readonly string[]> {
+  /** The work of the task's latest request, if it has one. */
+  async submittedWork(): Promise<RequestedWork | undefined> {
     const { level, log } = this.#options;
-    if ((await level()) < QUEUE_LEVEL) return [];
-    return this.#requestIn((await log.read()).view)?.work.files ?? [];
+    return (await level()) < QUEUE_LEVEL ? undefined : this.#requestIn((await log.read()).view)?.work;
   }
 
   /** Waits until the attempt may use an agent again after a rejection. */

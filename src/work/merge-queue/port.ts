@@ -2,7 +2,7 @@
 
 import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { RequestedWork, Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { RequestedWork, Rewrite, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { Batch, Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
@@ -100,8 +100,8 @@ export interface TestHistory {
 export interface Candidate {
   /** The commit with all stacked work, or the parent if nothing was stacked. */
   readonly commit: string;
-  /** The stacked tasks, in the order of the batch. `commit` is the task's commit that the candidate contains. */
-  readonly stacked: readonly { readonly taskId: FullId; readonly commit: string }[];
+  /** The stacked tasks, in the order of the batch. */
+  readonly stacked: readonly (StackedWork & { readonly taskId: FullId })[];
   /** Work that was left out. Without requests, the one entry means that the parent conflicts with `Batch.onto`. */
   readonly conflicts: readonly { readonly taskId: FullId; readonly files: readonly string[] }[];
   /** Commits of the result that the candidate replaces. */

@@ -30,6 +30,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/work/worktree/files/local-commits.ts': 'message',
   'src/work/worktree/commit/reconcile.ts': 'message',
   'src/work/worktree/commit/reflog.ts': 'message',
+  'src/work/worktree/record/task-commits.ts': 'message',
   'src/work/worktree/result/revert.ts': 'message',
 };
 

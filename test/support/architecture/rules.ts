@@ -90,7 +90,7 @@ const INNER_LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['open'],
     ['steps'],
     ['conflicts'],
-    ['commit'],
+    ['commit', 'parts'],
     ['result'],
     ['diff'],
     ['cleanup'],

@@ -1,7 +1,9 @@
 import { Packr } from 'msgpackr/pack';
+import type { FullId } from '#base/values/ids.ts';
 import type { RunResult } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
+import type { ItemDivision, MergedPart, PlannedPart } from '../task/division.ts';
 import { SANDBOX_MODES } from '../task/sandbox.ts';
 import type { Usage } from '../task/usage.ts';
 import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
@@ -20,6 +22,7 @@ import {
   testCounts,
 } from './evidence-codec.ts';
 import { followRecord } from './follow-codec.ts';
+import type { RequestId, StackedWork } from './queue-command.ts';
 import {
   type BaseOutcome,
   REJECTION_CODES,
@@ -102,8 +105,10 @@ const taskSpec = record<command.TaskSpec>(
         verify: text,
         remote: text,
         history: oneOf('linear', 'merge'),
+        commitPerItem: isTrue,
         batch: positive,
         reverts: text,
+        revertsAlso: texts,
         directory: text,
         maxFileBytes: positive,
         testChanges: oneOf('allow'),
@@ -141,9 +146,10 @@ const usage = record<Usage>(
 );
 const diffstat = record<Diffstat>({ files: natural, insertions: natural, deletions: natural });
 const archived = record<ArchivedFiles>({ location: text, files: natural, bytes: natural, paths: texts });
+const parts = list(record<MergedPart>({ commit: text, items: texts }));
 const work = record<WorktreeResult>(
   { branch: text, merged: truth, verified: truth },
-  { commit: text, diffstat, archived, checks },
+  { commit: text, parts, diffstat, archived, checks },
 );
 const ungrantable = list(record<Ungrantable>({ command: text, cause: text }));
 const reported = { exitCode: integer, usage, result: agentResult, denied: texts, ungrantable };
@@ -187,6 +193,11 @@ const requested = record<RequestedWork>(
     obsoleteTests: positive,
     addedTests: texts,
     files: texts,
+    division: record<ItemDivision>({
+      digest: text,
+      wholeFiles: text,
+      parts: list(record<PlannedPart>({ message: text, items: texts, lines: text })),
+    }),
   },
 );
 const rejection = record<Rejection>(
@@ -316,7 +327,9 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     {
       ...queueFence,
       ...rewrite,
-      tasks: list(record({ ...requestId, commit: text })),
+      tasks: list(
+        record<RequestId<FullId> & StackedWork>({ ...requestId, commit: text }, { parts, whyUndivided: text }),
+      ),
       rewritten: list(record<Rewrite>(rewrite)),
       verified: truth,
     },

@@ -1,9 +1,10 @@
 /** The validation of `schema.ts` for the fields that several commands have. */
 import * as z from 'zod';
 import { MAX_ARCHIVED_PATHS } from '#base/limits/local.ts';
-import { MAX_HOOK_RECORDS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_USAGE } from '#base/limits/tasks.ts';
+import { MAX_HOOK_RECORDS, MAX_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_USAGE } from '#base/limits/tasks.ts';
 import { ID_PATTERN } from '#base/values/ids.ts';
 import { clip } from '#base/values/text.ts';
+import { MAX_PARTS } from '../task/division.ts';
 import { TASK_ID_PATTERN } from '../task/task-id.ts';
 import type { HookRecord } from './command.ts';
 import { agentResult, checks, objectId as commitId, deniedCommands, ungrantable } from './evidence-schema.ts';
@@ -41,10 +42,16 @@ const hookRecord = z.strictObject({
 });
 
 export const fenced = { taskId, fence: index };
+export const partItems = z.array(id).max(MAX_ITEMS);
+export const mergedParts = z
+  .array(z.strictObject({ commit: commitId, items: partItems }))
+  .min(1)
+  .max(MAX_PARTS);
 export const worktreeResult = z.strictObject({
   branch: line,
   commit: commitId.exactOptional(),
   merged: z.boolean(),
+  parts: mergedParts.exactOptional(),
   verified: z.boolean(),
   diffstat: z.strictObject({ files: count, insertions: count, deletions: count }).exactOptional(),
   archived: z

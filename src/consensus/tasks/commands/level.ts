@@ -29,6 +29,7 @@ import { STEERING_LEVEL } from '../task/messages.ts';
 import { NAMED_AGENT_LEVEL } from '../task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
 import type { Usage } from '../task/usage.ts';
+import type { WorktreeSpec } from '../task/worktree.ts';
 import type { CommandOf, Envelope, TaskCommand, TaskSpec } from './command.ts';
 import type { TaskResult } from './result.ts';
 
@@ -127,7 +128,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
-  if (usesItems(command)) return ITEM_LEVEL;
+  if (usesItems(command) || usesParts(command)) return ITEM_LEVEL;
   if (usesLevel11Fields(command)) return FINDING_LEVEL;
   if (usesLevel10Fields(command)) return AREA_LEVEL;
   if (usesLevel9Fields(command)) return COVERAGE_LEVEL;
@@ -138,10 +139,10 @@ export function levelOf(command: TaskCommand): number {
   return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
 }
 
-/** Whether the command submits or revises a task with the key `secondPass`. */
-export function asksForSecondPass(command: TaskCommand): boolean {
-  if (command.kind === 'submit') return command.tasks.some(({ worktree }) => worktree?.secondPass);
-  return command.kind === 'revise' && command.task.worktree?.secondPass === true;
+/** Whether the command submits or revises a task whose `worktree` has this key. */
+export function hasWorktreeKey(command: TaskCommand, key: keyof WorktreeSpec): boolean {
+  if (command.kind === 'submit') return command.tasks.some(({ worktree }) => worktree?.[key] !== undefined);
+  return command.kind === 'revise' && command.task.worktree?.[key] !== undefined;
 }
 
 function usesItems(command: TaskCommand): boolean {
@@ -153,8 +154,15 @@ function usesItems(command: TaskCommand): boolean {
   });
 }
 
+function usesParts(command: TaskCommand): boolean {
+  if (hasWorktreeKey(command, 'commitPerItem') || hasWorktreeKey(command, 'revertsAlso')) return true;
+  if (command.kind === 'decide-merge') return command.tasks.some((task) => 'parts' in task || 'whyUndivided' in task);
+  if (command.kind === 'enqueue' && 'division' in command.requested) return true;
+  return 'work' in command && command.work?.parts !== undefined;
+}
+
 function usesLevel11Fields(command: TaskCommand): boolean {
-  if (command.kind === 'record-pass' || asksForSecondPass(command)) return true;
+  if (command.kind === 'record-pass' || hasWorktreeKey(command, 'secondPass')) return true;
   if (command.kind === 'report-usage' || ('usage' in command && command.usage?.partialCalls !== undefined)) return true;
   if (command.kind === 'progress') return command.source === 'pre';
   if ('result' in command && 'findings' in (command.result ?? {})) return true;

@@ -1,5 +1,6 @@
 /** The commands of the merge queue, and the machine's responses. All belong to log level 6. */
 import type { FullId, TaskId } from '#base/values/ids.ts';
+import type { ItemDivision, MergedPart } from '../task/division.ts';
 import type { TestCounts } from '../task/evidence.ts';
 
 /** Identifies the holder of a queue. The fence is the log index of its `take-queue`. */
@@ -48,6 +49,18 @@ export interface RequestedWork {
    * run, so the queue must run them.
    */
   readonly addedTests?: readonly string[];
+  /** How to divide the change into commits; from level 12. It has no effect on the files of the result. */
+  readonly division?: ItemDivision;
+}
+
+/** What stacking has made of a task's work. */
+export interface StackedWork {
+  /** The task's last commit. */
+  readonly commit: string;
+  /** All its commits, if its `division` was applied. */
+  readonly parts?: readonly MergedPart[];
+  /** Why its `division` was not applied. */
+  readonly whyUndivided?: string;
 }
 
 export const REJECTION_CODES = [
@@ -146,8 +159,7 @@ export interface QueueCommandFields<Id extends TaskId = TaskId> {
   readonly 'decide-merge': QueueFence &
     HostFence &
     Rewrite & {
-      /** `commit`: the task's commit that `to` contains. */
-      readonly tasks: readonly (RequestId<FullId> & { readonly commit: string })[];
+      readonly tasks: readonly (RequestId<FullId> & StackedWork)[];
       /** Commits of `from` that `to` replaces, because the result was restacked. */
       readonly rewritten: readonly Rewrite[];
       /** `to` has passed `verify` in a clean checkout. */

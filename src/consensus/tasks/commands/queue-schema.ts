@@ -5,10 +5,13 @@ import {
   MAX_EVIDENCE_ITEMS,
   MAX_LIVE_TASKS,
   MAX_MERGE_BATCH,
+  MAX_NOTE_CHARS,
   MAX_PROGRESS_CHARS,
   MAX_REQUEST_FILES,
   MAX_REWRITES,
+  MAX_STATEMENT_CHARS,
 } from '#base/limits/tasks.ts';
+import { MAX_PARTS } from '../task/division.ts';
 import { agentResult, objectId as commitId, findings, review, secondPass, testCounts } from './evidence-schema.ts';
 import {
   attemptResult,
@@ -18,7 +21,9 @@ import {
   index,
   key,
   line,
+  mergedParts,
   output,
+  partItems,
   taskId,
   usageSchema,
   worktreeResult,
@@ -29,6 +34,13 @@ export const hostFence = z.strictObject({ runId: id, fence: index }).exactOption
 const fencedQueue = { queue: id, fence: index };
 const rewrite = { from: commitId, to: commitId };
 const finishedWork = { commit: commitId, output, result: attemptResult.result, commentsUpTo: count };
+const part = z.strictObject({
+  message: z.string().max(MAX_NOTE_CHARS),
+  items: partItems,
+  lines: z.string().max(MAX_STATEMENT_CHARS),
+});
+const division = z.strictObject({ digest: commitId, wholeFiles: output, parts: z.array(part).min(1).max(MAX_PARTS) });
+const stackedWork = { commit: commitId, parts: mergedParts.exactOptional(), whyUndivided: line.exactOptional() };
 export const queueCommands = [
   z.strictObject({
     kind: z.literal('report-phase'),
@@ -57,6 +69,7 @@ export const queueCommands = [
       obsoleteTests: z.int().positive().exactOptional(),
       addedTests: z.array(line).min(1).max(MAX_EVIDENCE_ITEMS).exactOptional(),
       files: z.array(line).max(MAX_REQUEST_FILES).exactOptional(),
+      division: division.exactOptional(),
     }),
     commentsUpTo: count,
     hasPostHook: z.literal(true).exactOptional(),
@@ -112,7 +125,7 @@ export const queueCommands = [
     hostFence,
     ...fencedQueue,
     ...rewrite,
-    tasks: z.array(z.strictObject({ taskId, index, commit: commitId })).max(MAX_MERGE_BATCH),
+    tasks: z.array(z.strictObject({ taskId, index, ...stackedWork })).max(MAX_MERGE_BATCH),
     rewritten: z.array(z.strictObject(rewrite)).max(MAX_REWRITES),
     verified: z.boolean(),
     output: output.exactOptional(),

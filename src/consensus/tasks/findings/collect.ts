@@ -1,5 +1,6 @@
 /** Derives the findings of a run or a task from the reports in the log. Prompts and views read nothing else. */
 import { present } from '#base/values/present.ts';
+import { listWords } from '../goal/item.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { type Finding, isOpenFinding, type LoggedReport } from './finding.ts';
@@ -16,8 +17,10 @@ export type ReportingTask = Pick<
   | 'findingReports'
   | 'id'
   | 'merged'
+  | 'parts'
   | 'result'
   | 'revertedBy'
+  | 'revertedItems'
   | 'runId'
   | 'source'
   | 'state'
@@ -45,12 +48,25 @@ function collectInRun(tasks: readonly ReportingTask[], level: number | undefined
     level,
   );
   const originals = new Set(findings.map(({ state }) => state.of));
-  return findings.filter(({ id, kind, raisedBy, state }) => {
+  const isOfRevertedItem = matchRevertedItems(tasks);
+  return findings.filter(({ id, kind, raisedBy, state, summary }) => {
+    if (kind !== 'older-fault' && isOfRevertedItem(summary)) return false;
     if (kind === 'behavior-change' && byId.get(raisedBy.task)?.revertedBy !== undefined) return false;
     const task = byId.get(state.task);
     if (state.role === 'tester' || originals.has(id) || kind === 'older-fault') return true;
     return task?.revertedBy === undefined && (task?.state !== 'cancelled' || kind === 'unclassified');
   });
+}
+
+/** Returns whether a text names items of these tasks, and only reverted ones. */
+function matchRevertedItems(tasks: readonly ReportingTask[]): (text: string) => boolean {
+  const reverted = tasks.flatMap(({ revertedItems = [] }) => revertedItems.map(({ id }) => id));
+  if (reverted.length === 0) return () => false;
+  const all = [...reverted, ...tasks.flatMap(({ parts = [] }) => parts.flatMap(({ items }) => items))];
+  return (text) => {
+    const named = listWords(text).filter((word) => all.includes(word));
+    return named.length > 0 && named.every((id) => reverted.includes(id));
+  };
 }
 
 /** The findings that one task has raised, without what other tasks have said about them. */

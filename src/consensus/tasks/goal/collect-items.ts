@@ -2,13 +2,15 @@
 
 import { present } from '#base/values/present.ts';
 import { allCompleted, isFinal } from '../run/completion.ts';
+import { listMergedCommits } from '../task/division.ts';
 import { isRevert, markReverted, revertedAmong } from '../task/reverts.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
+import type { RevertedTask } from '../task/worktree.ts';
 import type { CriterionVerdict, PlannedCriterion, RunGoal } from './goal.ts';
 import { isPassing, LANDING_SOURCE } from './goal.ts';
-import type { ItemJson, ItemOutcome } from './item.ts';
-import { formatAnswerSource, isItemAnswer } from './item.ts';
+import type { ItemCommit, ItemJson, ItemOutcome } from './item.ts';
+import { formatAnswerSource, isItemAnswer, needsNoWork } from './item.ts';
 
 /** The verdicts of a goal check, and the log index at which it began. */
 export interface ItemVerdicts {
@@ -33,9 +35,28 @@ export function collectItems(goal: RunGoal, all: readonly TaskJson[], verdicts?:
     const verdict = isJudged ? verdicts.criteria.find((one) => one.id === id && one.text === title) : undefined;
     const claim = findClaim(id, since) ?? (answer === undefined ? item.outcome : undefined);
     const outcome = verdict === undefined ? claimedOutcome(claim, { tasks, work }) : judgedOutcome(verdict);
-    return { id, title, ...present({ source: item.source }), ...outcome, tasks: tasks.map((one) => bareId(one.id)) };
+    const commits = listCommits(id, { state: outcome.state, tasks, work });
+    const ids = tasks.map((one) => bareId(one.id));
+    return { id, title, ...present({ source: item.source }), ...outcome, tasks: ids, ...present({ commits }) };
   });
   return withRevertedItems(items, revertedAmong(work) ?? []);
+}
+
+/** The parts of the run's `work` that name an item, and the undivided commits of its `tasks`. Undefined if there are none. */
+function listCommits(
+  id: string,
+  { state, tasks, work }: Pick<ItemJson, 'state'> & Record<'tasks' | 'work', readonly TaskJson[]>,
+): readonly ItemCommit[] | undefined {
+  const own = needsNoWork(state) ? [] : tasks;
+  const merged = work
+    .filter((task) => task.merged)
+    .sort((one, other) => (one.finishedIndex ?? Infinity) - (other.finishedIndex ?? Infinity));
+  const commits = merged.flatMap((task) => {
+    const parts = task.parts?.flatMap(({ commit, items }) => (items.includes(id) ? commit : []));
+    const ids = parts ?? (own.includes(task) ? listMergedCommits(task) : []);
+    return ids.map((commit) => ({ commit, task: bareId(task.id) }));
+  });
+  return commits.length === 0 ? undefined : commits;
 }
 
 /** Whether a task continues an item, and had not ended when a check began at the log index `startedAt`. */
@@ -96,13 +117,15 @@ function toOutcome({ is, of, reason }: ItemOutcome): Outcome {
   return { state: is === 'partial' ? 'unmet' : is, ...present({ of, reason }) };
 }
 
-/** Marks the done items of the `reverted` tasks, and gives a duplicate the state of an original that is not achieved. */
+/** Marks the done items that are `reverted` or whose tasks are, and gives a duplicate the state of an original that is not achieved. */
 export function withRevertedItems(
   items: readonly ItemJson[],
-  reverted: readonly { readonly id: string }[],
+  reverted: readonly Pick<RevertedTask, 'id' | 'partOf'>[],
 ): readonly ItemJson[] {
   const marked = items.map((item): ItemJson => {
-    const isReverted = item.run === undefined && reverted.some(({ id }) => item.tasks.includes(id));
+    const isReverted =
+      item.run === undefined &&
+      reverted.some(({ id, partOf }) => (partOf === undefined ? item.tasks.includes(id) : id === item.id));
     return isReverted && (item.state === 'done' || item.state === 'unmet') ? { ...item, state: 'reverted' } : item;
   });
   return marked.map((item) => {
@@ -141,4 +164,12 @@ export function withFollowUp(
 /** The prompt of the task that has continued an item, which has the user's answer. Undefined if `tasks` have none. */
 export function readFollowUp(item: ItemJson, tasks: readonly TaskRecord[]): string | undefined {
   return tasks.find(({ id, spec }) => isItemAnswer(spec) && item.tasks.includes(bareId(id)))?.spec.prompt;
+}
+
+/** The other items that have work in a commit of `item`. A duplicate has none of its own. */
+export function listSharingItems(item: ItemJson, items: readonly ItemJson[]): readonly ItemJson[] {
+  const own = new Set(item.commits?.map(({ commit }) => commit));
+  return items.filter(
+    ({ commits = [], id, of }) => id !== item.id && of !== item.id && commits.some(({ commit }) => own.has(commit)),
+  );
 }

@@ -34,6 +34,12 @@ export interface PlannedItem {
   readonly outcome?: ItemOutcome;
 }
 
+/** A commit with work on an item, and the bare id of the task that has added it. */
+export interface ItemCommit {
+  readonly commit: string;
+  readonly task: string;
+}
+
 /** An item of a run, and what has become of it. */
 export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<PlannedItem, 'source'> {
   readonly id: string;
@@ -49,6 +55,8 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly evidence?: string;
   /** The bare ids of the tasks that were to do it, and of those that were to repair it while it was unmet. */
   readonly tasks: readonly string[];
+  /** Its commits in the result, oldest first. One that another item has too is shared. Absent if there are none. */
+  readonly commits?: readonly ItemCommit[];
   /** Present if a follow-up has taken the item over: the id of its run, to which the other fields belong. */
   readonly run?: string;
 }
@@ -72,4 +80,9 @@ export function isItemAnswer({ source }: { readonly source?: string | null }): b
 export function joinClaims(...lists: readonly (readonly ItemClaim[] | undefined)[]): readonly ItemClaim[] | undefined {
   const latest = new Map(lists.flatMap((list) => list ?? []).map((claim) => [claim.id, claim]));
   return latest.size === 0 ? undefined : [...latest.values()].slice(-MAX_ITEMS);
+}
+
+/** The words of a text that may be ids of items. */
+export function listWords(text: string): readonly string[] {
+  return text.match(/\w(?:[\w.-]*\w)?/g) ?? [];
 }

@@ -11,6 +11,7 @@ import { isGoalOpen } from '../goal/goal.ts';
 import { accept, addNote, type Change, putQueue, putTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { goalOfRun, hasEnded, tasksOfRun } from '../run/run.ts';
+import { rewriteWork, undividedNote } from '../task/division.ts';
 import type { Verification } from '../task/evidence.ts';
 import { completeMerged } from '../task/lease.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
@@ -90,7 +91,8 @@ function findRequester(
   return refuse('WRONG_STATE', `${taskId} has left the merge queue`);
 }
 
-function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command: Decide): MergeDecision['tasks'] {
+function decide(change: Change, stacked: Decide['tasks'][0], command: Decide): MergeDecision['tasks'] {
+  const { commit, parts, taskId, whyUndivided } = stacked;
   const record = change.state.tasks.get(taskId);
   if (record?.merge === undefined) return [];
   const { flaky, output, verified } = command;
@@ -103,7 +105,7 @@ function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command:
       ? result.work.checks
       : { ...result.work.checks, ...present({ earlierTests }), verification };
   // A task without changes was only verified.
-  const landed = result.work.commit === undefined ? {} : { commit, merged: true };
+  const landed = result.work.commit === undefined ? {} : { commit, merged: true, ...present({ parts }) };
   const merge = {
     ...record.merge,
     status: 'decided',
@@ -112,8 +114,13 @@ function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command:
   } as const;
   const phase = record.phase.state === 'parked' ? ({ state: 'queued', notBefore: 0 } as const) : record.phase;
   const decided = { ...record, merge, phase, reason: '' };
-  if (flaky === undefined) putTask(change, decided);
-  else addNote(change, decided, { agent: 'merge queue', text: `flaky: ${flaky}, then passed on the same files` });
+  const notes = [
+    flaky !== undefined && `flaky: ${flaky}, then passed on the same files`,
+    whyUndivided && undividedNote(whyUndivided),
+  ];
+  const text = notes.filter(Boolean).join('\n');
+  if (text === '') putTask(change, decided);
+  else addNote(change, decided, { agent: 'merge queue', text });
   return [{ taskId, from: work.commit, to: commit }];
 }
 
@@ -137,7 +144,7 @@ function applyRewrites(change: Change, name: string, rewritten: readonly Rewrite
     const from = record.spec.worktree?.run === name && work?.merged === true ? work.commit : undefined;
     const to = replacements.get(from ?? '');
     if (work === undefined || from === undefined || to === undefined) return [];
-    putTask(change, withWork(record, { ...work, commit: to }));
+    putTask(change, withWork(record, rewriteWork(work, replacements)));
     change.events.push({ type: 'phase', taskId: record.id, phase: null });
     return [{ taskId: record.id, from, to }];
   });

@@ -8,7 +8,7 @@ import { toGoalJson } from '../goal/status.ts';
 import type { MachineState } from '../machine/state.ts';
 import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
 import { waitsForPerson } from '../task/decision.ts';
-import { isRevert, markReverted, type RevertedTask, revertedAmong } from '../task/reverts.ts';
+import { isRevert, markReverted, revertedAmong } from '../task/reverts.ts';
 import { isSettled, noTasks, type StateCounts, type TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
@@ -22,6 +22,7 @@ import {
   usageSince,
   usdOf,
 } from '../task/usage.ts';
+import type { RevertedTask } from '../task/worktree.ts';
 import { canProgress, isActive } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { Incident, RunPhase, RunRecord } from './run-record.ts';
@@ -85,7 +86,7 @@ export interface RunJson {
     /** The machine in whose clone a shared run has landed. */
     readonly machine?: string;
   } | null;
-  /** Its tasks that are reverted now, by itself or by a later run. Absent if there are none. `counts` has them as completed. */
+  /** Its tasks and items that are reverted now, by itself or by a later run. Absent if there are none. `counts` has the tasks as completed. */
   readonly revertedTasks?: readonly RevertedTask[];
   /** Present if later runs have reverted some of its tasks. Readers add it, because those runs may be in other logs. */
   readonly reverted?: {

@@ -1,4 +1,7 @@
 /** The directory of a repository in which a task works. */
+
+import type { WrittenHistory } from './history-key.ts';
+import { toStoredHistory } from './history-key.ts';
 import type { WorktreeSpec } from './worktree.ts';
 
 /** Names the top of the repository in a task file. A `WorktreeSpec` has no `directory` then. */
@@ -20,7 +23,10 @@ export function parseDirectory(text: string): string | undefined {
 }
 
 /** Combines what the tasks of a result share with the keys of one task, which take precedence. */
-export function worktreeSpec(shared: WorktreeSpec, own: Partial<WorktreeSpec>): WorktreeSpec {
-  const { directory = TOP_DIRECTORY, ...rest } = { ...shared, ...own };
+export function worktreeSpec(
+  shared: Omit<WorktreeSpec, 'history'> & WrittenHistory,
+  own: Partial<WorktreeSpec>,
+): WorktreeSpec {
+  const { directory = TOP_DIRECTORY, ...rest } = { ...toStoredHistory(shared), ...own };
   return directory === TOP_DIRECTORY ? rest : { ...rest, directory };
 }

@@ -112,12 +112,12 @@ function historyOf(record: TaskRecord): readonly AttemptJson[] {
 function workOf(
   { merge }: TaskRecord,
   last: Attempt | undefined,
-): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat' | 'archived'> {
+): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat' | 'archived' | 'parts'> {
   // A task that was completed without changes has nothing on its branch.
   const isUnchanged = last?.outcome === 'completed' && last.work?.commit === undefined;
   const work = merge?.result.work ?? (isUnchanged ? undefined : last?.work);
-  const { branch = null, commit = null, merged = false, verified = false, diffstat } = work ?? {};
-  return { branch, commit, merged, verified, ...present({ diffstat, archived: last?.work?.archived }) };
+  const { branch = null, commit = null, merged = false, verified = false, diffstat, parts } = work ?? {};
+  return { branch, commit, merged, verified, ...present({ diffstat, parts, archived: last?.work?.archived }) };
 }
 
 /**

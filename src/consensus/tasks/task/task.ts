@@ -14,13 +14,14 @@ import {
 import type { Attempt, EarlierAttempt } from './attempt-record.ts';
 import type { FailureCause } from './cause.ts';
 import type { Ungrantable } from './denial.ts';
+import type { MergedPart } from './division.ts';
 import type { AgentResult, Approval, Evidence, Review, UnresolvedReview } from './evidence.ts';
 import type { MessageJson, Note } from './note.ts';
 import type { PlanContext } from './planned.ts';
 import type { PendingReview, ReviewSpending } from './review-record.ts';
 import type { AuthorWork, SecondPass } from './second-pass-record.ts';
 import type { Usage } from './usage.ts';
-import type { ArchivedFiles, Diffstat, WorktreeSpec } from './worktree.ts';
+import type { ArchivedFiles, Diffstat, RevertedTask, WorktreeSpec } from './worktree.ts';
 
 /** The exclusive right to work on a task. A worker with another fence is told to stop. */
 export interface Lease {
@@ -246,6 +247,10 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly merged: boolean;
   /** The full id of the merged task that has undone its changes. Readers add it, because that task may be in another log. */
   readonly revertedBy?: string;
+  /** Its commits in the result, oldest first and up to `commit`. Present if it was merged in parts. */
+  readonly parts?: readonly MergedPart[];
+  /** The items that began in this task and were reverted by themselves. Readers add them, like `revertedBy`. */
+  readonly revertedItems?: readonly RevertedTask[];
   readonly verified: boolean;
   /** The size of the changes up to `commit`. Absent if none was recorded. */
   readonly diffstat?: Diffstat | null;

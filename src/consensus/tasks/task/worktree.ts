@@ -1,4 +1,6 @@
 /** How a task works in a git worktree, and what became of that work. */
+
+import type { MergedPart } from './division.ts';
 import type { Checks, ReviewSpec } from './evidence.ts';
 
 /** Fixed when the task is submitted, so that an agent cannot change how its work is judged. */
@@ -19,12 +21,16 @@ export interface WorktreeSpec {
   readonly remote?: string;
   /** `linear`: one commit per task. `merge`: the task's commits and a merge commit. Default: `linear`. */
   readonly history?: 'linear' | 'merge';
+  /** A task with several items becomes one commit for each. Only with a linear history, and from log level 12. */
+  readonly commitPerItem?: true;
   /** Maximum number of tasks that are verified together with this one, including itself. Default: no limit. */
   readonly batch?: number;
   /** A larger file that the task adds needs approval. Default: 10 MiB. */
   readonly maxFileBytes?: number;
   /** The commit of a merged task that this task reverts. */
   readonly reverts?: string;
+  /** The earlier commits that it reverts too, newest first. From log level 12. */
+  readonly revertsAlso?: readonly string[];
   /** The task may change, skip and remove tests without approval. */
   readonly testChanges?: 'allow';
   /** The task may loosen the settings and scripts that `verify` uses, and suppress warnings, without approval. */
@@ -43,6 +49,8 @@ export interface WorktreeResult {
   /** The last commit of the task. Absent: it has changed nothing. */
   readonly commit?: string;
   readonly merged: boolean;
+  /** Its commits in the result, oldest first and up to `commit`. Present if it was merged in parts. */
+  readonly parts?: readonly MergedPart[];
   /** `verify` has passed on the merged result, or on `commit` if that is not merged. */
   readonly verified: boolean;
   /** The size of the changes up to `commit`. Recorded because the commit may be unreachable once the branches are deleted. */
@@ -67,4 +75,14 @@ export interface Diffstat {
   readonly files: number;
   readonly insertions: number;
   readonly deletions: number;
+}
+
+/** A merged task, or an item, whose changes a later task has undone. */
+export interface RevertedTask {
+  /** Its bare id. */
+  readonly id: string;
+  /** The full id of the revert. */
+  readonly by: string;
+  /** Present for an item: the bare id of the task with its first commit. */
+  readonly partOf?: string;
 }

@@ -18,8 +18,8 @@ export function historyCommands(): Command[] {
       .addHelpText('after', '\nExample:\n  raft-manager task logs build | less')
       .action(showLogs),
     new Command('diff')
-      .description("show a task's changes, including those that it has not committed yet")
-      .argument('<id>', 'task id, or RUN/TASK')
+      .description("show a task's changes, including those that it has not committed yet, or those of an item")
+      .argument('<id>', 'id of the task or item, or RUN/ID')
       .addOption(runOption())
       .addHelpText('after', '\nExample:\n  raft-manager task diff parser')
       .action(showDiff),
@@ -31,8 +31,8 @@ export function historyCommands(): Command[] {
       .addHelpText('after', '\nExample:\n  raft-manager task follow-up api "Also return 404 for unknown users"')
       .action(followUpAction),
     new Command('revert')
-      .description('revert a merged task through the merge queue, and list the tasks that depend on it')
-      .argument('<id>', 'task id, or RUN/TASK')
+      .description('revert a merged task or an item through the merge queue, and list the tasks that depend on it')
+      .argument('<id>', 'id of the task or item, or RUN/ID')
       .addOption(runOption())
       .option('--no-wait', 'print the id of the new task without waiting for its merge')
       .addHelpText(
@@ -53,11 +53,13 @@ async function showLogs(id: string, options: ReachOptions): Promise<void> {
 }
 
 async function showDiff(id: string, options: RunChoice): Promise<void> {
-  const { readTaskPatch } = await import('#runs/inspect/task-patch.ts');
+  const { readNamedPatch } = await import('#runs/inspect/task-patch.ts');
   const { isTTY } = process.stdout;
-  const found = await readProject(options).task(id, { run: options.run });
-  const patch = await readTaskPatch(found, isTTY ? 'terminal' : 'other');
-  if (options.json) printJson({ id: found.task.id, ...patch });
+  const patch = await readNamedPatch(readProject(options), id, {
+    run: options.run,
+    destination: isTTY ? 'terminal' : 'other',
+  });
+  if (options.json) printJson(patch);
   else process.stdout.write(isTTY ? patchForTerminal(patch.text, tableOptions().paint) : patch.text);
 }
 

@@ -2,6 +2,7 @@
 
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
+import { formatCommits } from '#views/item-report.ts';
 import type { ReportSection } from '#views/report.ts';
 import type { ReportItem } from '#views/report-item.ts';
 import { html, type Markup } from './html-page.ts';
@@ -36,6 +37,7 @@ export function sectionMarkup({ heading, isFolded, items }: ReportSection): Mark
 
 /** An item of a list. A finding takes one line until it is expanded. */
 function itemMarkup({
+  commits,
   evidence,
   isUrgent,
   label,
@@ -50,7 +52,8 @@ function itemMarkup({
   const proof = details && html`<pre class="muted">${details}</pre>`;
   const mark = outcome?.state ?? status;
   const verdict = mark && html`<strong class="${STATUS_CLASSES[mark] ?? 'muted'}">${outcome?.text ?? mark}</strong> `;
-  if (rating === undefined) return html`<li>${verdict}${label && `${label}: `}${text}${proof}</li>`;
+  if (rating === undefined)
+    return html`<li>${verdict}${label && `${label}: `}${text}${commits && ` (${formatCommits(commits.list)})`}${proof}</li>`;
   const line = html`<strong class="${isUrgent ? 'bad' : 'muted'}">${rating}</strong> ${text}`;
   return html`<li><details><summary>${line}</summary>${proof}<p class="muted">${label}: ${provenance}</p></details></li>`;
 }

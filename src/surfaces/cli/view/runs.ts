@@ -100,7 +100,9 @@ function resultCell(run: RunJson): string {
   const { reverted, revertedTasks } = run;
   const result = reverted === undefined ? resultAndGoal(run) : deliveryText(run);
   if (revertedTasks === undefined) return result;
-  const text = `${counted(revertedTasks.length, 'task')} ${reverted?.isDelivered === false ? 'being reverted' : 'reverted'}`;
+  const items = revertedTasks.filter(({ partOf }) => partOf !== undefined).length;
+  const counts = Object.entries({ task: revertedTasks.length - items, item: items }).filter(([, count]) => count > 0);
+  const text = `${counts.map(([noun, count]) => counted(count, noun)).join(' and ')} ${reverted?.isDelivered === false ? 'being reverted' : 'reverted'}`;
   return result === '-' ? text : `${text}; ${result}`;
 }
 

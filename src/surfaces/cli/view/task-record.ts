@@ -135,6 +135,7 @@ function mergeFacts({
   branch,
   commit,
   merged,
+  parts,
   revertedBy,
   state,
   verified,
@@ -144,7 +145,12 @@ function mergeFacts({
   const proof = verified ? ', verified' : '';
   if (state === 'completed')
     return merged && commit !== null
-      ? [['commit', `${commit.slice(0, 12)} (merged${proof}${revertedBy ? ', then reverted' : ''})`]]
+      ? [
+          ['commit', `${commit.slice(0, 12)} (merged${proof}${revertedBy ? ', then reverted' : ''})`],
+          ...(parts ?? []).map(
+            (part, at) => [`part ${at + 1}`, [part.commit.slice(0, 12), ...part.items].join(' ')] as const,
+          ),
+        ]
       : [];
   return [['branch', `${branch} (${merged ? 'merged' : 'not merged'}${proof})`]];
 }

@@ -27,7 +27,7 @@ export async function requestedFiles(
 export async function headForRevision(attempt: ActiveAttempt, rejection: Rejection, head: string): Promise<string> {
   if (rejection.code === 'MERGE_CONFLICT' || rejection.head === head) return head;
   const { place } = attempt.worktree;
-  const files = new Set(await attempt.merger.submittedFiles());
+  const files = new Set((await attempt.merger.submittedWork())?.files);
   if (files.size === 0 || !(await isMergedInto(place, rejection.head, head))) return head;
   const merged = await pathsIn(place, { start: rejection.head, commit: head });
   return merged.some((path) => files.has(path)) ? rejection.head : head;

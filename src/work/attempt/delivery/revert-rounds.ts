@@ -1,15 +1,16 @@
-/** Reverts a commit with git for a task with `WorktreeSpec.reverts`, as far as that needs no agent. */
+/** Reverts commits with git for a task with `WorktreeSpec.reverts`, as far as that needs no agent. */
 
 import { ifBadInput } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
+import { listRevertedCommits } from '#consensus/tasks/task/reverts.ts';
 import { revertConflictText } from '#prompts/feedback.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { commitOf, gitIn } from '../../git/place.ts';
 import { beginAgain, openConflicts } from '../../worktree/commit/catch-up.ts';
 import { mergeEncryptedFiles } from '../../worktree/conflicts/filtered-conflicts.ts';
 import { ownStart } from '../../worktree/record/task-start.ts';
-import { previewRevert, revertCommit } from '../../worktree/result/revert.ts';
+import { previewRevert, revertCommits } from '../../worktree/result/revert.ts';
 import { followUpOf } from '../lease/comments.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 
@@ -17,11 +18,11 @@ import type { ActiveAttempt } from '../open-attempt.ts';
 type Round = { readonly result: ExecutionResult } | { readonly message: string | undefined };
 
 export class RevertRounds {
-  readonly #commit: string;
+  readonly #commits: readonly string[];
   readonly #attempt: ActiveAttempt;
 
-  constructor(commit: string, attempt: ActiveAttempt) {
-    this.#commit = commit;
+  constructor(attempt: ActiveAttempt) {
+    this.#commits = listRevertedCommits(attempt.spec);
     this.#attempt = attempt;
   }
 
@@ -50,7 +51,10 @@ export class RevertRounds {
     if (!worktree.isNew && head !== undefined) {
       await beginAgain(worktree, { head, base: spec.base, signal });
     }
-    const { conflicts, message } = await revertCommit(worktree, this.#commit, { remote: spec.remote, signal });
+    const { conflicts, message, remaining } = await revertCommits(worktree, this.#commits, {
+      remote: spec.remote,
+      signal,
+    });
     if (conflicts.length === 0) {
       report(`${message}\n`);
       const isEmpty = !(await this.#hasWork());
@@ -58,7 +62,7 @@ export class RevertRounds {
     }
     if (task.prompt !== undefined) {
       await mergeEncryptedFiles(worktree, signal);
-      return { message: revertConflictText(await openConflicts(worktree, { signal }), message) };
+      return { message: revertConflictText(await openConflicts(worktree, { signal }), message, remaining) };
     }
     // A retry must be able to revert again, on a later head.
     await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal });
@@ -88,7 +92,7 @@ export class RevertRounds {
   async #preview(revision: string): ReturnType<typeof previewRevert> {
     const { signal, spec, worktree } = this.#attempt;
     const start = await ownStart(worktree, await this.#git('rev-parse', revision));
-    return previewRevert(worktree, this.#commit, { remote: spec.remote, signal, start }).catch(ifBadInput);
+    return previewRevert(worktree, this.#commits, { remote: spec.remote, signal, start }).catch(ifBadInput);
   }
 
   async #git(...args: readonly string[]): Promise<string> {

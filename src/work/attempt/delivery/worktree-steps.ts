@@ -47,6 +47,7 @@ import type { ActiveAttempt } from '../open-attempt.ts';
 import { reportOfRound } from '../outcome.ts';
 import { keepAgentMs } from '../policy.ts';
 import type { AttemptEffect, AttemptSteps, CommittedChange, RoundReport } from '../steps.ts';
+import { Divider } from './divider.ts';
 import { runChecks } from './findings.ts';
 import { holdBack, missingApproval } from './hold-back.ts';
 import { forgetLostTests, markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
@@ -60,6 +61,7 @@ import { setUpWorktree } from './worktree-setup.ts';
 export class WorktreeSteps implements AttemptSteps {
   readonly #attempt: ActiveAttempt;
   readonly #reservedTimeoutMs: Millis;
+  readonly #divider: Divider;
   /** What was corrected after the agent's git commands. The next feedback begins with it. */
   #correction: string | undefined;
   /** The latest note about ignored files, which is not repeated. */
@@ -67,7 +69,8 @@ export class WorktreeSteps implements AttemptSteps {
   #longestRoundMs: Millis = 0;
 
   /** `reservedTimeoutMs`: how long to wait for files that another agent has reserved. */
-  constructor(attempt: ActiveAttempt, reservedTimeoutMs: Millis) {
+  constructor(attempt: ActiveAttempt, reservedTimeoutMs: Millis, divider = new Divider(attempt, undefined)) {
+    this.#divider = divider;
     this.#attempt = attempt;
     this.#reservedTimeoutMs = reservedTimeoutMs;
   }
@@ -228,7 +231,9 @@ export class WorktreeSteps implements AttemptSteps {
 
   async publish({ approvedContent, commit, held, isBeforePass, remote, start }: AttemptEffect<'publish'>) {
     const { capacity, merger, reviewer, signal, worktree } = this.#attempt;
-    if (reviewer === undefined && !isBeforePass) await capacity.release();
+    // Held-back content must not reach a model.
+    const isDividing = !isBeforePass && held === undefined && (await this.#divider.start({ start, commit }));
+    if (reviewer === undefined && !isBeforePass && !isDividing) await capacity.release();
     const work = await describeWork(worktree, { start, commit });
     if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
     return { start, commit, held, approvedContent, work };
@@ -281,6 +286,7 @@ export class WorktreeSteps implements AttemptSteps {
     requested: { commit },
   }: AttemptEffect<'prepareSubmission'>): ReturnType<AttemptSteps['prepareSubmission']> {
     const { capacity, lease, signal, spec, worktree } = this.#attempt;
+    await this.#divider.finish(commit);
     await capacity.release();
     const files = () => changedPaths(worktree, commit);
     const reserved = await lease.mergeLock.waitForFiles(files, { signal, timeoutMs: this.#reservedTimeoutMs });
@@ -298,7 +304,13 @@ export class WorktreeSteps implements AttemptSteps {
     const note = nextInstructionNote((await lease.task()).notes, changed);
     if (note !== undefined) await lease.note(note);
     const files = await requestedFiles(this.#attempt, requested);
-    const request = { ...requested, ...files, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
+    const division = await this.#divider.finish(requested.commit);
+    const request = {
+      ...requested,
+      ...files,
+      ...present({ division }),
+      ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }),
+    };
     const postHook = host.hasPostHook && (await lease.level()) >= POST_HOOK_LEVEL && { hasPostHook: true as const };
     const submission = { ...reportOfRound(round), ...postHook, hooks: [...host.hooks], work, requested: request };
     // Watchers should read the reviewer's verdict before the work is queued.
@@ -361,6 +373,7 @@ export class WorktreeSteps implements AttemptSteps {
     const { capacity, report, spec, worktree } = this.#attempt;
     const rejection = cause.kind === 'retry' ? cause.rejection : undefined;
     if (notice !== undefined) report(notice);
+    await this.#divider.stop();
     if (rejection) await this.awaitQueueTurn();
     await capacity.acquire('round');
     const conflicts = (rejection && (await this.#mergeHead(rejection))) || [];

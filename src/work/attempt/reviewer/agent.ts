@@ -86,6 +86,12 @@ export function readingWarnings(role: 'planner' | 'reviewer', agent: AgentDefini
   return [`the ${role} cannot read the repository; add ${READ_TOOLS.join(', ')} to "tools" in ${agent.source.path}`];
 }
 
+/** A coder for a question: with its model and its restrictions, but without instructions, hooks, servers or tools. */
+export function withoutTools(coder: AgentDefinition, executor: string): AgentDefinition {
+  const usable = usableAgent(coder, { executor, role: 'reviewer', hasWorktree: true });
+  return withTools({ ...usable, name: 'divider', body: '' }, [], executor);
+}
+
 function readingTools({ tools: { allowed: own } }: AgentDefinition): readonly string[] {
   const allowed =
     own === undefined || own.includes('*') ? READ_TOOLS : own.filter((rule) => READ_TOOLS.includes(toolOf(rule)));

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
+import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { asData, withoutMiddle } from '#base/values/text.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
-import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { addUsage, exhaustion, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { joinedAnswers, lastParagraph, readFinalMessage, unclosedStop } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
 import { hookRequest, joinedMessage, NEW_CONVERSATION, resultRequest } from '#prompts/feedback.ts';
@@ -63,6 +64,22 @@ export class AgentRounds {
     // Without a worktree, the output of a function states no status.
     const reported = this.#execution.worktree === undefined ? { ...result, output: '' } : result;
     return { ...result, ...present({ result: resultWith(reported, this.#remarks) }) };
+  }
+
+  /**
+   * Makes a call outside the agent's conversation, between two rounds. Its usage counts like that of a round.
+   *
+   * @throws SwarmError BAD_INPUT if the task's budget is exhausted.
+   */
+  async callAside(executor: Pick<Executor, 'execute'>, execution: Execution): Promise<ExecutionResult> {
+    const call = afterSpending(execution, this.#usage);
+    const exhausted = exhaustion(call.budget.spent, call.budget);
+    if (exhausted !== undefined) throw new SwarmError('BAD_INPUT', `the task's budget is exhausted: ${exhausted}`);
+    const end = await executor.execute(call);
+    if (end.usage === undefined) return end;
+    this.#usage = addUsage(this.#usage ?? NO_USAGE, end.usage);
+    await execution.onUsage?.(this.#usage);
+    return end;
   }
 
   /** Makes the next call start a new conversation. */

@@ -35,6 +35,7 @@ import type { AttemptContext } from './attempt-context.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
 import { type CoderHints, coderHints } from './coder-hints.ts';
+import { openConsultedCoder } from './consulted-coder.ts';
 import { Effort } from './effort.ts';
 import { createExecution } from './execution.ts';
 import { pushUnfinished, pushUnfinishedSetting, UNFINISHED_NOTE } from './handover.ts';
@@ -265,7 +266,8 @@ class WorkerAttempt {
     const attempt = this.#attempt && beginAttempt(this.#attempt);
     const passObstacle = whyNoPass(spec, this.#options);
     const pass = attempt?.spec.secondPass && new PassCalls(attempt, this.#run?.plan.base ?? attempt.spec.base);
-    const rounds = new AgentRounds(this.#executorFor(attempt, pass), this.#execution(hints), {
+    const execution = this.#execution(hints);
+    const rounds = new AgentRounds(this.#executorFor(attempt, pass), execution, {
       baseMessages: (upTo) => baseMessagesOf(this.#record, this.#options.machine, upTo),
       lease: this.#lease,
       isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
@@ -273,6 +275,9 @@ class WorkerAttempt {
     if (attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
     return driveAttempt(attempt, {
       passObstacle,
+      coder:
+        attempt.spec.commitPerItem &&
+        openConsultedCoder(attempt, { execution, executor: this.#options.executor, rounds }),
       hasRetryLeft: this.#record.failures + 1 < allowedAttempts(this.#record, this.#options.machine.settings),
       last: merge?.result ?? last,
       submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,

@@ -85,9 +85,14 @@ export function saysPartOf(message: string, { source }: IssueScope): boolean {
   );
 }
 
-/** The issues of the items that a task has worked on, as `#NUMBER`. A repair is told of all items, so it has none. */
-export function listItemIssues({ claims = [], items = [], replannedFor }: IssueScope): readonly string[] {
+/** The items of a task, except those that need no work. A repair is told of all items, and may have worked on any. */
+export function listWorkedItems({ claims = [], items = [] }: IssueScope): readonly TaskItem[] {
   const skipped = claims.flatMap(({ id, is }) => (needsNoWork(is) ? id : []));
-  const worked = replannedFor === undefined ? items.filter(({ id, state }) => !state && !skipped.includes(id)) : [];
+  return items.filter(({ id, state }) => !state && !skipped.includes(id));
+}
+
+/** The issues of the items that a task has worked on, as `#NUMBER`. Those of a repair are unknown. */
+export function listItemIssues(task: IssueScope): readonly string[] {
+  const worked = task.replannedFor === undefined ? listWorkedItems(task) : [];
   return worked.flatMap(({ source }) => parseIssueSource(source) ?? []).map(({ number }) => `#${number}`);
 }

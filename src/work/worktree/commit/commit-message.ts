@@ -2,6 +2,7 @@ import type { BareId } from '#base/values/ids.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { clip, oneLine, shortened } from '#base/values/text.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
+import type { TaskItem } from '#consensus/tasks/task/planned.ts';
 import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '#definitions/agents/final-message.ts';
 import { type IssueScope, listItemIssues, withoutClosing } from './closing-keywords.ts';
 
@@ -111,6 +112,20 @@ export function withItemIssues(message: string, task: IssueScope): string {
   if (missing.length === 0) return message;
   const { text, trailers } = splitTrailers(message);
   return paragraphs(text, [...missing.map((issue) => `Refs: ${issue}`), ...trailers].join('\n'));
+}
+
+/**
+ * The message of one part of a task's commit, which has the message `whole`. It names the issues of its own `items`, closes
+ * none, and has the trailers of the whole, such as its attribution, except those that identify a commit or name an issue.
+ */
+export function partMessage(
+  proposed: string,
+  { items, whole }: { readonly items: readonly TaskItem[]; readonly whole: string },
+): string {
+  const { text, trailers } = splitTrailers(withoutClosing(proposedMessage('', proposed) ?? ''));
+  const own = trailers.filter((line) => !/^(?:Change-Id|[\w-]+-by):/i.test(line));
+  const shared = splitTrailers(whole).trailers.filter((line) => !/^Change-Id:|#\d/i.test(line));
+  return withItemIssues(paragraphs(text, [...new Set([...own, ...shared])].join('\n')), { items });
 }
 
 /** The cleaned `message` with `trailer` as its only task trailer. */

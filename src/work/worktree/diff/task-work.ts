@@ -5,6 +5,7 @@ import { syncFolder, withFile } from '#base/shell/files.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
 import type { Millis } from '#base/values/ids.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import {
   type AbortOptions,
@@ -30,9 +31,19 @@ export interface LookedAtTask {
   readonly id: string;
   /** The commit of the task's latest ended attempt. */
   readonly commit: string | null;
+  /** Limits a diff to this one of the commits that the task has in the result. */
+  readonly part?: string | undefined;
   /** The machine of the task's latest attempt. */
   readonly machine?: string;
   readonly worktree: { readonly run: string; readonly base?: string; readonly remote?: string } | null;
+}
+
+/** `task` limited to `commit` if that is one of its parts, and otherwise whole. */
+export function atCommit<T extends Pick<TaskJson, 'parts'>>(
+  task: T,
+  commit: string | null,
+): T & Pick<LookedAtTask, 'part'> {
+  return { ...task, part: task.parts?.find((part) => part.commit === commit)?.commit };
 }
 
 /** Where the work of a task in a worktree can be seen. */
@@ -167,14 +178,14 @@ async function diffOf(
   const { args, signal } = options;
   const place = await placeOf(task, repository);
   if (place === undefined) return undefined;
-  const worktree = await currentWorktree(place, task);
+  const worktree = task.part === undefined ? await currentWorktree(place, task) : undefined;
   if (worktree !== undefined) {
     const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
     return patchIn(worktree, await startOf(place, task, tip), options);
   }
-  const { commit } = task;
+  const commit = task.part ?? task.commit;
   if (commit === null || (await commitOf(place, commit)) === undefined) return undefined;
-  const base = await startOf(place, task, commit);
+  const base = (task.part && (await commitOf(place, `${commit}^`))) ?? (await startOf(place, task, commit));
   const { stdout } = await gitAt(place, [...args, base, commit], { settings: SETTINGS, signal });
   return { base, text: stdout };
 }

@@ -1,51 +1,55 @@
-/** Finds the commit that added a task to a result, and reverts it in a worktree. */
+/** Finds the commits that added work to a result, and reverts them in a worktree. */
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { gitError } from '#base/shell/git-errors.ts';
-import type { BareId } from '#base/values/ids.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { type AbortOptions, gitIn, isAncestor, type RunPlace } from '../../git/place.ts';
-import { TreeMerger } from '../../git/tree-merger.ts';
+import { FALLBACK_IDENTITY } from '../../git/signing.ts';
+import { type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { asSubject } from '../commit/commit-message.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
-import type { LoggedCommit } from '../record/task-commits.ts';
-import { findAddition, findCopy, readMessages, WHOLE } from '../record/task-commits.ts';
+import type { LoggedCommit, MergedCommit } from '../record/task-commits.ts';
+import { findAddition, findCopy, readMessages } from '../record/task-commits.ts';
 import { fetchCommits } from './result-branch.ts';
-
-/** A task as the log has it. `taskId` is the bare id. */
-interface MergedTask {
-  readonly taskId: BareId;
-  readonly commit: string;
-  readonly worktree: WorktreeSpec;
-}
 
 /** The longest subject that a revert quotes, which leaves room for the quotes and the prefix in its own subject. */
 const MAX_QUOTED_CHARS = 180;
 
+/** A commit of a merged task, as the log has it. */
+export interface CommitToRevert extends Omit<MergedCommit, 'history'> {
+  readonly worktree: WorktreeSpec;
+}
+
 /**
- * Finds the commit whose difference to its first parent is the task's change: the task's merge if it has one, else its
- * only commit. Also returns the `subject` for the revert.
+ * Finds the commits that have added `merged`, which is oldest first, to the result. Returns them newest first, with the
+ * `subject` for their revert.
  *
- * @throws SwarmError WRONG_STATE if the repository no longer has the commit, or if it also brought commits of the user.
+ * @throws SwarmError WRONG_STATE if the repository no longer has a commit, or if one also brought commits of the user.
  */
-export async function findTaskCommit(
+export async function findCommitsToRevert(
   place: RunPlace,
-  task: MergedTask,
-): Promise<{ readonly commit: string; readonly subject: string }> {
-  const { commit, taskId, worktree } = task;
-  await fetchCommits(place, [commit], { remote: worktree.remote }).catch(ifSwarmError);
-  const found = await findAddition(place, { commit, taskId, part: WHOLE, history: worktree.history });
+  merged: readonly CommitToRevert[],
+): Promise<{ readonly commits: readonly string[]; readonly subject: string }> {
+  const found: LoggedCommit[] = [];
+  for (const one of merged) found.unshift(await findRevertible(place, one));
+  return { commits: found.map(({ id }) => id), subject: await revertSubject(place, found) };
+}
+
+async function findRevertible(place: RunPlace, { worktree, ...merged }: CommitToRevert): Promise<LoggedCommit> {
+  const { commit, taskId } = merged;
+  const { base, history, remote } = worktree;
+  await fetchCommits(place, [commit], { remote }).catch(ifSwarmError);
+  const found = await findAddition(place, { ...merged, history });
   if (found === undefined) {
     const message = `cannot revert ${taskId}: ${place.repository} no longer has the commit that merged it; add a task that undoes its changes`;
     throw new SwarmError('WRONG_STATE', message);
   }
   const [first = found.id, second] = found.parents;
-  const { base } = worktree;
   if (second !== undefined && (await isAncestor(place, base, found.id)) && !(await isAncestor(place, base, first))) {
     const message = `cannot revert ${taskId}: its commit ${found.id.slice(0, 12)} also merged your commit ${base.slice(0, 12)}; add a task that undoes its changes`;
     throw new SwarmError('WRONG_STATE', message);
   }
-  return { commit: found.id, subject: revertSubject(await ownCommitOf(place, found)) };
+  return found;
 }
 
 type RevertOptions = AbortOptions & { readonly remote?: string | undefined };
@@ -55,23 +59,46 @@ interface RevertOutcome {
   readonly message: string;
   /** Files with conflicts, which are left in the worktree and the index. */
   readonly conflicts: readonly string[];
+  /** The earlier commits that are not reverted yet, because a later one has conflicts. */
+  readonly remaining: readonly string[];
 }
 
+/** Consecutive commits, newest first. They are reverted in one step, so that the agent gets all their conflicts at once. */
+type Sequence = readonly [LoggedCommit, ...LoggedCommit[]];
+
 /**
- * Applies the inverse of `commit` to the files and the index of a clean worktree, without committing. If the history was
- * rewritten, it reverts the copy of `commit` that the worktree has.
+ * Applies the inverse of `commits`, which are newest first, to the files and the index of a clean worktree, without
+ * committing. If the history was rewritten, it reverts the copies that the worktree has.
  *
- * @throws SwarmError BAD_INPUT if the commit is missing or git cannot apply it.
+ * @throws SwarmError BAD_INPUT if a commit is missing or git cannot apply it.
  */
-export async function revertCommit(
+export async function revertCommits(
   worktree: TaskWorktree,
-  commit: string,
-  { remote, signal }: RevertOptions,
+  commits: readonly string[],
+  options: RevertOptions,
 ): Promise<RevertOutcome> {
-  await fetchCommits(worktree.place, [commit], { remote, signal });
-  const reverted = await currentCopy(worktree, commit);
-  const mainline = reverted.parents.length > 1 ? ['--mainline', '1'] : [];
-  const { exitCode, output } = await gitIn(worktree, ['revert', '--no-commit', ...mainline, reverted.id], {
+  const sequences = await readSequences(worktree, commits, options);
+  const message = await revertMessage(worktree.place, sequences.flat());
+  for (const [at, sequence] of sequences.entries()) {
+    const conflicts = await revertSequence(worktree, sequence, options.signal);
+    if (conflicts.length > 0)
+      return { message, conflicts, remaining: sequences.slice(at + 1).flatMap((rest) => rest.map(({ id }) => id)) };
+  }
+  return { message, conflicts: [], remaining: [] };
+}
+
+/** Returns the files with conflicts. */
+async function revertSequence(
+  worktree: TaskWorktree,
+  sequence: Sequence,
+  signal: AbortSignal | undefined,
+): Promise<readonly string[]> {
+  const [{ id, parents }] = sequence;
+  const squash = ['commit-tree', '--no-gpg-sign', '-m', 'Squash', '-p', parentOf(sequence) ?? id, `${id}^{tree}`];
+  const change =
+    sequence.length === 1 ? id : (await gitIn(worktree, squash, { environment: FALLBACK_IDENTITY })).stdout.trim();
+  const mainline = parents.length > 1 ? ['--mainline', '1'] : [];
+  const { exitCode, output } = await gitIn(worktree, ['revert', '--no-commit', ...mainline, change], {
     settings: ['merge.conflictStyle=diff3', 'rerere.enabled=false'],
     exitCodes: [1, 128],
     signal,
@@ -82,42 +109,60 @@ export async function revertCommit(
   if (exitCode !== 0 && conflicts.length === 0) {
     throw gitError(`git revert failed in ${worktree.path}`, { exitCode, output });
   }
-  return { message: await revertMessage(worktree.place, reverted), conflicts };
+  return conflicts;
 }
 
 /**
- * The tree and the commit message that `revertCommit` would produce on `start`; undefined if the revert conflicts there.
+ * The tree and the commit message that `revertCommits` would produce on `start`; undefined if the revert conflicts there.
  * The worktree is not changed.
  *
- * @throws SwarmError BAD_INPUT if the commit is missing.
+ * @throws SwarmError BAD_INPUT if a commit is missing.
  */
 export async function previewRevert(
   worktree: TaskWorktree,
-  commit: string,
-  { remote, signal, start }: RevertOptions & { readonly start: string },
+  commits: readonly string[],
+  options: RevertOptions & { readonly start: string },
 ): Promise<{ readonly tree: string; readonly message: string } | undefined> {
-  await fetchCommits(worktree.place, [commit], { remote, signal });
-  const reverted = await currentCopy(worktree, commit);
-  const [parent] = reverted.parents;
-  if (parent === undefined) return undefined;
-  const merger = new TreeMerger(worktree, signal);
+  const sequences = await readSequences(worktree, commits, options);
+  const parents = sequences.flatMap((sequence) => parentOf(sequence) ?? []);
+  if (parents.length < sequences.length) return undefined;
+  const merger = new TreeMerger(worktree, options.signal);
   try {
-    const find = await merger.read([start, parent]);
-    const merged = await merger.apply(find(start), reverted.id, find(parent));
-    return 'tree' in merged ? { ...merged, message: await revertMessage(worktree.place, reverted) } : undefined;
+    const find = await merger.read([options.start, ...parents]);
+    let tip: Tip = find(options.start);
+    for (const [at, [newest]] of sequences.entries()) {
+      const merged = await merger.apply(tip, newest.id, find(parents[at] ?? ''));
+      if ('conflicts' in merged) return undefined;
+      tip = { id: merged.tree, tree: merged.tree };
+    }
+    return { tree: tip.tree, message: await revertMessage(worktree.place, sequences.flat()) };
   } finally {
     await merger.close();
   }
 }
 
-async function revertMessage(place: RunPlace, reverted: LoggedCommit): Promise<string> {
-  return `${revertSubject(await ownCommitOf(place, reverted))}\n\nThis reverts commit ${reverted.id}.`;
+async function readSequences(
+  worktree: TaskWorktree,
+  commits: readonly string[],
+  { remote, signal }: RevertOptions,
+): Promise<readonly Sequence[]> {
+  await fetchCommits(worktree.place, commits, { remote, signal });
+  const sequences: [LoggedCommit, ...LoggedCommit[]][] = [];
+  for (const commit of commits) {
+    const [copy, last] = [await currentCopy(worktree, commit), sequences.at(-1)];
+    if (last?.at(-1)?.parents.join() === copy.id) last.push(copy);
+    else sequences.push([copy]);
+  }
+  return sequences;
 }
 
-/** The commit with the task's own message: `added`, or what it merges. */
-async function ownCommitOf(place: RunPlace, added: LoggedCommit): Promise<LoggedCommit> {
-  const isMerge = added.parents.length > 1 && added.message.startsWith('Merge task ');
-  return (isMerge ? await readMessages(place, ['-1', `${added.id}^2`]) : [])[0] ?? added;
+function parentOf(sequence: Sequence): string | undefined {
+  return sequence.at(-1)?.parents[0];
+}
+
+async function revertMessage(place: RunPlace, reverted: readonly LoggedCommit[]): Promise<string> {
+  const lines = reverted.map(({ id }) => `This reverts commit ${id}.`);
+  return `${await revertSubject(place, reverted)}\n\n${lines.join('\n')}`;
 }
 
 async function unmergedFiles(worktree: TaskWorktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
@@ -132,11 +177,16 @@ async function currentCopy({ branch, place }: TaskWorktree, commit: string): Pro
   return findCopy(place, original, `refs/heads/${branch}`);
 }
 
-function revertSubject({ message }: LoggedCommit): string {
-  return `Revert "${asSubject(message.split('\n', 1).join(), MAX_QUOTED_CHARS)}"`;
+/** Quotes the oldest of the `reverted` commits, or the commit of the task that it merges. */
+async function revertSubject(place: RunPlace, reverted: readonly LoggedCommit[]): Promise<string> {
+  const { id = '', message = '', parents = [] } = reverted.at(-1) ?? {};
+  const [merged] =
+    parents.length > 1 && message.startsWith('Merge task ') ? await readMessages(place, ['-1', `${id}^2`]) : [];
+  const subject = asSubject((merged?.message ?? message).split('\n', 1).join(), MAX_QUOTED_CHARS);
+  return `Revert "${subject}"${reverted.length > 1 ? ` and ${reverted.length - 1} more` : ''}`;
 }
 
 /** The subject that a `revertSubject` quotes. The log has it only as the title of the revert's task. */
 export function revertedSubject(title: string): string {
-  return title.replace(/^Revert "(.*)"$/, '$1');
+  return title.replace(/^Revert "(.*)"( and \d+ more)?$/, '$1$2');
 }

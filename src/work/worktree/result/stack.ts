@@ -1,10 +1,16 @@
+import { messageOf } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { BareId } from '#base/values/ids.ts';
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
-import { type AbortOptions, isMergedInto, type RunPlace, type Worktree } from '../../git/place.ts';
+import { oneLine, shortened } from '#base/values/text.ts';
+import type { Rewrite, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { ItemDivision } from '#consensus/tasks/task/division.ts';
+import { listMergedCommits, rewriteWork } from '#consensus/tasks/task/division.ts';
+import { type AbortOptions, isMergedInto, type Worktree } from '../../git/place.ts';
 import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { taskTrailer } from '../record/task-commits.ts';
 import { updateMessage } from './base-commits.ts';
 import { replay, rewritableCommits } from './restack.ts';
+import { stackParts } from './stack-parts.ts';
 
 /** The submitted work of one task. All commits are full ids. */
 export interface Work {
@@ -15,13 +21,14 @@ export interface Work {
   readonly start: string;
   /** A commit of the user that `commit` contains, and that the result must contain afterwards. */
   readonly onto?: string | undefined;
+  readonly division?: ItemDivision | undefined;
 }
 
 export interface Stack {
   /** The candidate; the parent if nothing was stacked. */
   readonly commit: string;
   /** The tasks that the candidate contains, each with its commit there. */
-  readonly stacked: readonly { readonly taskId: BareId; readonly commit: string }[];
+  readonly stacked: readonly (StackedWork & { readonly taskId: BareId })[];
   /** The work that was left out because it conflicts. */
   readonly conflicts: readonly { readonly taskId: BareId; readonly files: readonly string[] }[];
   /** Commits of the result that were restacked. */
@@ -41,7 +48,7 @@ export type ResultUpdate =
 
 interface Context extends HistoryOptions {
   readonly merger: TreeMerger;
-  readonly place: RunPlace;
+  readonly checkout: Worktree;
 }
 
 /** `Work` with its commits read. */
@@ -49,12 +56,12 @@ interface Submission {
   readonly taskId: BareId;
   readonly commit: Commit;
   readonly start: string;
+  readonly division: ItemDivision | undefined;
 }
 
-type Step =
-  /** `commit`: the task's commit that `tip` contains. */
-  | { readonly tip: Tip; readonly commit: string; readonly rewritten?: readonly Rewrite[] }
-  | { readonly conflicts: readonly string[] };
+type Added = StackedWork & { readonly tip: Tip };
+
+type Step = (Added & { readonly rewritten?: readonly Rewrite[] }) | { readonly conflicts: readonly string[] };
 
 /**
  * Builds a candidate from `parent` and the work, in order. Only creates objects: no ref moves, and the checkout keeps its
@@ -69,7 +76,7 @@ export async function stackWork(
 ): Promise<Stack> {
   const { place } = checkout;
   const merger = new TreeMerger(checkout, options.signal);
-  const context = { ...options, merger, place };
+  const context = { ...options, merger, checkout };
   try {
     const commitOf = await merger.read([
       options.parent,
@@ -79,8 +86,8 @@ export async function stackWork(
     let stacked: Stack['stacked'][number][] = [];
     let rewritten: readonly Rewrite[] = [];
     const conflicts: Stack['conflicts'][number][] = [];
-    for (const { commit, onto, start, taskId } of work) {
-      const submission = { taskId, start, commit: commitOf(commit) };
+    for (const { commit, division, onto, start, taskId } of work) {
+      const submission = { taskId, start, division, commit: commitOf(commit) };
       const step: Step =
         onto === undefined || (await isMergedInto(place, onto, tip.id))
           ? await stackOne(context, tip, submission)
@@ -89,9 +96,10 @@ export async function stackWork(
         conflicts.push({ taskId, files: step.conflicts });
         continue;
       }
-      if (step.rewritten !== undefined) ({ rewritten, stacked } = remap({ rewritten, stacked }, step.rewritten));
-      stacked.push({ taskId, commit: step.commit });
-      tip = step.tip;
+      const { rewritten: restack, tip: next, ...added } = step;
+      if (restack !== undefined) ({ rewritten, stacked } = remap({ rewritten, stacked }, restack));
+      stacked.push({ taskId, ...added });
+      tip = next;
     }
     return { commit: tip.id, stacked, conflicts, rewritten };
   } finally {
@@ -102,9 +110,9 @@ export async function stackWork(
 /** Applies a restack to what the same call has stacked or restacked before. */
 function remap({ rewritten, stacked }: Pick<Stack, 'rewritten' | 'stacked'>, restack: readonly Rewrite[]) {
   const ids = new Map(restack.map(({ from, to }) => [from, to]));
-  const created = new Set([...rewritten.map(({ to }) => to), ...stacked.map(({ commit }) => commit)]);
+  const created = new Set([...rewritten.map(({ to }) => to), ...stacked.flatMap(listMergedCommits)]);
   return {
-    stacked: stacked.map(({ commit, taskId }) => ({ taskId, commit: ids.get(commit) ?? commit })),
+    stacked: stacked.map((work) => rewriteWork(work, ids)),
     rewritten: [
       ...rewritten.map(({ from, to }) => ({ from, to: ids.get(to) ?? to })),
       ...restack.filter(({ from }) => !created.has(from)),
@@ -119,7 +127,7 @@ async function stackOne(context: Context, tip: Tip, submission: Submission): Pro
   const isApplied = history !== 'merge' && commit.parents.join() !== tip.id;
   const merged = await (isApplied ? merger.apply(tip, start, commit) : merger.merge(tip, commit));
   if (merged === undefined) return { tip, commit: commit.id };
-  return 'tree' in merged ? commitWork(context, submission, { tree: merged.tree, parents: [tip.id] }) : merged;
+  return 'tree' in merged ? addWork(context, submission, { parent: tip, tree: merged.tree }) : merged;
 }
 
 /** Moves the result onto `onto` and adds the work, which has resolved any conflicts between the two. */
@@ -128,31 +136,58 @@ async function stackOnto(context: Context, tip: Tip, submission: Submission, ont
   const merged = (await merger.merge(tip, submission.commit)) ?? { tree: tip.tree };
   if ('conflicts' in merged) return merged;
   const { tree } = merged;
-  const addWork = async (parent: Tip): ReturnType<typeof commitWork> =>
+  const addTo = async (parent: Tip): Promise<Added> =>
     submission.commit.id === submission.start && parent.tree === tree
       ? { tip: parent, commit: submission.start }
-      : commitWork(context, submission, { tree, parents: [parent.id] });
+      : addWork(context, submission, { parent, tree });
   const commits = await commitsToReplay(context, tip, onto);
   const replayed = commits && (await replay(merger, commits, { onto, resolved: tree }));
   if (replayed !== undefined && !replayed.isMisattributed) {
     const { rewritten, tip: moved } = replayed;
-    return { ...(await addWork(moved)), rewritten };
+    return { ...(await addTo(moved)), rewritten };
   }
   const update = await merger.merge(tip, onto);
   if (update !== undefined && 'tree' in update) {
-    return addWork(await commitUpdate(context, { tip, onto, tree: update.tree }));
+    return addTo(await commitUpdate(context, { tip, onto, tree: update.tree }));
   }
   // The merge commit of a task contains `onto` through the submitted commit.
-  return commitWork(context, submission, { tree, parents: history === 'merge' ? [tip.id] : [tip.id, onto.id] });
+  const added = await commitWork(context, submission, {
+    tree,
+    parents: history === 'merge' ? [tip.id] : [tip.id, onto.id],
+  });
+  return {
+    ...added,
+    ...(submission.division && { whyUndivided: `it also merges your commit ${onto.id.slice(0, 12)}` }),
+  };
+}
+
+/** Adds a task to `parent` in parts, or as one commit if it has no division or that fails in any way. */
+async function addWork(
+  context: Context,
+  submission: Submission,
+  { parent, tree }: { readonly parent: Tip; readonly tree: string },
+): Promise<Added> {
+  const { checkout, history, signal } = context;
+  const { division, taskId } = submission;
+  const addWhole = () => commitWork(context, submission, { tree, parents: [parent.id] });
+  if (division === undefined || history === 'merge') return addWhole();
+  try {
+    const trailer = taskTrailer(checkout.place.run, taskId);
+    const { parts, tip } = await stackParts(context, parent, { ...submission, division, signal, trailer, tree });
+    return { tip, commit: tip.id, parts };
+  } catch (error) {
+    if (signal?.aborted) throw error;
+    return { ...(await addWhole()), whyUndivided: shortened(oneLine(messageOf(error)), MAX_LINE_CHARS) };
+  }
 }
 
 /** Writes the commit that adds a task to the result. */
 async function commitWork(
-  { history, merger, place }: Context,
+  { checkout, history, merger }: Context,
   { commit, taskId }: Submission,
   { parents, tree }: Pick<Commit, 'parents' | 'tree'>,
-): Promise<{ readonly tip: Tip; readonly commit: string }> {
-  const trailer = taskTrailer(place.run, taskId);
+): Promise<Added> {
+  const trailer = taskTrailer(checkout.place.run, taskId);
   if (history === 'merge') {
     const message = `Merge task ${taskId}: ${subjectOf(commit)}\n\n${trailer}\n`;
     return { tip: await merger.write({ tree, parents: [...parents, commit.id], message }), commit: commit.id };
@@ -190,7 +225,7 @@ export async function updateResult(
   options: HistoryOptions & { readonly head: string; readonly onto: string },
 ): Promise<ResultUpdate> {
   const merger = new TreeMerger(checkout, options.signal);
-  const context = { ...options, merger, place: checkout.place };
+  const context = { ...options, merger, checkout };
   try {
     const commitOf = await merger.read([options.head, options.onto]);
     const [tip, onto] = [commitOf(options.head), commitOf(options.onto)];
@@ -211,7 +246,8 @@ export async function updateResult(
 
 /** The commits of the result to replay on `onto`. Empty for a fast-forward; undefined if it needs a merge commit. */
 async function commitsToReplay(context: Context, tip: Tip, onto: Tip): Promise<readonly Commit[] | undefined> {
-  const { history, merger, place, remote } = context;
+  const { checkout, history, merger, remote } = context;
+  const { place } = checkout;
   if (history === 'merge' || remote !== undefined) return (await isMergedInto(place, tip.id, onto.id)) ? [] : undefined;
   return rewritableCommits(merger, { run: place.run, head: tip.id, onto: onto.id });
 }

@@ -8,7 +8,8 @@ import { revertSpec } from '#runs/act/revert-task.ts';
 import { continuedRuns } from '#runs/result/result-work.ts';
 import type { Hosting } from '#surfaces/api/run-hosting.ts';
 import type { Work } from '#surfaces/api/work.ts';
-import { findTaskCommit } from '#work/worktree/result/revert.ts';
+import { WHOLE } from '#work/worktree/record/task-commits.ts';
+import { findCommitsToRevert } from '#work/worktree/result/revert.ts';
 import { commitIn } from '../../../support/worktree/landing.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 import type { Script } from '../../work/attempt/worktree-swarm.ts';
@@ -130,11 +131,9 @@ describe('in a running run', () => {
   ) {
     const [task, spec] = [(await run.store.tasks()).find((one) => one.id === id), await run.store.spec(id)];
     if (task?.commit == null || spec?.worktree === undefined) throw new Error(`${id} is not merged`);
-    const found = await findTaskCommit(run.repository.place, {
-      taskId: id,
-      commit: task.commit,
-      worktree: spec.worktree,
-    });
+    const found = await findCommitsToRevert(run.repository.place, [
+      { taskId: id, commit: task.commit, part: WHOLE, worktree: spec.worktree },
+    ]);
     const reverted = { ...found, task, spec: { ...spec, worktree: { ...spec.worktree, ...worktree } } };
     await run.work(revertSpec(reverted, { hasAgent: agent !== undefined, taken: new Set() }), agent ?? noAgent);
     return (await run.store.tasks()).at(-1);
@@ -168,6 +167,26 @@ describe('in a running run', () => {
     expect(run.swarm.told.get('revert-a')?.join()).toMatch(/conflicts with later work.*markers remain/s);
     expect(run.git('log', '-1', '--format=%s', RESULT)).toBe('Revert "Add a"');
     expect(run.git('show', `${RESULT}:base.txt`)).toBe('resolved');
+  });
+
+  test('an agent is told of the earlier commits that a conflict has kept git from reverting', async () => {
+    const run = await mergedRun({
+      tasks: { first: { files: { x: '' } }, other: { files: { y: '' } }, ...CONFLICTING },
+    });
+    const [first] = await run.store.tasks();
+    const agent: Script = ({ cwd }) => {
+      write(cwd, { 'base.txt': 'resolved\n' });
+      return 'Resolved.';
+    };
+    const commitOf = async (id: string) => (await run.store.tasks()).find((task) => task.id === id).commit;
+    const worktree = {
+      ...(await run.store.spec('a')).worktree,
+      reverts: await commitOf('a'),
+      revertsAlso: [first.commit],
+    };
+    run.swarm.log.ok({ kind: 'raise-level', level: 12 });
+    await run.work({ id: 'revert', title: 'Revert', prompt: 'Revert.', worktree }, agent);
+    expect(run.swarm.told.get('revert')[0]).toContain(`undo their changes by editing the files: ${first.commit}\n`);
   });
 
   const reviewsIn = (run: MergedRun, id: string) => run.swarm.log.task(`r1/${id}`).reviews?.length ?? 0;

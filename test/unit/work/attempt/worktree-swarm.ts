@@ -43,6 +43,7 @@ interface Plan {
   /** Whether the executors claim to report their tool calls. */
   readonly streams?: true | undefined;
   readonly history?: 'linear' | 'merge';
+  readonly commitPerItem?: true;
   readonly batch?: number;
   readonly maxFileBytes?: number;
   readonly review?: ReviewSpec;

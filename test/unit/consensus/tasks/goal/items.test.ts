@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { goalAt, levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
-import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
+import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { supportedGoal } from '#runs/record/unattended-keys.ts';
 import { isWorkDone } from '#views/run-result.ts';
 import { BacklogLog } from '../../../../support/tasks/backlog-log.ts';
@@ -122,4 +124,30 @@ test('below level 12, items are plain criteria with a warning, and no claim is s
   const report = { kind: 'complete', result: { status: 'done', summary: '', items: [OPEN] } };
   expect([report, resultAt(11, report)].map(levelOf)).toEqual([12, 6]);
   expect(levelOf({ kind: 'record-pass', author: report })).toBe(12);
+});
+
+test('the revert of an item concerns that item, its duplicate and its findings, until it is reverted itself', () => {
+  const concerns = ['i1 prints more.', 'i2 prints less.', 'i1 and i2 are slower.'];
+  const log = new BacklogLog().deliver({ concerns });
+  const a = { ...log.tasks[0], parts: ['i1', 'i2'].map((id) => ({ commit: id, items: [id] })) };
+  const revert = {
+    ...a,
+    id: 'r/undo',
+    parts: undefined,
+    result: undefined,
+    findingReports: [],
+    source: revertSourceOf(a, 'i2'),
+  };
+  const restore = { ...revert, id: 'r/redo', source: revertSourceOf(revert) };
+  const seen = (tasks) => [
+    collectItems(log.run('r').plannedGoal, tasks).map(({ commits = [], state }) =>
+      [state, ...commits.map(({ commit }) => commit)].join(' '),
+    ),
+    collectFindings(markReverted(tasks)).map(({ summary }) => summary),
+  ];
+  expect(seen([a, revert])).toEqual([
+    ['done i1', 'reverted i2', 'open', 'reverted'],
+    [concerns[0], concerns[2]],
+  ]);
+  expect(seen([a, revert, restore])).toEqual([['done i1', 'done i2', 'open', 'duplicate'], concerns]);
 });

@@ -1,0 +1,53 @@
+/** How the change of a task is divided into one commit for each item. All of it belongs to `ITEM_LEVEL`. */
+
+import { present } from '#base/values/present.ts';
+
+/** The most commits of one task. */
+export const MAX_PARTS = 100;
+
+/** One of the commits into which a change is to be divided. */
+export interface PlannedPart {
+  /** The commit message, without the trailers that name the task and the part. */
+  readonly message: string;
+  /** The ids of the items that it is for. Empty if it serves none. */
+  readonly items: readonly string[];
+  /** The numbers of its changed lines, such as `1-40,77`. */
+  readonly lines: string;
+}
+
+/** An assignment of the changed lines of a task to its parts, which are in the order of their commits. */
+export interface ItemDivision {
+  /** The SHA-256 of the numbered lines. The division applies to any change that has the same. */
+  readonly digest: string;
+  /** The changed files that have one number each, by their positions in the diff, such as `2,5-7`. */
+  readonly wholeFiles: string;
+  readonly parts: readonly PlannedPart[];
+}
+
+/** A part in the result. */
+export interface MergedPart extends Pick<PlannedPart, 'items'> {
+  readonly commit: string;
+}
+
+/** The commits of merged work: its last one, and all of them if it has parts. */
+interface Commits {
+  readonly commit?: string | null;
+  readonly parts?: readonly MergedPart[];
+}
+
+/** The commits that a merged task has in a linear result, oldest first. */
+export function listMergedCommits({ commit, parts }: Commits): readonly string[] {
+  return parts?.map((part) => part.commit) ?? (commit == null ? [] : [commit]);
+}
+
+/** Merged `work` after a restack, whose new commits are in `replacements`. */
+export function rewriteWork<T extends Commits>(work: T, replacements: ReadonlyMap<string, string>): T {
+  const commit = replacements.get(work.commit ?? '');
+  const parts = work.parts?.map((part) => rewriteWork(part, replacements));
+  return { ...work, ...present({ commit, parts }) };
+}
+
+/** The note of a task whose change could not be divided. */
+export function undividedNote(reason: string): string {
+  return `The task lands as one commit instead of one for each item: ${reason}`;
+}

@@ -1,0 +1,105 @@
+/** Decides which commits the revert of a task or an item takes out. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import { listIssueSources } from '#base/values/issue-source.ts';
+import { listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
+import { listMergedCommits } from '#consensus/tasks/task/division.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId, qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import type { RevertedTask } from '#consensus/tasks/task/worktree.ts';
+import { namesText } from '#views/evidence-text.ts';
+import { whyNoCommit } from '#views/item-report.ts';
+import type { FoundItem } from '../project/items.ts';
+import type { FoundTask } from '../project/project.ts';
+
+/** What a revert undoes. Tasks have full ids. */
+export interface RevertTarget {
+  /** The task, or for an item the one with its first commit. The revert gets its settings. */
+  readonly task: TaskJson;
+  /** The bare id of the item, if only that is reverted. */
+  readonly item?: string;
+  /** The full id of the task, or `RUN/ITEM`. */
+  readonly name: string;
+  /** The tasks that depend on a task. */
+  readonly dependents: readonly TaskJson[];
+  /** The commits, oldest first, each with the task that has added it. */
+  readonly commits: readonly { readonly commit: string; readonly task: TaskJson }[];
+  /** The sources of the issues that this work may have closed. */
+  readonly sources: readonly string[];
+}
+
+/** The work of a task or an item. `tasks` are all of the project. @throws SwarmError WRONG_STATE if none can be taken out. */
+export function selectWork(named: FoundItem | FoundTask, tasks: readonly TaskJson[]): RevertTarget {
+  return 'item' in named ? selectItem(named, tasks) : selectTask(named, tasks);
+}
+
+/** The commits of a task, except those of items that are reverted already. */
+function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJson[]): RevertTarget {
+  const items = record?.goal?.items ?? [];
+  const reverted = new Set(listRevertedItems(task.runId, tasks).map(({ id }) => id));
+  const undone = items.flatMap((item) => (reverted.has(item.id) && item.commits?.map(({ commit }) => commit)) || []);
+  const commits = listMergedCommits(task).filter((commit) => !undone.includes(commit));
+  if (commits.length === 0 && task.commit !== null && task.merged)
+    throw new SwarmError('WRONG_STATE', `cannot revert ${task.id}: each of its items is reverted already`);
+  const own = items.filter(
+    (item) => item.tasks.includes(bareId(task.id)) && item.state !== 'open' && !reverted.has(item.id),
+  );
+  return {
+    task,
+    name: task.id,
+    dependents: dependentsOf(task.id, tasks),
+    commits: commits.map((commit) => ({ commit, task })),
+    sources: listIssueSources([task, ...own]),
+  };
+}
+
+/** The commits of an item that are still in the result. It is refused if another item has work in one of them. */
+function selectItem({ item, run: { record } }: FoundItem, tasks: readonly TaskJson[]): RevertTarget {
+  const name = qualifiedId(record.id, item.id);
+  const all = (item.commits ?? []).flatMap(({ commit, task: id }) => {
+    const task = tasks.find((one) => one.id === qualifiedId(record.id, id));
+    return task === undefined ? [] : { commit, task };
+  });
+  const commits = all.filter(({ task }) => task.revertedBy === undefined);
+  const own = listRevertedItems(record.id, tasks).find(({ id }) => id === item.id)?.by;
+  const by = own ?? (commits.length === 0 ? all[0]?.task.revertedBy : undefined);
+  if (by !== undefined) throw alreadyReverted(name, by);
+  const [first] = commits;
+  if (first === undefined) throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${whyNoCommit(item)}`);
+  for (const { commit, task } of commits) {
+    const others = listSharingItems({ ...item, commits: [{ commit, task: task.id }] }, record.goal?.items ?? []);
+    if (others.length === 0) continue;
+    const cause = `it shares commit ${commit.slice(0, 12)} with ${namesText(others.map(({ id }) => id))}`;
+    const remedy = `to revert all of its task, run: raft-manager task revert ${task.id}`;
+    throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${cause}; ${remedy}`);
+  }
+  return { task: first.task, item: item.id, name, dependents: [], commits, sources: listIssueSources([item]) };
+}
+
+function listRevertedItems(runId: TaskJson['runId'], tasks: readonly TaskJson[]): readonly RevertedTask[] {
+  return tasks.flatMap((task) => (task.runId === runId && task.revertedItems) || []);
+}
+
+/** The error for the task or item `name`, which the task `by` has reverted. */
+export function alreadyReverted(name: string, by: string): SwarmError {
+  return new SwarmError(
+    'WRONG_STATE',
+    `${name} is already reverted by ${by}; to restore it, run: raft-manager task revert ${by}`,
+  );
+}
+
+/** The tasks that depend on `id`, directly or not, in the order of `tasks`. Cancelled and reverted ones are left out. */
+export function dependentsOf(id: string, tasks: readonly TaskJson[]): readonly TaskJson[] {
+  const direct = new Map<string, string[]>();
+  for (const task of tasks) {
+    for (const dependency of task.dependsOn) {
+      if (direct.get(dependency)?.push(task.id) === undefined) direct.set(dependency, [task.id]);
+    }
+  }
+  const found = new Set(direct.get(id));
+  // Iteration also visits the ids that are added meanwhile.
+  for (const one of found) for (const next of direct.get(one) ?? []) found.add(next);
+  return tasks.filter(
+    ({ id: one, revertedBy, state }) => found.has(one) && state !== 'cancelled' && revertedBy === undefined,
+  );
+}

@@ -1,0 +1,56 @@
+/** Finds an item of a backlog among the runs of a project. */
+
+import { hasCode } from '#base/errors/errors.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { isResultEmpty } from '#views/run-result.ts';
+import { findBacklogKey, listFollowUps } from '../read/later-items.ts';
+import type { FoundTask, Project } from './project.ts';
+import type { NamedRun } from './run.ts';
+
+/** An item, and the latest run that has it. */
+export interface FoundItem {
+  readonly run: NamedRun;
+  readonly item: ItemJson;
+  /** The latest run of the backlog that has changed something, or else its first. Further work builds on its result. */
+  readonly base: RunJson;
+}
+
+/** Finds an item by `RUN/ITEM`, or by a bare id in the newest run that has it. Undefined if there is none. */
+export async function findItem(project: Project, name: string): Promise<FoundItem | undefined> {
+  const { run: runName, task: id } = splitTaskId(name);
+  const itemIn = ({ record }: NamedRun) => record.goal?.items?.find((one) => one.id === id);
+  const runs = await project.runs();
+  const named = runs.find((one) => itemIn(one) !== undefined && (runName ?? one.id) === one.id);
+  if (named === undefined) return undefined;
+  // The run of the backlog knows which follow-up has the item now.
+  const first = runs.find(({ record }) => record.key === findBacklogKey(named.record)) ?? named;
+  const run = runs.find((one) => one.id === itemIn(first)?.run) ?? first;
+  const item = itemIn(run);
+  const followUps = listFollowUps(
+    first.record,
+    runs.map(({ record }) => record),
+  );
+  return (
+    item && { run, item, base: followUps.findLast((one) => hasEnded(one.state) && !isResultEmpty(one)) ?? first.record }
+  );
+}
+
+/**
+ * Finds the task `name`, or else the item. `runName` limits the search to one run.
+ *
+ * @throws SwarmError as `Project.task` does.
+ */
+export async function findTaskOrItem(project: Project, name: string, runName?: string): Promise<FoundItem | FoundTask> {
+  try {
+    return await project.task(name, { run: runName });
+  } catch (error) {
+    if (!hasCode(error, 'UNKNOWN_TASK')) throw error;
+    const runId = runName === undefined ? undefined : (await project.run(runName)).record.id;
+    const found = await findItem(project, runId === undefined ? name : qualifiedId(runId, name));
+    if (found === undefined) throw error;
+    return found;
+  }
+}

@@ -1,0 +1,57 @@
+/** Reads the commits into which a model has divided a change. */
+
+import * as z from 'zod';
+import { MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { asData } from '#base/values/text.ts';
+import type { PlannedPart } from '#consensus/tasks/task/division.ts';
+import { MAX_PARTS } from '#consensus/tasks/task/division.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
+import { objectSchema } from '../../executors/results/agent-result.ts';
+import { assignLines } from '../../worktree/parts/lines.ts';
+import { markedValues } from '../reviewer/verdict.ts';
+
+const STRING = { type: 'string' };
+
+/** The JSON schema of the answer, for structured output. */
+export const DIVISION_SCHEMA = objectSchema(
+  {
+    commits: {
+      type: 'array',
+      items: objectSchema({ message: STRING, items: { type: 'array', items: STRING }, lines: STRING }, [
+        'message',
+        'items',
+        'lines',
+      ]),
+    },
+  },
+  ['commits'],
+);
+
+const partSchema = z.object({
+  message: z.string().trim().min(1).max(MAX_STATEMENT_CHARS),
+  items: z.array(z.string()).transform((ids) => [...new Set(ids)]),
+  lines: z.string().max(MAX_STATEMENT_CHARS),
+});
+const answerSchema = z.object({ commits: z.array(partSchema).min(1).max(MAX_PARTS) });
+
+/** The JSON in the structured output, or else after the marker of `id`. Undefined if there is none. */
+export function findDivisionAnswer(
+  { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
+  id: string,
+): unknown {
+  return structured ?? markedValues(output, id).at(-1);
+}
+
+/** The parts in an answer about `count` numbered lines and these `items`, or what the model must correct. */
+export function readParts(
+  answer: unknown,
+  { count, items }: { readonly count: number; readonly items: readonly { readonly id: string }[] },
+): readonly PlannedPart[] | string {
+  const { data, error } = answerSchema.safeParse(answer);
+  if (data === undefined)
+    return `the answer is invalid at "${error.issues[0]?.path.join('.')}": ${error.issues[0]?.message}`;
+  const unknown = data.commits.flatMap((part) => part.items).find((id) => !items.some((item) => item.id === id));
+  if (unknown !== undefined) return `${asData(unknown)} is none of the listed items`;
+  const assignment = assignLines(data.commits, count);
+  return typeof assignment === 'string' ? assignment : data.commits;
+}

@@ -1,0 +1,74 @@
+/** Adds the work of a task to a result as one commit for each of its parts. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import type { ItemDivision, MergedPart } from '#consensus/tasks/task/division.ts';
+import type { AbortOptions, Worktree } from '../../git/place.ts';
+import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
+import { finalMessage } from '../commit/commit-message.ts';
+import { readFileDiffs, withWholeFiles, writePartTree } from '../parts/change.ts';
+import { assignLines, numberLines, parseRanges } from '../parts/lines.ts';
+import { partTrailer } from '../record/task-commits.ts';
+
+/** Work with a division, and the `tree` that merging all of it gives. */
+export interface DividedWork extends AbortOptions {
+  readonly commit: Commit;
+  readonly start: string;
+  readonly division: ItemDivision;
+  readonly tree: string;
+  /** The line that names the task. */
+  readonly trailer: string;
+}
+
+/**
+ * Writes the parts of `work` onto `parent`, except those whose changes it has already. The last commit has exactly `work.tree`,
+ * whatever the division says. Only creates objects.
+ *
+ * @throws SwarmError BAD_INPUT if the division cannot be applied; as `runGit` does.
+ */
+export async function stackParts(
+  { checkout, merger }: { readonly checkout: Worktree; readonly merger: TreeMerger },
+  parent: Tip,
+  work: DividedWork,
+): Promise<{ readonly tip: Tip; readonly parts: readonly MergedPart[] }> {
+  const { commit, division, trailer } = work;
+  const trees: string[] = [];
+  for (const [at, tree] of (await writePartTrees(checkout, work)).slice(0, -1).entries()) {
+    const merged = await merger.apply(parent, work.start, { ...commit, id: tree, tree, parents: [] });
+    if ('conflicts' in merged) throw refusal(`commit ${at + 1} alone conflicts with the result`);
+    trees.push(merged.tree);
+  }
+  trees.push(work.tree);
+  const changing = division.parts
+    .map((part, at) => ({ ...part, tree: trees[at] ?? work.tree }))
+    .filter(({ tree }, at) => tree !== (trees[at - 1] ?? parent.tree));
+  if (changing.length === 0) throw refusal('the result has all of its changes already');
+  let tip = parent;
+  const parts: MergedPart[] = [];
+  for (const [at, { items, message, tree }] of changing.entries()) {
+    const marks = `${partTrailer({ number: at + 1, count: changing.length }, items)}\n${trailer}`;
+    tip = await merger.write({ author: commit.author, tree, parents: [tip.id], message: finalMessage(message, marks) });
+    parts.push({ commit: tip.id, items });
+  }
+  return { tip, parts };
+}
+
+/** The tree of `start` after each part. */
+async function writePartTrees(
+  checkout: Worktree,
+  { commit, division, signal, start }: DividedWork,
+): Promise<readonly string[]> {
+  const diffs = await readFileDiffs(checkout, { start, commit: commit.id, signal });
+  const change = numberLines(withWholeFiles(diffs, parseRanges(division.wholeFiles, diffs.length) ?? []));
+  if (change.digest !== division.digest) throw refusal('git finds other changed lines than those that were assigned');
+  const assignment = assignLines(division.parts, change.count);
+  if (typeof assignment === 'string') throw refusal(assignment);
+  const trees: string[] = [];
+  for (const upTo of division.parts.keys())
+    trees.push(await writePartTree(checkout, change, { assignment, start, upTo }));
+  if (trees.at(-1) !== commit.tree) throw refusal('the parts do not add up to the change');
+  return trees;
+}
+
+function refusal(reason: string): SwarmError {
+  return new SwarmError('BAD_INPUT', reason);
+}

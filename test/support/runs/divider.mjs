@@ -1,0 +1,19 @@
+// Divides a numbered diff as a model would: a changed line belongs to the first item that it or its file names.
+import { readFileSync } from 'node:fs';
+
+const prompt = readFileSync(process.argv[2], 'utf8');
+const numbers = new Map();
+let file = '';
+for (const line of prompt.split('\n')) {
+  if (line.startsWith('### ')) file = line;
+  const [, number] = /^(\d+) [-+*]/.exec(line) ?? [];
+  const [items = ''] = /item-\d+(?:\+item-\d+)*/.exec(`${line} ${file}`) ?? [];
+  if (number !== undefined) numbers.set(items, [...(numbers.get(items) ?? []), number]);
+}
+const isCorrection = prompt.includes('Correct this earlier answer');
+const commits = [...numbers].map(([items, lines]) => ({
+  message: `${isCorrection ? 'fix: ' : ''}Do ${items || 'the rest'}\n\nFixes #99\n\nCo-authored-by: Nobody <no@example.com>`,
+  items: items.match(/item-\d+/g) ?? [],
+  lines: lines.join(),
+}));
+console.log(`VERDICT ${process.env.RAFT_REVIEW_ID}: ${JSON.stringify({ commits })}`);

@@ -1,0 +1,137 @@
+import { expect, test } from 'vitest';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { Execution } from '#work/executors/port.ts';
+import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
+import { read, write } from '../../../../support/worktree/repository.ts';
+import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
+
+const criteria = ['one', 'two'].map((id) => ({ id, text: id, item: {}, coveredBy: ['a'] }));
+const usage = (costMicros: number) => ({ ...NO_USAGE, turns: 1, costMicros });
+const answer = (first = 'Do one') => ({
+  structured: {
+    commits: [
+      { message: first, items: ['one'], lines: '1' },
+      { message: 'Do two', items: ['two'], lines: '2' },
+    ],
+  },
+  usage: usage(7),
+});
+
+function open(plan: object = {}) {
+  const settings = { level: 12, goal: { criteria, assumptions: [] }, history: 'linear', commitPerItem: true } as const;
+  const swarm = new WorktreeSwarm({ ...settings, executors: ['exec: coder', 'exec: coder'], ...plan });
+  const asked: Execution[] = [];
+  const coder =
+    (divide: Script, work: Script = addLines): Script =>
+    (execution, round) => {
+      if (execution.consultation === undefined) return work(execution, round);
+      return divide(execution, asked.push(execution));
+    };
+  const subjects = () => swarm.repository.git('log', '--reverse', '--format=%s', 'main..raft/r1/result').split('\n');
+  return { asked, coder, subjects, swarm };
+}
+
+function addLines({ cwd }: Execution) {
+  write(cwd, { 'a.txt': 'a\none\ntwo\n' });
+  return { output: 'DONE\nCOMMIT: Do all', usage: usage(100) };
+}
+
+test.each(['one', 'several'])(
+  'on %s machines, the parts outlast a conflict, and their cost counts once',
+  async (machines) => {
+    const { asked, coder, subjects, swarm } = open({ agents: 2, machines });
+    const isMerged = new Promise<void>((resolve) => {
+      swarm.beforeCommand = ({ kind }) => void (kind === 'record-merge' && resolve());
+    });
+    const resolveOrAdd: Script = (execution, round) => {
+      if (round === 1) return addLines(execution);
+      expect(read(execution.cwd, 'a.txt')).toContain('<<<<<<<');
+      write(execution.cwd, { 'a.txt': 'a\nother\none\ntwo\n' });
+      return { output: 'DONE', usage: usage(20) };
+    };
+    const { a } = await swarm.work({
+      a: coder(() => isMerged.then(() => answer()), resolveOrAdd),
+      b: ({ cwd }) => {
+        write(cwd, { 'a.txt': 'a\nother\n' });
+        return 'DONE\nCOMMIT: Other';
+      },
+    });
+    expect(a).toMatchObject({
+      attempts: 1,
+      usage: { costMicros: 127 },
+      parts: [{ items: ['one'] }, { items: ['two'], commit: a.commit }],
+    });
+    expect(a.history[0].usage.costMicros).toBe(127);
+    expect(asked.map(({ agent }) => [agent.body, agent.name])).toEqual([['', 'divider']]);
+    if (machines === 'several') swarm.repository.git('fetch', '--quiet', 'origin', '+raft/r1/result:raft/r1/result');
+    expect(subjects()).toEqual(['Other', 'Do one', 'Do two']);
+    expect(swarm.repository.git('show', `${a.parts[0].commit}:a.txt`)).toBe('a\nother\none');
+  },
+);
+
+test('the model divides while the reviewer reads, and again only after the lines have changed', async () => {
+  const { asked, coder, subjects, swarm } = open({ review: {} });
+  const divided = new EventTarget();
+  let [divisions, reviews] = [0, 0];
+  const consult: Script = async ({ agent }) => {
+    if (agent.name === 'divider') {
+      divisions += 1;
+      divided.dispatchEvent(new Event('answer'));
+      return answer();
+    }
+    reviews += 1;
+    if (divisions < reviews) await new Promise((resolve) => divided.addEventListener('answer', resolve));
+    const comments = reviews === 1 ? [{ file: 'a.txt', text: 'Shout.' }] : [];
+    return { structured: { verdict: reviews === 1 ? 'request-changes' : 'approve', summary: 'Read.', comments } };
+  };
+  const revise: Script = ({ cwd }) => {
+    write(cwd, { 'a.txt': reviews === 0 ? 'a\none\ntwo\n' : 'a\nONE\ntwo\n' });
+    return 'DONE';
+  };
+  await swarm.work({ a: coder(consult, revise) });
+  expect([asked.length, divisions, subjects()]).toEqual([4, 2, ['Do one', 'Do two']]);
+});
+
+test.each([
+  ['a message has a secret', () => answer(`Use ${madeUpToken()}`), {}, 'a message contains'],
+  [
+    'the account is at its limit',
+    () => ({ outcome: 'failed', reason: 'limit', hold: { code: 'USAGE_LIMIT', until: 1, reason: '' } }),
+    {},
+    'the agent failed: limit',
+  ],
+  ['the client throws', () => Promise.reject(new Error('no client')), {}, 'no client'],
+  ['the budget is used up', () => answer(), { maxCostMicros: 100 }, 'budget is exhausted'],
+])('if %s, the work is merged as one commit in the same attempt', async (_, divide, spec, reason) => {
+  const { coder, subjects, swarm } = open();
+  const { a } = await swarm.work({ a: coder(divide) }, { a: spec });
+  expect(a).toMatchObject({ state: 'completed', attempts: 1, notes: [{ text: expect.stringContaining(reason) }] });
+  expect([a.parts, subjects()]).toEqual([undefined, ['Do all']]);
+});
+
+test('a filtered, a lock and a binary file have one number each, and held-back content reaches no model', async () => {
+  const { asked, coder, swarm } = open({ files: { '.gitattributes': 'f filter=x\n' } });
+  const files = { f: '1\n2\n', 'package-lock.json': '{\n}\n', z: '\0\n\n' };
+  const work: Script = ({ cwd }, round) => {
+    write(cwd, { ...files, key: round === 1 ? madeUpToken() : 'x\n' });
+    return 'DONE';
+  };
+  await swarm.work({ a: coder(() => '', work) });
+  expect(asked.map(({ prompt }) => prompt.match(/^\d+ .*/gm))).toEqual([
+    ['1 * the whole file', '2 +x', '3 * the whole file', '4 * the whole file'],
+  ]);
+});
+
+test('a worker that stops during the question loses no work, and the next attempt divides it', async () => {
+  const { coder, subjects, swarm } = open();
+  const divide: Script = async ({ signal }, call) => {
+    if (call > 1) return answer();
+    void swarm.stop('agent-1').then(() => swarm.restart('agent-1'));
+    if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    return { outcome: 'cancelled' };
+  };
+  const { a } = await swarm.work({
+    a: coder(divide, (execution, round) => (round === 1 ? addLines(execution) : 'DONE')),
+  });
+  expect([a.failures, a.notes, subjects()]).toEqual([0, [], ['Do one', 'Do two']]);
+});

@@ -1,0 +1,79 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { assignLines, fileAtPart, formatRanges, numberLines, parseRanges } from '#work/worktree/parts/lines.ts';
+import { formatNumberedDiff } from '#work/worktree/parts/numbered-diff.ts';
+
+/** A file from lines such as `-a`. One that ends with `$` has no line ending. */
+function fileOf(...diff: readonly string[]) {
+  const lines = diff.map((line) => ({
+    sign: line[0],
+    text: line.endsWith('$') ? line.slice(1, -1) : `${line.slice(1)}\n`,
+  }));
+  return { path: 'f', before: '100644 1', after: '100644 2', lines };
+}
+
+test.each([
+  ['replaces the first of two neighbours', ['-a', '-b', '+A', '+B'], ['1,3', '2,4'], 'A\nb\n'],
+  ['replaces the second of two neighbours', ['-a', '-b', '+A', '+B'], ['2,4', '1,3'], 'a\nB\n'],
+  ['inserts between two replaced lines', ['-a', '-b', '+A', '+n', '+B'], ['4', '1,3', '2,5'], 'a\nn\nb\n'],
+  ['only removes', [' a', '-b', '-c', ' d'], ['2', '1'], 'a\nb\nd\n'],
+  ['appends to a file without a final line ending', ['-a$', '+a', '+b$'], ['3', '1-2'], 'a\nb'],
+])('a first part that %s', (_, diff, ranges, text) => {
+  const { count, files } = numberLines([fileOf(...diff)]);
+  const assignment = assignLines(
+    ranges.map((lines) => ({ lines })),
+    count,
+  );
+  expect([-1, 0, 2].map((upTo) => fileAtPart(files[0], assignment, upTo))).toEqual(['before', { text }, 'after']);
+});
+
+test.each([
+  [['1-2', '2-4'], 'these numbers are assigned twice: 2'],
+  [['1', '4'], 'these numbers are not assigned: 2-3'],
+  [['1-4', ''], 'the lines of commit 2 are not ranges of the numbers 1 to 4'],
+  ...['0-4', '1-5', '4-1', '1-4,', 'all', '1-99999999999', '1-4,1-4'].map((lines) => [
+    [lines],
+    expect.stringContaining('not ranges'),
+  ]),
+])('the lines %j are rejected', (ranges, error) => {
+  expect(
+    assignLines(
+      ranges.map((lines) => ({ lines })),
+      4,
+    ),
+  ).toEqual(error);
+});
+
+test('ranges are read as they are written', () => {
+  const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 20 })).map((all) => all.sort((a, b) => a - b));
+  fc.assert(fc.property(numbers, (all) => void expect(parseRanges(formatRanges(all), 20)).toEqual(all)));
+});
+
+test('the digest depends on the changed lines and their files, and not on the others', () => {
+  const digestOf = (file) => numberLines([file]).digest;
+  const others = [fileOf('+b'), fileOf('-a'), { ...fileOf('+a'), path: 'g' }, { ...fileOf(), lines: undefined }];
+  expect(digestOf(fileOf(' x', '+a'))).toBe(digestOf(fileOf('+a', ' y')));
+  expect(new Set([fileOf('+a'), ...others].map(digestOf)).size).toBe(5);
+});
+
+test('a model sees numbered lines with two of context, and only the name of a file that moves whole', () => {
+  const edited = fileOf(' 1', ' 2', ' 3', '-a', '+caf\xc3\xa9 \x1b[2J', ' 4', ' 5', ' 6', ' 7', ' 8', '+@z');
+  const moved = { path: 'new\nname', from: 'old', before: '100644 1', after: '100644 1' };
+  expect(formatNumberedDiff(numberLines([edited, moved])).split('\n')).toEqual([
+    ...[
+      '### f (edited)',
+      '...',
+      '  2',
+      '  3',
+      '1 -a',
+      '2 +café \\u001b[2J',
+      '  4',
+      '  5',
+      '...',
+      '  7',
+      '  8',
+      '3 +\\@z',
+    ],
+    ...['### "new\\nname" (renamed from old)', '4 * the whole file'],
+  ]);
+});
