@@ -1,6 +1,7 @@
 /** Translates requests to follow up on a task or to revert it into operations. Its run may have ended. */
 import * as z from 'zod';
 import { checked } from '#base/errors/checked.ts';
+import { present } from '#base/values/present.ts';
 import { bareId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import type { FollowUp } from '#runs/act/follow-up.ts';
 import { addFollowUp, followUpDestination } from '#runs/act/follow-up.ts';
@@ -26,6 +27,7 @@ export async function previewRevert({ context }: Actor, task: string): Promise<R
   return {
     ...destination,
     commit: spec.worktree?.reverts ?? '',
+    ...present({ earlierCommits: spec.worktree?.revertsAlso?.length }),
     dependents: dependents.map(({ id, state }) => ({ id: bareId(id), runId: splitTaskId(id).run ?? null, state })),
   };
 }

@@ -9,6 +9,7 @@ import { openTranscript, readTranscript } from '#runs/inspect/transcript.ts';
 import { Project } from '#runs/project/project.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';
+import { atCommit } from '#work/worktree/diff/task-work.ts';
 import {
   type Actor,
   addTask,
@@ -158,9 +159,9 @@ const TASK_ROUTES: Routes = {
   },
   'tasks/ID/output': { GET: sendOutput },
   'tasks/ID/changes': {
-    async GET({ id, name, response }, { repository, runs }) {
+    async GET({ id, name, query, response }, { repository, runs }) {
       const run = await runs.find(name);
-      const task = await run.detail(id);
+      const task = atCommit(await run.detail(id), query.get('commit'));
       const { version } = run.board.cards.preview(task);
       return { ...(await readReviewedChanges(task, repository, closing(response))), ...present({ version }) };
     },
@@ -168,7 +169,8 @@ const TASK_ROUTES: Routes = {
   'tasks/ID/base-file': {
     async GET({ id, name, query, response }, { repository, runs }) {
       const file = { base: query.get('base') ?? '', path: query.get('path') ?? '' };
-      return readBaseFile(await (await runs.find(name)).detail(id), file, { repository, signal: closing(response) });
+      const task = atCommit(await (await runs.find(name)).detail(id), query.get('commit'));
+      return readBaseFile(task, file, { repository, signal: closing(response) });
     },
   },
   'tasks/ID/conversation': {

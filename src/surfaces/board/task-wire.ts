@@ -6,7 +6,7 @@
  * | GET  /api/tasks/ID         | `OpenedTask`; refetch when `changes` of its card increases |
  * | GET  /api/tasks/ID/output  | stream of `OutputPage`: the latest lines, then new ones |
  * | GET  /api/tasks/ID/output?before=N | `OutputPage` with the lines before line `N` |
- * | GET  /api/tasks/ID/changes | `ReviewedChanges` |
+ * | GET  /api/tasks/ID/changes | `ReviewedChanges`; with `?commit=COMMIT`, only of that part of the task, as for `base-file` |
  * | GET  /api/tasks/ID/base-file?base=COMMIT&path=PATH | `BaseFile` |
  * | GET  /api/tasks/ID/conversation | `ConversationPage`: the latest items; `?from=N` starts at item `N`, `?before=N` ends before it |
  * | GET  /api/tasks/ID/checks  | `Checks` |
@@ -158,8 +158,10 @@ export interface Destination {
 }
 
 export interface RevertPreview extends Destination {
-  /** The commit that added the task to the result. */
+  /** The commit that added the task to the result, or the last of several. */
   readonly commit: string;
+  /** How many commits before it are reverted too. Absent if none is. */
+  readonly earlierCommits?: number;
   /** The tasks that depend on it, directly or not. They are not reverted. */
   readonly dependents: readonly { readonly id: string; readonly runId: string | null; readonly state: string }[];
 }

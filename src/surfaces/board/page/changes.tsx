@@ -41,7 +41,7 @@ export function ChangesView({ card, takesComments }: { card: Card; takesComments
   );
 }
 
-function Files({ changes, task }: { changes: ReviewedChanges; task: Omit<DiffScope, 'base'> }): JSX.Element {
+export function Files({ changes, task }: { changes: ReviewedChanges; task: Omit<DiffScope, 'base'> }): JSX.Element {
   const { base, files, findings, isCut } = changes;
   const first = useMemo(() => {
     const remarks = [...findings, ...commentsOf(task.taskId).map(({ anchor }) => anchor)];

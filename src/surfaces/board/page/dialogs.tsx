@@ -7,6 +7,7 @@ import { dependentsOf } from './arrange.ts';
 import { labelOf } from './card.tsx';
 import { visible } from './format.ts';
 import { FollowUpDialog, RevertDialog } from './history-dialogs.tsx';
+import { ItemDialog } from './item-dialog.tsx';
 import { HELP, hasLetterKeys, setLetterKeys } from './keys.ts';
 import { closeDialog, Modal } from './modal.tsx';
 import { PlanDialog } from './plan-dialog.tsx';
@@ -36,6 +37,8 @@ export function Dialogs(): JSX.Element | null {
       return <FollowUpDialog card={current.card} />;
     case 'revert':
       return <RevertDialog card={current.card} />;
+    case 'item':
+      return <ItemDialog item={current.item} />;
     case 'run':
       return <RunDialog action={current.action} run={current.run} />;
     default:

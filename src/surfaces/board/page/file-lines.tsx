@@ -13,13 +13,21 @@ import { useHighlights } from './highlight/client.ts';
 import type { Span } from './highlight/spans.ts';
 import { messageOf, request } from './requests.ts';
 import { beginComment, type PendingComment } from './review-state.ts';
-import { notice, taskPath } from './state.ts';
+import { notice, runPath } from './state.ts';
 
 /** The diff that a file belongs to. */
 export interface DiffScope {
   readonly taskId: string;
   readonly base: string;
   readonly takesComments: boolean;
+  /** Present for the diff of one commit of the task, which may be in another run. */
+  readonly part?: { readonly run: string; readonly commit: string };
+}
+
+/** The URL of a resource of a diff. */
+export function diffPath({ part, taskId }: Pick<DiffScope, 'part' | 'taskId'>, resource: string, query = {}): string {
+  const search = new URLSearchParams({ ...query, ...(part && { commit: part.commit }) });
+  return runPath(`/tasks/${encodeURIComponent(taskId)}/${resource}?${search}`, part?.run);
 }
 
 interface FileLinesProps {
@@ -63,11 +71,11 @@ export function FileLines({ comments, file, findings, scope }: FileLinesProps): 
 }
 
 /** The expanded context of a file. Its base version is fetched at the first expansion. */
-function useContextLines({ base, taskId }: DiffScope, path: string) {
+function useContextLines(scope: DiffScope, path: string) {
   const context = useSignal<Context>({ baseLines: undefined, expansions: new Map() });
   const expand = async (gap: string, by: Expansion): Promise<void> => {
     try {
-      const url = taskPath(taskId, `/base-file?${new URLSearchParams({ base, path })}`);
+      const url = diffPath(scope, 'base-file', { base: scope.base, path });
       const baseLines = context.value.baseLines ?? (await request<BaseFile>(url)).lines;
       const { end = 0, start = 0 } = context.value.expansions.get(gap) ?? {};
       const expansions = new Map(context.value.expansions).set(gap, { start: start + by.start, end: end + by.end });

@@ -1,9 +1,11 @@
 /** Criteria, assumptions and findings, as a plan, a run and a task show them. */
 import type { JSX } from 'preact';
+import { formatCommits } from '#views/item-report.ts';
 import type { ReportList } from '#views/report.ts';
 import type { ReportItem } from '#views/report-item.ts';
 import { Fold, Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
+import { dialog } from './state.ts';
 import { StatusLabel } from './status-label.tsx';
 
 const KINDS = {
@@ -46,12 +48,21 @@ export function GoalList({ heading, isFolded, items }: ReportList): JSX.Element 
   );
 }
 
-function Item({ evidence, label, notes = [], outcome, provenance, status, text }: ReportItem): JSX.Element {
+function Item(item: ReportItem): JSX.Element {
+  const { commits, evidence, label, notes = [], outcome, provenance, status, text } = item;
+  const showDiff = (): void => {
+    dialog.value = { kind: 'item', item };
+  };
   const mark = outcome?.state ?? status;
   return (
     <>
       {mark && <StatusLabel status={{ kind: KINDS[mark], label: capitalized(outcome?.text ?? mark) }} />}{' '}
-      {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />
+      {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />{' '}
+      {commits && (
+        <button type="button" class="link" aria-label={visible(`Diff of ${label}`)} onClick={showDiff}>
+          {formatCommits(commits.list)}
+        </button>
+      )}
       {evidence && (
         <blockquote class="quoted hint">
           <Prose text={evidence} />

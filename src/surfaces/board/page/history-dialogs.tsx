@@ -119,7 +119,8 @@ export function RevertDialog({ card }: { card: Card }): JSX.Element {
       {preview !== undefined && (
         <>
           <p>
-            A new task reverts commit <code>{preview.commit.slice(0, 12)}</code> and goes through the merge queue.{' '}
+            A new task reverts commit <code>{preview.commit.slice(0, 12)}</code>
+            {preview.earlierCommits && ` and ${preview.earlierCommits} before it`} and goes through the merge queue.{' '}
             {destinationText('It', preview)}
           </p>
           <Dependents dependents={preview.dependents} />
