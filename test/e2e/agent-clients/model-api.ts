@@ -1,6 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
+import { DIVISION_RULES } from '#prompts/division.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { sendAnswer } from '../../support/anthropic-api/stream.ts';
 
@@ -43,7 +44,11 @@ export async function startModelApi(format: Format, script: Script): Promise<Mod
       if (!/\/responses$|\/chat\/completions$|:streamGenerateContent|\/messages(\?|$)/.test(request.url ?? ''))
         return response.writeHead(404).end('{}');
       // Some clients also ask for a title of the session, and for a summary after some errors.
-      if ((format === 'chat' || format === 'messages') && toolsIn(body).length === 0)
+      if (
+        (format === 'chat' || format === 'messages') &&
+        toolsIn(body).length === 0 &&
+        !body.includes(DIVISION_RULES[0])
+      )
         return answer(response, { body, format, turn: sideTurn(last) });
       requests.push(body);
       const turn = typeof script === 'function' ? await script(body) : script[requests.length - 1];

@@ -90,6 +90,29 @@ test('each role gets the request of its snapshot', async () => {
   await expectSnapshots(await planning.ended);
 });
 
+test('the division of a backlog gets the request of its snapshot', async () => {
+  const { top } = TestRepository.withFiles({ 'cli.sh': 'echo hello\n' });
+  const commits = [
+    { message: 'Greet by name', items: ['item-1'], lines: '1-2' },
+    { message: 'Say goodbye', items: ['item-2'], lines: '3' },
+  ];
+  const { expectSnapshots, project } = withClient({
+    'coder-of-items': coding('echo "hello $1"\necho goodbye'),
+    divider: { answer: { commits } },
+  });
+  const criteria = commits.map(({ items, message }) => ({
+    id: items[0],
+    text: message,
+    item: true,
+    coveredBy: ['cli'],
+  }));
+  const keys = { goal: '1. Greet by name\n2. Say goodbye', criteria, planner: false, tester: false };
+  const tasks = [{ id: 'cli', prompt: 'Do both items.' }];
+  const plan = project.write('plan.json', JSON.stringify({ ...keys, workspace: 'worktree', history: 'items', tasks }));
+
+  await expectSnapshots(await project.run(['run', plan, '--executor', 'claude-code', '--agents', '1'], { cwd: top }));
+});
+
 test('the second pass gets the request of its snapshot', async () => {
   const { top } = TestRepository.withFiles({ 'cli.sh': 'echo hello\n' });
   const answer =
