@@ -186,9 +186,20 @@ export async function findAddition(place: RunPlace, merged: MergedCommit): Promi
 /** The copy of `original` that `tip` contains, or else `original` itself. A restack or a rebase keeps the message of a commit. */
 export async function findCopy(place: Repository, original: LoggedCommit, tip: string): Promise<LoggedCommit> {
   const [trailer] = listTaskTrailers(original.message);
-  if (trailer === undefined || (await isAncestor(place, original.id, tip))) return original;
+  if (trailer === undefined) return original;
+  if (await isAncestor(place, original.id, tip)) return findPicked(place, original);
   const copies = await readMessages(place, ['--fixed-strings', `--grep=${trailer}`, `${original.id}..${tip}`]);
-  return copies.find(({ message }) => message === original.message) ?? original;
+  return findPicked(place, copies.find(({ message }) => message === original.message) ?? original);
+}
+
+/** The cherry-pick below `commit` that has made it empty, or else `commit` itself. A restack keeps such a commit. */
+async function findPicked(place: Repository, commit: LoggedCommit): Promise<LoggedCommit> {
+  const [[trailer], [parent]] = [listTaskTrailers(commit.message), commit.parents];
+  if (trailer === undefined || parent === undefined) return commit;
+  const { exitCode } = await gitAt(place, ['diff-tree', '--quiet', parent, commit.id], { exitCodes: [1] });
+  const below = exitCode === 0 ? await readMessages(place, ['--fixed-strings', `--grep=${trailer}`, parent]) : [];
+  // `git cherry-pick -x` adds a line.
+  return below.findLast(({ message }) => message.startsWith(commit.message)) ?? commit;
 }
 
 /** The task trailers anywhere in a message, also those that a squash has indented. */

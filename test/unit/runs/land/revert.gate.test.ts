@@ -88,6 +88,14 @@ describe('in a run that has ended', () => {
     expect(run.files()).toEqual(['base.txt', 'c']);
   });
 
+  test.each([[[]], [['-x']]])('a commit that the user has picked %j before the landing is reverted', async (flags) => {
+    const run = await endedRun({ tasks: { a: { files: { a: '' } }, b: { files: { b: '' } } } });
+    run.git('cherry-pick', ...flags, RESULT);
+    await run.land();
+    expect(await revert(await run.hosting(noAgent), 'b')).toMatchObject({ branch: 'main', error: null });
+    expect(run.files()).toEqual(['a', 'base.txt']);
+  });
+
   test('a program reverts all commits of a task with `history: merge`', async () => {
     const repository = TestRepository.withFiles({ 'base.txt': 'base\n' });
     const { folder, git, top } = repository;
