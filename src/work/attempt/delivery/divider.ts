@@ -37,11 +37,15 @@ export class Divider {
     await this.stop();
     const { signal, spec, task, worktree } = this.#attempt;
     if (!spec.commitPerItem || task.prompt === undefined || task.source === LANDING_SOURCE) return false;
-    const items = listWorkedItems({ ...task, claims: readClaims((await readRecord(worktree.record))?.items ?? []) });
+    const claims = readClaims((await readRecord(worktree.record))?.items ?? []);
+    const items = listWorkedItems({ ...task, claims });
     // Only the division tells which items a repair is for.
-    if (items.length < (task.replannedFor === undefined ? 2 : 1)) return false;
+    const isRepair = task.replannedFor !== undefined;
+    if (items.length < (isRepair ? 1 : 2)) return false;
+    const isOpen = (id: string) => claims?.some((claim) => claim.id === id && claim.is === 'open');
+    const required = isRepair ? [] : items.flatMap(({ id }) => (isOpen(id) ? [] : id));
     const stop = new AbortController();
-    const order = { ...change, items, signal: AbortSignal.any([signal, stop.signal]) };
+    const order = { ...change, items, required, signal: AbortSignal.any([signal, stop.signal]) };
     this.#current = { commit: change.commit, outcome: this.#divide(order).catch(toReason), stop };
     return true;
   }

@@ -42,16 +42,26 @@ export function findDivisionAnswer(
   return structured ?? markedValues(output, id).at(-1);
 }
 
-/** The parts in an answer about `count` numbered lines and these `items`, or what the model must correct. */
-export function readParts(
-  answer: unknown,
-  { count, items }: { readonly count: number; readonly items: readonly { readonly id: string }[] },
-): readonly PlannedPart[] | string {
+/** What an answer is about. */
+interface DividedChange {
+  /** The number of its numbered lines. */
+  readonly count: number;
+  readonly items: readonly { readonly id: string }[];
+  /** The ids of the items that must be in a commit. Reverting another item would otherwise remove their work unnoticed. */
+  readonly required: readonly string[];
+}
+
+/** The parts in an answer, or what the model must correct. */
+export function readParts(answer: unknown, { count, items, required }: DividedChange): readonly PlannedPart[] | string {
   const { data, error } = answerSchema.safeParse(answer);
   if (data === undefined)
     return `the answer is invalid at "${error.issues[0]?.path.join('.')}": ${error.issues[0]?.message}`;
-  const unknown = data.commits.flatMap((part) => part.items).find((id) => !items.some((item) => item.id === id));
+  const named = data.commits.flatMap((part) => part.items);
+  const unknown = named.find((id) => !items.some((item) => item.id === id));
   if (unknown !== undefined) return `${asData(unknown)} is none of the listed items`;
   const assignment = assignLines(data.commits, count);
-  return typeof assignment === 'string' ? assignment : data.commits;
+  if (typeof assignment === 'string') return assignment;
+  const missing = required.filter((id) => !named.includes(id));
+  if (missing.length === 0) return data.commits;
+  return `no commit names ${missing.join(', ')}; an item without lines of its own shares the commit that comes closest`;
 }

@@ -38,6 +38,8 @@ const MAX_CALLS = 2;
 /** A change to divide, with its items and the agent to ask. */
 export interface DivisionOrder extends Range {
   readonly items: readonly TaskItem[];
+  /** The ids of the items that the change is known to do. */
+  readonly required: readonly string[];
   readonly coder: ConsultedCoder;
   readonly signal: AbortSignal;
 }
@@ -73,7 +75,7 @@ export async function askForParts(
   order: DivisionOrder,
   change: NumberedChange,
 ): Promise<readonly PlannedPart[]> {
-  const { commit, coder, items, signal } = order;
+  const { commit, coder, items, required, signal } = order;
   const diff = formatNumberedDiff(change);
   if (diff.length > MAX_DIFF_CHARS) throw refusal(`its diff has more than ${MAX_DIFF_CHARS / 1024} KiB`);
   const [{ message = '' } = {}] = await readMessages(attempt.worktree.place, ['--max-count=1', commit]);
@@ -97,7 +99,7 @@ export async function askForParts(
     if (end.outcome !== 'completed') throw refusal(`the agent failed: ${end.reason ?? end.outcome}`);
     const answer = findDivisionAnswer(end, id);
     if (answer === undefined) throw refusal('the agent did not answer in the required format');
-    const proposed = readParts(answer, { count: change.count, items });
+    const proposed = readParts(answer, { count: change.count, items, required });
     const parts = typeof proposed === 'string' ? proposed : await finish(proposed);
     if (typeof parts !== 'string') return parts;
     brief = { ...brief, rejected: { answer: JSON.stringify(answer), error: parts } };

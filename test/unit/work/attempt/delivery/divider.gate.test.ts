@@ -100,6 +100,12 @@ test.each([
     {},
     'the agent failed: limit',
   ],
+  [
+    'no commit names an item',
+    () => ({ structured: { commits: [{ message: 'Do one', items: ['one'], lines: '1-2' }] } }),
+    {},
+    'no commit names two',
+  ],
   ['the client throws', () => Promise.reject(new Error('no client')), {}, 'no client'],
   ['the budget is used up', () => answer(), { maxCostMicros: 100 }, 'budget is exhausted'],
 ])('if %s, the work is merged as one commit in the same attempt', async (_, divide, spec, reason) => {
