@@ -5,6 +5,7 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
 import { withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { awaitsLanding } from '#consensus/tasks/run/run.ts';
 import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
@@ -54,9 +55,12 @@ export function laterRevertsAmong(all: readonly LoggedRun[]): (logged: LoggedRun
     const latest = later.find(
       (one) => isDelivered(one.run) || reverted.some(({ by }) => splitTaskId(by).run === one.run.id),
     );
-    if (reverted.length === 0 || latest === undefined) return run;
+    if (latest === undefined) return run;
+    // Each revert builds on the one before, so a later one delivers it too.
+    const isCarried = first !== run.key && isDelivered(latest.run) && awaitsLanding(run);
+    if (reverted.length === 0 && !isCarried) return run;
     return withReverts(run, {
-      revertedTasks,
+      ...(revertedTasks.length > 0 && { revertedTasks }),
       reverted: { tasks: reverted, run: latest.run.id, isDelivered: isDelivered(latest.run) },
     });
   };

@@ -227,7 +227,8 @@ function afterFinish(run: RunJson): string {
   const { id, result } = run;
   const branch = remainingBranch(run);
   const isDelivered = branch === null || result?.pullRequest != null;
-  if (run.reverted !== undefined) return `Report the results, and this: ${revertedText(run)}.`;
+  if (run.reverted !== undefined)
+    return `Report the results, and this: ${revertedText(run) ?? `it was delivered with run ${run.reverted.run}`}.`;
   if (isGoalOpen(run.goal)) {
     const land = thenFollow(landCommand(id), run);
     return `${OPEN_GOAL}.${isDelivered ? '' : ` Only the user may land ${branch}, with "${land}".`}`;

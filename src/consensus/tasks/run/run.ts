@@ -88,7 +88,10 @@ export interface RunJson {
   } | null;
   /** Its tasks and items that are reverted now, by itself or by a later run. Absent if there are none. `counts` has the tasks as completed. */
   readonly revertedTasks?: readonly RevertedTask[];
-  /** Present if later runs have reverted some of its tasks. Readers add it, because those runs may be in other logs. */
+  /**
+   * Present if later runs have reverted some of its tasks, or have delivered its own revert with theirs. Readers add it,
+   * because those runs may be in other logs.
+   */
   readonly reverted?: {
     readonly tasks: readonly RevertedTask[];
     /** The id of the run that has the result with these reverts. */

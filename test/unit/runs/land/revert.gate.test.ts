@@ -86,6 +86,7 @@ describe('in a run that has ended', () => {
     expect([run.files(branch), run.files()]).toEqual([['base.txt', 'c', 'wip.txt'], ['base.txt']]);
     await landEndedRun(await hosting.project.run(runId ?? ''), { into: 'main' });
     expect(run.files()).toEqual(['base.txt', 'c']);
+    expect((await hosting.project.run(first.id)).record.reverted).toEqual({ tasks: [], run: runId, isDelivered: true });
   });
 
   test.each([[[]], [['-x']]])('a commit that the user has picked %j before the landing is reverted', async (flags) => {
