@@ -1,10 +1,11 @@
 /** Finds an item of a backlog among the runs of a project. */
 
-import { hasCode } from '#base/errors/errors.ts';
+import { hasCode, reworded } from '#base/errors/errors.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { namesText } from '#views/evidence-text.ts';
 import { isResultEmpty } from '#views/run-result.ts';
 import { findBacklogKey, listFollowUps } from '../read/later-items.ts';
 import type { FoundTask, Project } from './project.ts';
@@ -50,7 +51,9 @@ export async function findTaskOrItem(project: Project, name: string, runName?: s
     if (!hasCode(error, 'UNKNOWN_TASK')) throw error;
     const runId = runName === undefined ? undefined : (await project.run(runName)).record.id;
     const found = await findItem(project, runId === undefined ? name : qualifiedId(runId, name));
-    if (found === undefined) throw error;
-    return found;
+    if (found !== undefined) return found;
+    const items = (await project.runs()).flatMap(({ record }) => record.goal?.items ?? []);
+    const ids = [...new Set(items.flatMap(({ commits, id }) => (commits ? id : [])))];
+    throw ids.length === 0 ? error : reworded(error, `${error.message}; items with commits: ${namesText(ids)}`);
   }
 }

@@ -38,6 +38,7 @@ test('each item lands as a commit like that of a task, and is shown and reverted
   expect(await changed('item-2')).toEqual(['item-2.test', 'list', 'item-2.fix']);
   expect(await changed('fixes')).toHaveLength(5);
   expect((await backlog.command('task', 'diff', 'item-3')).stderr).toContain('include those of item-4');
+  expect((await backlog.command('task', 'diff', 'itme-2')).stderr).toContain('items with commits: item-1, item-2');
   const refused = await backlog.command('task', 'revert', 'item-3');
   expect(refused.stderr).toMatch(/shares commit \w+ with item-4.*run: raft-manager task revert \S+\/fixes/s);
 

@@ -23,6 +23,7 @@ import { readCurrentRecord } from '../checkout/moved.ts';
 import { newFiles } from '../commit/stage.ts';
 import { betweenSubstitutions, stageOwnFiles } from '../files/substitutes.ts';
 import { readRecord, recordFolder } from '../record/record.ts';
+import { findChangesOfPart } from '../record/task-commits.ts';
 import { findStart } from '../record/task-start.ts';
 import { fetchCommits, fetchResult } from '../result/result-branch.ts';
 
@@ -183,8 +184,9 @@ async function diffOf(
     const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
     return patchIn(worktree, await startOf(place, task, tip), options);
   }
-  const commit = task.part ?? task.commit;
-  if (commit === null || (await commitOf(place, commit)) === undefined) return undefined;
+  const logged = task.part ?? task.commit;
+  if (logged === null || (await commitOf(place, logged)) === undefined) return undefined;
+  const commit = task.part === undefined ? logged : await findChangesOfPart(place, logged);
   const base = (task.part && (await commitOf(place, `${commit}^`))) ?? (await startOf(place, task, commit));
   const { stdout } = await gitAt(place, [...args, base, commit], { settings: SETTINGS, signal });
   return { base, text: stdout };

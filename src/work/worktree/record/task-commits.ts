@@ -192,6 +192,12 @@ export async function findCopy(place: Repository, original: LoggedCommit, tip: s
   return findPicked(place, copies.find(({ message }) => message === original.message) ?? original);
 }
 
+/** The commit that has the changes of the part `id`: the part itself, or the user's cherry-pick of it. */
+export async function findChangesOfPart(place: Repository, id: string): Promise<string> {
+  const [part] = await readMessages(place, ['--max-count=1', id]);
+  return part === undefined ? id : (await findPicked(place, part)).id;
+}
+
 /** The cherry-pick below `commit` that has made it empty, or else `commit` itself. A restack keeps such a commit. */
 async function findPicked(place: Repository, commit: LoggedCommit): Promise<LoggedCommit> {
   const [[trailer], [parent]] = [listTaskTrailers(commit.message), commit.parents];
