@@ -23,7 +23,8 @@ const AGENT = `: \${TASK_ID:=plan}
     replan*) echo '${JSON.stringify(REPAIR)}' ;;
     check*) node -e '${TESTER}' "$here/strict" ;;
     repair) echo x >item-2.fix; printf '%s\\n' DONE 'COMMIT: fix: finish it' ;;
-    fixes) for n in 1 2; do echo "test $n" >item-$n.test; sed -i "s/^item-$n old/item-$n new/" list; done
+    fixes) for n in 1 2; do echo "test $n" >item-$n.test; done
+      changed=$(sed 's/ old$/ new/' list); echo "$changed" >list
       echo both >item-3+item-4; echo 'item-1 is private' >>private.txt
       printf '%s\\n' DONE 'COMMIT: fix: do all' '' 'Assisted-by: A model' ;;
   esac`;
