@@ -5,8 +5,8 @@ import { quotedPath, withEscapes } from '#prompts/blocks.ts';
 import type { NumberedChange, NumberedFile } from './lines.ts';
 
 const CONTEXT_LINES = 2;
-/** The longest part of a line that is shown. The start is enough to tell what a line belongs to. */
-const MAX_SHOWN_CHARS = 200;
+/** The longest part of a line that is shown. It holds a row of a Markdown table, whose change may be at its end. */
+const MAX_SHOWN_CHARS = 2_000;
 
 /** The diff with two lines of context. Of a file that has one number, it has only the name. */
 export function formatNumberedDiff({ files }: NumberedChange): string {
