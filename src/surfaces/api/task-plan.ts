@@ -109,7 +109,7 @@ export interface TaskPlan extends WorkspaceKeys {
    * merge commit. Default: `linear`.
    */
   readonly history?: 'linear' | 'items' | 'merge';
-  /** Maximum number of tasks that are verified together, 1 to 100. With 1, every commit of the result is verified. */
+  /** Maximum number of tasks that are verified together, 1 to 100. With 1, the result is verified after each task. */
   readonly batch?: number;
   /** The run stops, resumably, after an outage of this length: seconds, or a duration such as `30m`. Default: `8h`. */
   readonly outageLimit?: number | string;
