@@ -62,7 +62,7 @@ type PatchDestination = 'terminal' | 'other';
  *
  * @throws SwarmError WRONG_STATE if the changes are not on this machine, or are withheld.
  */
-export async function readTaskPatch(
+async function readTaskPatch(
   { run, task }: Pick<FoundTask, 'run' | 'task'>,
   destination: PatchDestination,
 ): Promise<Patch> {

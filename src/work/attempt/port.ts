@@ -101,7 +101,7 @@ export interface TranscriptSink {
 }
 
 /** A question about a commit, which needs no tools. `id` is that of the marker of a textual answer. */
-export interface CoderQuestion extends NonNullable<Execution['consultation']>, Pick<Execution, 'signal'> {
+interface CoderQuestion extends NonNullable<Execution['consultation']>, Pick<Execution, 'signal'> {
   readonly commit: string;
   readonly id: string;
   readonly schema: JsonSchema;
