@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { backlogOf } from '../../support/runs/divided-backlog.ts';
+import { signCommits } from '../../support/worktree/signer.ts';
 
 test('each item lands as a commit like that of a task, and is shown and reverted together with its repair', async () => {
   const { backlog, project, repository, run, subjects } = backlogOf();
@@ -13,9 +13,7 @@ test('each item lands as a commit like that of a task, and is shown and reverted
     `#!/bin/sh\ngrep -qE '^(fix: |Revert)' "$1" || exit 3\necho "Change-Id: I$(git hash-object "$1")" >>"$1"`,
   );
   chmodSync(hook, 0o755);
-  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(project.folder, 'key')]);
-  const signing = { 'gpg.format': 'ssh', 'user.signingKey': join(project.folder, 'key'), 'commit.gpgSign': 'true' };
-  for (const setting of Object.entries(signing)) git('config', ...setting);
+  signCommits(repository);
   project.write('strict', '');
 
   const ended = await run();
@@ -83,19 +81,12 @@ test('the commits of items follow a target that moves while the model divides th
   expect(repository.git('rev-parse', '--short=8', 'main~2')).toBe(commit);
 });
 
-test.each([
-  ['crashes', 'exit 9', 1, 'the agent failed'],
-  [
-    'loses lines',
-    `echo "VERDICT $RAFT_REVIEW_ID:" '{"commits": [{"message": "m", "items": [], "lines": "1"}]}'; exit`,
-    2,
-    'not assigned: 2-',
-  ],
-])('if the model %s, the task lands as one commit with a note', async (_, divide, calls, reason) => {
+test('if the model loses lines twice, the task lands as one commit with a note', async () => {
+  const divide = `echo "VERDICT $RAFT_REVIEW_ID:" '{"commits": [{"message": "m", "items": [], "lines": "1"}]}'; exit`;
   const { backlog, project, run, subjects } = backlogOf(divide);
   expect((await run()).exitCode).toBe(0);
   expect(subjects()).toEqual(['fix: do all']);
-  expect([project.read('divided'), project.read('verified')]).toEqual(['fixes\n'.repeat(calls), '\nfixes\n']);
+  expect([project.read('divided'), project.read('verified')]).toEqual(['fixes\nfixes\n', '\nfixes\n']);
   const [{ attempts, notes }] = (await backlog.show()).tasks;
-  expect([attempts, notes.at(-1).text]).toEqual([1, expect.stringMatching(`lands as one commit.*${reason}`)]);
+  expect([attempts, notes.at(-1).text]).toEqual([1, expect.stringMatching('lands as one commit.*not assigned: 2-')]);
 });

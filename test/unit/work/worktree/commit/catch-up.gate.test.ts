@@ -1,4 +1,4 @@
-import { chmodSync, existsSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { compareTrees } from '#work/checks/weakened/trees.ts';
@@ -15,6 +15,7 @@ import { commitIn, land, restack } from '../../../../support/worktree/landing.ts
 import { locked, preparedOnce } from '../../../../support/worktree/prepared.ts';
 import { checkoutOf } from '../../../../support/worktree/queue.ts';
 import { committed, read, startedRun, write } from '../../../../support/worktree/repository.ts';
+import { signCommits } from '../../../../support/worktree/signer.ts';
 
 const LINES = 'one\n\n\n\n\ntwo\n\n\n\n\nthree\n';
 
@@ -263,13 +264,7 @@ test("the commits of a catch-up are signed where the user's are", async () => {
   const { repository, head, worktree, commit, inside } = await runningTask();
   const base = repository.commit({ 'user.txt': '' });
   const later = (await land(repository, 'later', { 'b.txt': '' })).head;
-  const signer = join(repository.folder, 'sign');
-  const signature = '-----BEGIN PGP SIGNATURE-----\\n\\nx\\n-----END PGP SIGNATURE-----\\n';
-  const script = `#!/bin/sh\ncat >/dev/null\nprintf '\\n[GNUPG:] SIG_CREATED ' >&2\nprintf -- '${signature}'\n`;
-  write(repository.folder, { sign: script });
-  chmodSync(signer, 0o700);
-  repository.git('config', 'gpg.program', signer);
-  repository.git('config', 'commit.gpgSign', 'true');
+  signCommits(repository);
   await catchUpWithHead(worktree, { head, base });
   commit({ 'own.txt': '' });
   await catchUpWithHead(worktree, { head: later, base });
