@@ -220,6 +220,16 @@ function isWritable(path: string): boolean {
   }
 }
 
+/** Calls `use` with a new temporary folder, and removes that afterwards. */
+export async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
+  const folder = await makeTemporaryFolder();
+  try {
+    return await use(folder);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
 let ownFolder: Promise<string> | undefined;
 
 /** The private folder of this process, which is removed when it ends. */

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { type BashRun, runBash } from '#base/shell/bash.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { inTemporaryFolder, writeFile } from '#base/shell/files.ts';
 import { OutputTail } from '#base/shell/output.ts';
 import { failureOf } from '#base/shell/program.ts';
 import { OutputEnds, saveOutput } from '#base/state/saved-output.ts';
@@ -46,14 +46,11 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 export async function runHook(run: HookRun): Promise<HookReport> {
   const { taskFile, variables } = run.environment;
   if (taskFile === undefined) return runScripts(run, variables);
-  const folder = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (folder) => {
     const file = join(folder, 'task.txt');
     await writeFile(file, taskFile, { mode: 0o600 });
     return await runScripts(run, { ...variables, TASK_FILE: file });
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 async function runScripts(run: HookRun, environment: Readonly<Record<string, string>>): Promise<HookReport> {

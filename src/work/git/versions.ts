@@ -3,7 +3,7 @@ import { existsSync, lstatSync, readlinkSync, type Stats } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isCode } from '#base/errors/errors.ts';
-import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
+import { inTemporaryFolder } from '#base/shell/files.ts';
 import type { GitRun } from '#base/shell/git.ts';
 import { isBeyondLink } from './linked-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
@@ -101,15 +101,12 @@ export async function editTree(
   tree: string,
   entries: ReadonlyMap<string, Version>,
 ): Promise<string> {
-  const folder = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (folder) => {
     const run = { environment: { GIT_INDEX_FILE: join(folder, 'index') }, settings: ['core.splitIndex=false'] };
     await loadIndex((args, more) => gitIn(worktree, args, { ...run, ...more }), worktree.place, tree);
     await setEntries(worktree, entries, run);
     return (await gitIn(worktree, ['write-tree'], run)).stdout.trim();
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 export async function emptyTree(worktree: Worktree): Promise<string> {
@@ -180,15 +177,12 @@ export async function textOf(worktree: Worktree, path: string, version: Version)
   const id = objectOf(version);
   if (id === undefined) return '';
   if (!isFile(version)) return undefined;
-  const folder = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (folder) => {
     const run = { environment: { GIT_INDEX_FILE: join(folder, 'index') }, settings: ['core.splitIndex=false'] };
     await gitIn(worktree, ['update-index', '--add', '--cacheinfo', `100644,${id},${path}`], run);
     await gitIn(worktree, ['checkout-index', '--all', `--prefix=${folder}/files/`], run);
     return await textInWorktree({ ...worktree, path: join(folder, 'files') }, path);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 type Texts = Readonly<Record<'from' | 'to' | 'text', string>>;

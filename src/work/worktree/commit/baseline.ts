@@ -1,6 +1,6 @@
 /** Combines the start of a task with the user's commits, where no commit has both. */
 import { join } from 'node:path';
-import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { inTemporaryFolder, writeFile } from '#base/shell/files.ts';
 import { gitIn, isAncestor, type Worktree } from '../../git/place.ts';
 import { loadIndex } from '../../git/temporary-index.ts';
 import {
@@ -27,8 +27,7 @@ export async function baselineOf(worktree: Worktree, commit: string): Promise<st
   if (base === undefined || (await isAncestor(place, base, start)) || !(await isAncestor(place, base, commit))) {
     return start;
   }
-  const folder = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (folder) => {
     const run = { environment: { GIT_INDEX_FILE: join(folder, 'index') } };
     const fork = (await gitIn(worktree, ['merge-base', start, base])).stdout.trim();
     await loadIndex((args, more) => gitIn(worktree, args, { ...run, ...more }), place, start);
@@ -41,9 +40,7 @@ export async function baselineOf(worktree: Worktree, commit: string): Promise<st
     await setEntries(worktree, entries, run);
     // A partial clone may lack the files that the base has added.
     return (await gitIn(worktree, ['write-tree', '--missing-ok'], run)).stdout.trim();
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 /**

@@ -8,7 +8,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { inTemporaryFolder, writeFile } from '#base/shell/files.ts';
 import { gitError } from '#base/shell/git-errors.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { MERGE_FILE_EXIT_CODES } from '../../git/temporary-index.ts';
@@ -152,8 +152,7 @@ async function mergeTexts(
   worktree: Worktree,
   texts: MergeSides,
 ): Promise<{ readonly isClean: boolean; readonly favoured: string }> {
-  const folder = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (folder) => {
     const names = ['ours', 'base', 'theirs'] as const;
     for (const name of names) await writeFile(join(folder, name), Buffer.from(texts[name], 'latin1'), { mode: 0o600 });
     const files = names.map((name) => join(folder, name));
@@ -162,9 +161,7 @@ async function mergeTexts(
     });
     await gitIn(worktree, ['merge-file', '--quiet', '--ours', ...files]);
     return { isClean: exitCode === 0, favoured: await readFile(join(folder, 'ours'), 'latin1') };
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 /**

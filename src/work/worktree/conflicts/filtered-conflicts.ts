@@ -2,7 +2,7 @@
 import { lstat, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifMissing } from '#base/errors/errors.ts';
-import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { inTemporaryFolder, writeFile } from '#base/shell/files.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { filtersOf, isGitCrypt } from '../../git/attributes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
@@ -32,8 +32,7 @@ export async function mergeEncryptedFiles(worktree: Worktree, signal: AbortSigna
 async function mergePlaintext(git: Git, worktree: Worktree, path: string): Promise<void> {
   const file = join(worktree.path, path);
   if (!(await lstat(file).catch(ifMissing))?.isFile()) return;
-  const cwd = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (cwd) => {
     const outside = { cwd, environment: { GIT_DIR: gitFolderOf(worktree.path) ?? worktree.path, GIT_WORK_TREE: cwd } };
     const { stdout } = await git(['checkout-index', '--stage=all', '--temp', '-z', '--', path], outside);
     const [base = '', ours = '', theirs = ''] = stdout.slice(0, stdout.indexOf('\t')).split(' ');
@@ -42,7 +41,5 @@ async function mergePlaintext(git: Git, worktree: Worktree, path: string): Promi
     if (exitCode > MAX_CONFLICTS) return;
     await writeFile(file, await readFile(join(cwd, ours)));
     if (exitCode === 0) await git(['--literal-pathspecs', 'add', '--', path]);
-  } finally {
-    await rm(cwd, { recursive: true, force: true });
-  }
+  });
 }

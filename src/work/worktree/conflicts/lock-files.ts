@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
-import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { inTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
 import { absolutePath, failureOf, type ProgramResult } from '#base/shell/program.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { quotedPath } from '#prompts/blocks.ts';
@@ -321,12 +321,9 @@ function isFile(path: string): boolean {
 }
 
 async function withScratch<T>(work: (folder: string) => Promise<T>): Promise<T> {
-  const folder = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (folder) => {
     return await work(folder);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 function pendingFile({ record }: Worktree): string {

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
-import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { inTemporaryFolder, makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
 import { withEscapes } from '#prompts/blocks.ts';
 import type { DiffExcerpt } from '#prompts/reviewer.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
@@ -26,8 +26,7 @@ const FILE_HEADER = 'diff --git ';
  * depends on whitespace and on the content of binary files.
  */
 export async function diffId(place: Repository, range: Range): Promise<string> {
-  const folder = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (folder) => {
     const file = join(folder, 'diff');
     await writeDiff(place, range, { file, flags: ['--unified=0', '--full-index'] });
     const hash = createHash('sha256');
@@ -39,9 +38,7 @@ export async function diffId(place: Repository, range: Range): Promise<string> {
       else if (!line.startsWith('similarity index ')) hash.update(line, 'latin1');
     }
     return hash.digest('hex');
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 /**

@@ -3,7 +3,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { isAbsolute, join, posix, relative, resolve } from 'node:path';
 import { ifMissing, ifSwarmError } from '#base/errors/errors.ts';
-import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
+import { inTemporaryFolder } from '#base/shell/files.ts';
 import { runGit } from '#base/shell/git.ts';
 import { gitAt, gitIn, type Worktree } from '../../git/place.ts';
 import { readRecord } from '../record/record.ts';
@@ -154,16 +154,13 @@ async function submoduleUrl(
  * configuration.
  */
 async function serves(url: string, commit: string): Promise<boolean> {
-  const cwd = await makeTemporaryFolder();
-  try {
+  return inTemporaryFolder(async (cwd) => {
     await runGit(['init', '--quiet', '--bare', ...(commit.length > 40 ? ['--object-format=sha256'] : [])], { cwd });
     const fetch = ['fetch', '--quiet', '--no-tags', '--depth=1', '--', url, commit];
     // Version 2 serves any commit, and is not the default before git 2.26.
     const run = { cwd, environment: { GIT_DIR: cwd }, settings: ['protocol.version=2'], timeoutMs: FETCH_TIMEOUT_MS };
     return (await runGit(fetch, run).catch(ifSwarmError)) !== undefined;
-  } finally {
-    await rm(cwd, { recursive: true, force: true });
-  }
+  });
 }
 
 function isNetworkUrl(url: string): boolean {

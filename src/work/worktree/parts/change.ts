@@ -2,7 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { inTemporaryFolder, writeFile } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
 import { type Change, isPresent, Objects } from '../../git/objects.ts';
 import { type AbortOptions, gitAt, type Worktree } from '../../git/place.ts';
@@ -92,9 +92,4 @@ function writeBlob({ place }: Worktree, text: string): Promise<string> {
     await writeFile(file, Buffer.from(text, 'latin1'));
     return (await gitAt(place, ['hash-object', '-w', '--no-filters', '--', file])).stdout.trim();
   });
-}
-
-async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
-  const folder = await makeTemporaryFolder();
-  return use(folder).finally(() => rm(folder, { recursive: true, force: true }));
 }
