@@ -9,7 +9,7 @@ import { visible } from './format.ts';
 import { FollowUpDialog, RevertDialog } from './history-dialogs.tsx';
 import { ItemDialog } from './item-dialog.tsx';
 import { HELP, hasLetterKeys, setLetterKeys } from './keys.ts';
-import { closeDialog, Modal } from './modal.tsx';
+import { CloseButton, closeDialog, Modal } from './modal.tsx';
 import { PlanDialog } from './plan-dialog.tsx';
 import { removalOfUnsent, unsentComments } from './review-state.ts';
 import { GoalWarning, RunDialog } from './run-dialog.tsx';
@@ -172,11 +172,7 @@ function Keys(): JSX.Element {
         />
         Enable single-key shortcuts
       </label>
-      <div class="buttons">
-        <button type="button" onClick={closeDialog}>
-          Close
-        </button>
-      </div>
+      <CloseButton />
     </Modal>
   );
 }

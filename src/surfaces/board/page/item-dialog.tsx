@@ -5,7 +5,7 @@ import type { ReviewedChanges } from '../task-wire.ts';
 import { Files } from './changes.tsx';
 import { diffPath } from './file-lines.tsx';
 import { visible } from './format.ts';
-import { closeDialog, DialogError, Modal } from './modal.tsx';
+import { CloseButton, DialogError, Modal } from './modal.tsx';
 import { useFetch } from './requests.ts';
 
 export function ItemDialog({ item: { commits, label, text } }: { item: ReportItem }): JSX.Element {
@@ -14,11 +14,7 @@ export function ItemDialog({ item: { commits, label, text } }: { item: ReportIte
       {commits?.list.map(({ commit, task }) => (
         <CommitDiff key={commit} taskId={task} part={{ run: commits.run, commit }} />
       ))}
-      <div class="buttons">
-        <button type="button" onClick={closeDialog}>
-          Close
-        </button>
-      </div>
+      <CloseButton />
     </Modal>
   );
 }

@@ -27,6 +27,17 @@ export function closeDialog(): void {
   document.querySelector('dialog')?.close();
 }
 
+/** The row of buttons of a dialog that only shows something. */
+export function CloseButton(): JSX.Element {
+  return (
+    <div class="buttons">
+      <button type="button" onClick={closeDialog}>
+        Close
+      </button>
+    </div>
+  );
+}
+
 interface Submission {
   readonly isBusy: boolean;
   readonly error: Signal<string | undefined>;

@@ -6,7 +6,7 @@ import { followStateText } from '#views/follow.ts';
 import { requestName } from '#views/request-name.ts';
 import type { RunEntry } from '../wire.ts';
 import { clock, cost, visible } from './format.ts';
-import { closeDialog, Modal } from './modal.tsx';
+import { CloseButton, closeDialog, Modal } from './modal.tsx';
 import { Bar } from './run-head.tsx';
 import { foot, nameOf, now, showRun } from './state.ts';
 import { runStatusOf } from './status.ts';
@@ -22,11 +22,7 @@ export function RunList(): JSX.Element {
           </li>
         ))}
       </ol>
-      <div class="buttons">
-        <button type="button" onClick={closeDialog}>
-          Close
-        </button>
-      </div>
+      <CloseButton />
     </Modal>
   );
 }
