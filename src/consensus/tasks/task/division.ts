@@ -1,6 +1,9 @@
 /** How the change of a task is divided into one commit for each item. All of it belongs to `ITEM_LEVEL`. */
 
+import { messageOf } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
+import { oneLine, shortened } from '#base/values/text.ts';
 
 /** The most commits of one task. */
 export const MAX_PARTS = 100;
@@ -45,6 +48,11 @@ export function rewriteWork<T extends Commits>(work: T, replacements: ReadonlyMa
   const commit = replacements.get(work.commit ?? '');
   const parts = work.parts?.map((part) => rewriteWork(part, replacements));
   return { ...work, ...present({ commit, parts }) };
+}
+
+/** The reason for not dividing a change that `error` gives, as one line of the log. */
+export function undividedReason(error: unknown): string {
+  return shortened(oneLine(messageOf(error)), MAX_LINE_CHARS);
 }
 
 /** The note of a task whose change could not be divided. */

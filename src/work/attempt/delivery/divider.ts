@@ -1,11 +1,8 @@
 /** Divides the change of a task into its items while the gate examines it. No failure here affects the attempt. */
 
-import { messageOf } from '#base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { oneLine, shortened } from '#base/values/text.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import type { ItemDivision } from '#consensus/tasks/task/division.ts';
-import { undividedNote } from '#consensus/tasks/task/division.ts';
+import { undividedNote, undividedReason } from '#consensus/tasks/task/division.ts';
 import { readClaims } from '../../executors/results/item-answer.ts';
 import { listWorkedItems } from '../../worktree/commit/closing-keywords.ts';
 import type { Range } from '../../worktree/diff/review-diff.ts';
@@ -88,5 +85,5 @@ export class Divider {
 }
 
 function toReason(error: unknown): Outcome {
-  return { reason: shortened(oneLine(messageOf(error)), MAX_LINE_CHARS) };
+  return { reason: undividedReason(error) };
 }

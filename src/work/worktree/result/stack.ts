@@ -1,10 +1,7 @@
-import { messageOf } from '#base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { BareId } from '#base/values/ids.ts';
-import { oneLine, shortened } from '#base/values/text.ts';
 import type { Rewrite, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { ItemDivision } from '#consensus/tasks/task/division.ts';
-import { listMergedCommits, rewriteWork } from '#consensus/tasks/task/division.ts';
+import { listMergedCommits, rewriteWork, undividedReason } from '#consensus/tasks/task/division.ts';
 import { type AbortOptions, isMergedInto, type Worktree } from '../../git/place.ts';
 import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { taskTrailer } from '../record/task-commits.ts';
@@ -177,7 +174,7 @@ async function addWork(
     return { tip, commit: tip.id, parts };
   } catch (error) {
     if (signal?.aborted) throw error;
-    return { ...(await addWhole()), whyUndivided: shortened(oneLine(messageOf(error)), MAX_LINE_CHARS) };
+    return { ...(await addWhole()), whyUndivided: undividedReason(error) };
   }
 }
 
