@@ -117,7 +117,7 @@ export const FILE_ONLY = {
     description: 'The most tasks that the merge queue verifies together. With 1, each task is verified by itself.',
     page: 'reference/checks.md#the-merge-queue',
     worktree: 'setting',
-    flag: ['--batch <n>', 'maximum number of tasks to verify together; 1 verifies every commit'],
+    flag: ['--batch <n>', 'maximum number of tasks to verify together; 1 verifies each task by itself'],
     surfaces: ['api', 'mcpRun'],
   },
   outageLimit: {
