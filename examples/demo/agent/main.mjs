@@ -10,6 +10,7 @@ const script = SCRIPTS.get(process.env.TASK_ID);
 const feedback = /^follow-up: (.*)$/m.exec(prompt)?.[1];
 
 if (script === undefined) console.log('BLOCKED: I am a script, and know only the tasks of the demo.');
+else if (process.env.AGENT_NAME === 'divider') script.divide(prompt);
 else if (feedback !== undefined && script.revise !== undefined) await script.revise();
 else if (prompt.includes('# Second pass')) await script.secondPass();
 else await script.work();

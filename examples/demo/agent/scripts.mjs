@@ -2,7 +2,7 @@
 // if the merge queue returns the change.
 // The first three tasks wait for the failover, so that the coordinator is always killed in the middle of a task.
 
-import { call, done, read, runTests, say, waitFor, write } from './tools.mjs';
+import { call, done, read, runTests, say, verdict, waitFor, write } from './tools.mjs';
 
 const ITEMS = [{ name: 'Coffee', price: 1250, quantity: 2 }];
 
@@ -16,7 +16,7 @@ const discount = {
     await write('discount', 'src/total.js');
     await write('discount', 'test/discount.test.js');
     await runTests('test/discount.test.js');
-    done('total() takes a discount code, and throws for an unknown one.', 'Apply discount codes');
+    done('total() takes a discount code, and throws for an unknown one.', 'Apply discount codes (#1)');
   },
   async secondPass() {
     await say('A form sends an empty code if the customer has none.');
@@ -40,7 +40,7 @@ const tax = {
     await write('tax', 'test/tax.test.js');
     await runTests('test/tax.test.js');
     await waitFor('discount-merged');
-    done('total() takes a tax rate.', 'Add sales tax to the total');
+    done('total() takes a tax rate.', 'Add sales tax to the total (#2)');
   },
   async secondPass() {
     done(`Without a rate, the total is still ${await call('src/total.js', 'total', ITEMS)}.`);
@@ -64,7 +64,7 @@ const currency = {
     await write('currency', 'src/money.js');
     await write('currency', 'test/currency.test.js');
     await runTests('test/currency.test.js');
-    done('formatMoney() takes a currency code.', 'Format amounts in other currencies');
+    done('formatMoney() takes a currency code.', 'Format amounts in other currencies (#3)');
   },
   async secondPass() {
     done(`Pounds work too: ${await call('src/money.js', 'formatMoney', 123456, 'GBP')}.`);
@@ -78,6 +78,7 @@ const currency = {
   },
 };
 
+// Does two issues, so a further conversation divides its change into one commit for each.
 const receipt = {
   async work() {
     await say('Discounts, tax and currencies are merged, so the receipt can build on them.');
@@ -85,26 +86,22 @@ const receipt = {
     await write('receipt', 'src/receipt.js');
     await write('receipt', 'test/receipt.test.js');
     await runTests('test/receipt.test.js');
-    done('receipt() lists the items and the total.', 'Print an itemized receipt');
+    await write('readme', 'README.md');
+    done('receipt() lists the items and the total, and the README has the options.', 'Add a receipt (#4, #5)');
   },
   async secondPass() {
     await call('src/receipt.js', 'receipt', []);
     done('An empty cart has a receipt too.');
   },
-};
-
-const readme = {
-  async work() {
-    await say('I will take the options from the merged code.');
-    await read('src/total.js');
-    await read('src/money.js');
-    await write('readme', 'README.md');
-    done('The README has a table of the options, and an example.', 'Document discounts, tax and currencies');
-  },
-  async secondPass() {
-    await read('README.md');
-    await call('src/total.js', 'total', ITEMS, { code: 'WELCOME10', taxRate: 0.08 });
-    done('The options work as described.');
+  divide(prompt) {
+    const [readme, ...code] = prompt.split(/^### /m).slice(1);
+    const numbersIn = (diff) => diff.match(/^\d+(?= [-+])/gm).join();
+    verdict({
+      commits: [
+        { message: 'Print an itemized receipt (#4)', items: ['item-4'], lines: numbersIn(code.join('')) },
+        { message: 'Document discounts, tax and currencies (#5)', items: ['item-5'], lines: numbersIn(readme) },
+      ],
+    });
   },
 };
 
@@ -112,10 +109,23 @@ const readme = {
 const check = {
   async work() {
     const options = { code: 'STAFF25', taxRate: 0.2, currency: 'EUR' };
-    const evidence = await call('src/receipt.js', 'receipt', ITEMS, options);
-    const criteria = [{ id: 'receipt', status: evidence.endsWith('€22.50') ? 'met' : 'unmet', evidence }];
-    console.log(`VERDICT ${process.env.RAFT_REVIEW_ID}: ${JSON.stringify({ criteria })}`);
+    const total = (settings) => call('src/total.js', 'total', ITEMS, settings);
+    const format = (...args) => call('src/money.js', 'formatMoney', ...args);
+    const [printed, readme] = [await call('src/receipt.js', 'receipt', ITEMS, options), await read('README.md')];
+    const criteria = [
+      judge('item-1', '2500 cents with WELCOME10 are', await total({ code: 'WELCOME10' }), '2250'),
+      judge('item-2', '2500 cents with 8% tax are', await total({ taxRate: 0.08 }), '2700'),
+      judge('item-3', '2500 cents in euros are shown as', await format(2500, 'EUR'), '€25.00'),
+      judge('item-4', 'The receipt ends with', printed.split(/\s/).at(-1), '€22.50'),
+      judge('item-5', 'The README describes', readme.match(/taxRate/)?.[0], 'taxRate'),
+      { ...judge('item-6', 'A refund is shown as', await format(-500), '($5.00)'), outcome: { is: 'no-change' } },
+    ];
+    verdict({ criteria });
   },
 };
 
-export const SCRIPTS = new Map(Object.entries({ discount, tax, currency, receipt, readme, check }));
+function judge(id, observation, actual, expected) {
+  return { id, evidence: `${observation} ${actual}.`, status: actual === expected ? 'met' : 'unmet' };
+}
+
+export const SCRIPTS = new Map(Object.entries({ discount, tax, currency, receipt, check }));

@@ -14,8 +14,8 @@ export async function say(message) {
 }
 
 export async function read(path) {
-  readFileSync(path);
   await say(`→ Read: ${path}`);
+  return readFileSync(path, 'utf8');
 }
 
 /** Writes the version of `path` that is in `changes/CHANGE/`. */
@@ -53,4 +53,9 @@ export async function waitFor(name) {
 /** The final message. Without `commit`, the commit message of the previous round stays. */
 export function done(summary, commit) {
   console.log([summary, 'DONE', ...(commit === undefined ? [] : [`COMMIT: ${commit}`])].join('\n'));
+}
+
+/** The final message of a conversation that answers a question. */
+export function verdict(answer) {
+  console.log(`VERDICT ${process.env.RAFT_REVIEW_ID}: ${JSON.stringify(answer)}`);
 }

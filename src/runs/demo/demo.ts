@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from '#base/shell/files.ts';
 import { runGit } from '#base/shell/git.ts';
 import { runProgram } from '#base/shell/program.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { takeOverProject } from '#swarm/hosting/take-over.ts';
@@ -22,7 +22,7 @@ import { initRepository, type Sample } from './sample.ts';
 
 export type DemoEvent =
   | RunEvent
-  | { readonly type: 'planned'; readonly tasks: readonly TaskSpec[]; readonly voters: number }
+  | { readonly type: 'planned'; readonly items: readonly PlannedCriterion[]; readonly voters: number }
   /** The coordinator was sent SIGKILL. */
   | { readonly type: 'killed'; readonly id: string; readonly pid: number };
 
@@ -56,7 +56,8 @@ export async function runDemo(sample: Sample, host: DemoHost): Promise<DemoResul
   const warn = (text: string): void => onEvent({ type: 'warning', text });
   const context = { project, cwd, environment, identity, removeLog, warn };
   const run = await planDemo(sample, context);
-  onEvent({ type: 'planned', tasks: run.tasks, voters: run.settings.roster.nodes.filter(({ voter }) => voter).length });
+  const voters = run.settings.roster.nodes.filter(({ voter }) => voter).length;
+  onEvent({ type: 'planned', items: run.goal?.criteria ?? [], voters });
   const director = openDirector(sample, host);
   const report = await executeRun(
     run,
@@ -73,7 +74,7 @@ export async function runDemo(sample: Sample, host: DemoHost): Promise<DemoResul
   );
   const tests = await runTests(sample, haltSignal);
   if (haltSignal.aborted) onEvent({ type: 'halted' });
-  const { stdout } = await runGit(['log', '--oneline', 'main'], { cwd });
+  const { stdout } = await runGit(['log', '--oneline', '--abbrev=8', 'main'], { cwd });
   const hasLanded = hasSucceeded(report) && report.landing?.into === 'main';
   return { report, tests, log: stdout.trim().split('\n'), hasSucceeded: hasLanded && tests.hasPassed };
 }

@@ -20,7 +20,7 @@ interface ListedCommand {
 const COMMANDS: Readonly<Record<string, ListedCommand>> = {
   plan: {
     group: EVERYDAY,
-    summary: 'turn a goal into a task file, and optionally run it',
+    summary: 'turn a goal or issues into a task file, and optionally run it',
     takes: '[options] [goal...]',
     load: async () => (await import('./commands/plan.ts')).definePlan,
   },
@@ -248,6 +248,7 @@ export async function createProgram(args?: readonly string[]): Promise<Command> 
       'after',
       `
 Examples:
+  raft-manager plan --label ready --run --pr    do the issues with this label
   raft-manager plan "Move all date handling to Temporal" --run
   raft-manager run --detach       run plan.yaml in the background
   raft-manager land               merge its result into the current branch

@@ -29,21 +29,24 @@ test('the demo survives a killed coordinator, a conflict and a rejection, and le
   expect(elected, stdout).toMatch(/^scripted-coder-\d$/);
   expect(elected).not.toBe(killed);
   expect(stdout).toMatch(/merged +discount .* conflict +tax .*src\/total\.js.* revised +tax .* merged +tax /s);
-  expect(stdout).toMatch(/searched +discount +a second pass repaired: an empty code.* merged +discount /s);
-  expect(stdout.match(/ searched /g)).toHaveLength(5);
+  expect(stdout).toMatch(/tried +discount +a second agent fixed a bug: an empty code.* merged +discount /s);
+  expect(stdout.match(/s {2}tried /g)).toHaveLength(4);
   expect(stdout).toMatch(/ checked +a tester .* landed /s);
   expect(stdout).toMatch(/rejected +currency .* revised +currency .* merged +currency /s);
   expect(stdout.match(/^.*s {2}(hooks|warning) .*$/gm)).toEqual([
-    expect.stringContaining('10 hooks of the agent file ran'),
+    expect.stringContaining('8 hooks of the agent file ran'),
   ]);
-  expect(stdout).toContain('all 5 tasks are on main, where 10 tests pass');
-  expect([...stdout.matchAll(/^[0-9a-f]{7} (.+)$/gm)].map(([, subject]) => subject).sort()).toEqual([
-    'Add sales tax to the total',
-    'Add totals and money formatting',
-    'Apply discount codes',
-    'Document discounts, tax and currencies',
-    'Format amounts in other currencies',
-    'Print an itemized receipt',
+  expect(stdout).toContain('all 4 tasks are on main, where 10 tests pass');
+  expect(stdout).toMatch(/^Report: 5 of 6 done, 1 needed no work$/m);
+  const commitsOfItems = [...stdout.matchAll(/^ {2}\[done\] item-(\d): .* \((\w+)\)$/gm)].map(
+    ([, number, commit]) => `${number} ${new RegExp(`^${commit} (.+)$`, 'm').exec(stdout)?.[1]}`,
+  );
+  expect(commitsOfItems).toEqual([
+    '1 Apply discount codes (#1)',
+    '2 Add sales tax to the total (#2)',
+    '3 Format amounts in other currencies (#3)',
+    '4 Print an itemized receipt (#4)',
+    '5 Document discounts, tax and currencies (#5)',
   ]);
   expect(project.processes()).toEqual([]);
   expect(files()).toEqual(filesBefore);

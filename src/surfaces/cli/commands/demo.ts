@@ -14,11 +14,11 @@ export function defineDemo(command: Command): void {
     .addHelpText(
       'after',
       `
-Three scripted agents work on a sample project in a temporary git repository, with
-real hooks, worktrees, tests and a merge queue. The run includes a killed coordinator,
-a merge conflict and a rejected change. It needs no API key or network, and neither
-reads nor changes your settings. The exit code is 0 if all work has landed and the
-tests pass.
+Three scripted agents work through the issues of a sample project in a temporary git
+repository, with real hooks, worktrees, tests and a merge queue. The run includes a
+killed coordinator, a merge conflict and a rejected change. It needs no API key or
+network, and neither reads nor changes your settings. The exit code is 0 if all work
+has landed and the tests pass.
 
 Example:
   raft-manager demo --keep`,

@@ -9,7 +9,9 @@ import type { DemoEvent, DemoResult } from '#runs/demo/demo.ts';
 import { NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';
 import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
 import type { Notice } from '#swarm/port.ts';
+import { countItems, listItemRows } from '#views/item-report.ts';
 import { isMerging } from '#views/queue-text.ts';
+import { itemText } from '#views/report.ts';
 import { PhaseEvents } from './phase-events.ts';
 import { supervisorWarning } from './supervisor.ts';
 import type { Paint, Style } from './table.ts';
@@ -28,7 +30,7 @@ const STYLES = {
   killed: 'red',
   restarted: 'cyan',
   resumed: 'bold',
-  searched: 'cyan',
+  tried: 'cyan',
   conflict: 'yellow',
   rejected: 'yellow',
   revised: 'bold',
@@ -91,6 +93,7 @@ export class DemoView {
     const { paint } = this.#options;
     const { landing, tasks } = report;
     const merged = tasks.filter((task) => task.merged);
+    const items = report.run.goal?.items ?? [];
     const outcome = hasSucceeded
       ? [this.#line('landed', `all ${merged.length} tasks are on main, where ${tests.passed} tests pass`)]
       : [
@@ -102,6 +105,9 @@ export class DemoView {
       ...this.#hookLines(tasks),
       ...outcome,
       '',
+      paint('bold', `Report: ${countItems(items)}`),
+      ...listItemRows(items, [], report.run.id).map((row) => `  ${plain(itemText(row))}`),
+      '',
       paint('bold', '$ git log --oneline main'),
       ...log.map((line) => plain(line).replace(/^\S+/, (hash) => paint('yellow', hash))),
       '',
@@ -109,23 +115,22 @@ export class DemoView {
     ];
   }
 
-  #introduction({ tasks }: Extract<DemoEvent, { readonly type: 'planned' }>): readonly string[] {
+  #introduction({ items }: Extract<DemoEvent, { readonly type: 'planned' }>): readonly string[] {
     const { kept, paint } = this.#options;
-    const titleWidth = Math.max(...tasks.map(({ title }) => title.length));
-    const rows = tasks.map(({ dependsOn, id, title }) =>
-      dependsOn.length === 0
-        ? `  ${id.padEnd(ID_WIDTH)}  ${title}`
-        : `  ${id.padEnd(ID_WIDTH)}  ${title.padEnd(titleWidth)}  ${paint('dim', `after ${dependsOn.join(', ')}`)}`,
-    );
+    const width = Math.max(...items.map(({ text }) => text.length));
+    const rows = items.map(({ coveredBy = [], id, text }) => {
+      const task = coveredBy.length === 0 ? 'seems to work already' : `in the task "${coveredBy.join()}"`;
+      return `  ${id}  ${text.padEnd(width)}  ${paint('dim', task)}`;
+    });
     return [
       paint('bold', 'raft-manager demo'),
       '',
-      'Three agents extend a small shop library in a temporary git repository.',
+      'Three agents work through the issues of a small shop library, in a temporary git repository.',
       `${paint('bold', 'The agents are scripted')}: no model, API key or network is used. Their hooks,`,
       'the worktrees, the tests, the merge queue and the Raft cluster are real.',
       ...(kept === undefined ? [] : ['', `Repository: ${plain(kept)}`]),
       '',
-      paint('bold', 'Plan'),
+      paint('bold', 'Issues'),
       ...rows,
       '',
     ];
@@ -137,7 +142,10 @@ export class DemoView {
       kept === undefined
         ? `Keep the repository, and open it on the board:  ${paint('cyan', `${commands.demo} --keep`)}`
         : `Open this run on the board:  ${paint('cyan', plain(`cd ${shellWord(kept)} && ${commands.program} board`))}`;
-    return [explore, `Use real agents in your repository:  ${paint('cyan', 'raft-manager plan "YOUR GOAL" --run')}`];
+    return [
+      explore,
+      `Use real agents on your GitHub issues:  ${paint('cyan', 'raft-manager plan --label ready --run')}`,
+    ];
   }
 
   #onInstance(event: SupervisorEvent): readonly string[] {
@@ -162,8 +170,8 @@ export class DemoView {
     this.#leadership = observeLeader(before, notice.status);
     const { coordinator, elections, term } = this.#leadership;
     if (elections === before.elections) return [];
-    const text = elections === 1 ? `coordinates ${this.#voters} Raft voters` : 'is the new coordinator';
-    return [this.#line('elected', `${coordinator} ${text} (term ${term})`)];
+    const text = elections === 1 ? `coordinates the ${this.#voters} agents` : 'is the new coordinator';
+    return [this.#line('elected', `${coordinator} ${text} (Raft term ${term})`)];
   }
 
   /** Compares records instead of reading events, because those are lost while the client reconnects. */
@@ -183,7 +191,7 @@ export class DemoView {
       this.#tasks.set(task.id, task);
       if (task.role !== undefined) return this.#testerLines(task, before);
       const hasPassEnded = task.secondPass?.state === 'done' && before?.secondPass?.state !== 'done';
-      const ofPass = hasPassEnded ? [this.#taskLine('searched', task.id, passText(task))] : [];
+      const ofPass = hasPassEnded ? [this.#taskLine('tried', task.id, passText(task))] : [];
       return [...ofPass, ...this.#changeLines(task, before)];
     });
     return [...rejections, ...changes];
@@ -192,7 +200,7 @@ export class DemoView {
   #testerLines({ id, reason, state }: TaskJson, before: TaskJson | undefined): readonly string[] {
     if (state === before?.state || !isSettled(state)) return [];
     return state === 'completed'
-      ? [this.#line('checked', 'a tester ran the merged work, and the goal is met')]
+      ? [this.#line('checked', 'a tester tried each issue on the merged work')]
       : [this.#taskLine('failed', id, `${state}: ${reason}`)];
   }
 
@@ -236,7 +244,7 @@ export class DemoView {
 
 function passText(task: TaskJson): string {
   const repair = findingsOfTask(task).find(({ state }) => state.is === 'repaired');
-  return `a second pass ${repair === undefined ? 'ran it, and changed nothing' : `repaired: ${repair.summary}`}`;
+  return `a second agent ${repair === undefined ? 'ran it, and found no bug' : `fixed a bug: ${repair.summary}`}`;
 }
 
 function verificationText({ evidence }: TaskJson): string {
