@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { stepsOf } from '../../support/cli/page-steps.ts';
-import { openScene } from '../../support/guides/reader.ts';
+import { BACKLOG } from '../../support/guides/backlog.ts';
+import { followPage, openScene } from '../../support/guides/reader.ts';
 import { watchProcess } from '../../support/process/command.ts';
 import { eventually, ROOT } from '../../support/process/harness.ts';
 
@@ -45,15 +46,20 @@ const PLAN = {
   ],
 };
 
-/** The first block of commands after a heading of the README. */
-function commandsUnder(heading: string): string {
-  const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
-  return stepsOf(readme.split(`## ${heading}\n`)[1] ?? '')[0]?.script ?? '';
+/** The text under a heading of the README. */
+function sectionOf(heading: string): string {
+  return readFileSync(join(ROOT, 'README.md'), 'utf8').split(`## ${heading}\n`)[1].split('\n## ')[0];
 }
+
+test("the README's backlog prints what it shows", () =>
+  followPage(sectionOf('Your issues, by morning'), {
+    ...BACKLOG,
+    failing: ['plan --label ready --run --yes --budget-usd 5 --hard-budget'],
+  }));
 
 test("the README's agent file runs a task without a warning", async () => {
   const { project, top } = await openScene({});
-  const shell = project.start([commandsUnder('An agent file that coordinates')], {
+  const shell = project.start([stepsOf(sectionOf('An agent file that coordinates'))[0].script], {
     cwd: top,
     program: ['bash', '-ec'],
   });
@@ -61,10 +67,9 @@ test("the README's agent file runs a task without a warning", async () => {
   expect(await shell.ended).toMatchObject({ exitCode: 0, stderr: '', stdout });
 });
 
-test("the README's steps give no warning and repeat nothing, and the plan fits a terminal with its question", async () => {
-  const [init = '', plan = '', status = '', ...others] =
-    commandsUnder('A goal for the night').match(/^raft-manager \w+ .*# .*$/gm) ?? [];
-  expect(others).toEqual([]);
+test('the first steps give no warning and repeat nothing, and the plan fits a terminal with its question', async () => {
+  const init = 'raft-manager config --init';
+  const plan = 'raft-manager plan "Add a checkout" --run --budget-usd 5 --hard-budget';
   const { project, top } = await openScene({ plans: [PLAN] });
   /** Runs a command in a terminal. Returns its lines, and those up to and including the question. */
   const type = async (command: string, dialogue?: { readonly question: string; readonly answer: string }) => {
@@ -106,5 +111,5 @@ test("the README's steps give no warning and repeat nothing, and the plan fits a
 
   expect(run).toContain('goal met: 5 of 5 criteria');
 
-  expect((await type(status)).lines.join('\n')).toContain('finished');
+  expect((await type('raft-manager status')).lines.join('\n')).toContain('finished');
 });

@@ -47,7 +47,28 @@ function test(prompt) {
       return { id, status: printed === wanted ? 'met' : 'unmet', evidence: `It printed ${printed}.` };
     },
   );
-  return { answer: { criteria } };
+  return { answer: { criteria: [...criteria, ...testItems(prompt)] } };
+}
+
+/** Confirms what is claimed about each item, if the tests pass. */
+function testItems(prompt) {
+  const items = (prompt.match(/(?<=^item: ).*/gm) ?? []).map((line) => JSON.parse(line));
+  if (items.length > 0) useTool('Bash', { command: 'npm test' }, execSync('npm test', { encoding: 'utf8' }));
+  return items.map(({ claim: { is }, id }) =>
+    is === 'open'
+      ? { id, status: 'unmet', evidence: 'Nothing was built.', outcome: { is } }
+      : { id, status: 'met', evidence: 'Its test passes.', outcome: { is } },
+  );
+}
+
+/** Gives each commit of the cast the numbered lines of its module. */
+function divide(prompt) {
+  const files = prompt.split(/^### /m);
+  const commits = cast.commits.map(({ module, ...commit }) => {
+    const diffs = files.filter((diff) => diff.startsWith(`${module}.`));
+    return { ...commit, lines: diffs.flatMap((diff) => diff.match(/^\d+(?= [-+])/gm)).join() };
+  });
+  return { answer: { commits } };
 }
 
 async function code(prompt) {
@@ -71,6 +92,7 @@ function secondPass() {
 async function play(prompt, schema) {
   if (cast.isLimited) return { isLimited: true };
   if (schema.includes('"tasks"')) return { answer: nextOf('planner', cast.plans) };
+  if (schema.includes('"commits"')) return divide(prompt);
   if (schema.includes('"envFrom"')) return { answer: PROPOSAL };
   if (schema.includes('"criteria"')) return test(prompt);
   if (schema.includes('"notSearched"')) return secondPass();

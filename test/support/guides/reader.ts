@@ -5,19 +5,22 @@ import { expect, test } from 'vitest';
 import { PageReader, stepsOf } from '../cli/page-steps.ts';
 import { hostedRepository } from '../forge/followed-project.ts';
 import { eventually, openProject, ROOT } from '../process/harness.ts';
+import { TRACKER } from '../runs/backlog.ts';
 import { write } from '../worktree/repository.ts';
 import { SCENES, type Scene, type Stage } from './scenes.ts';
 import { CAST, SHOP } from './shop.ts';
 
 /** Fills a directory for the start of `PATH`. The database of project.md is not needed by any test of the shop. */
-function installPrograms(bin: string, { plans = CAST.plans, tasks }: Scene): void {
+function installPrograms(bin: string, { commits, issues, plans = CAST.plans, tasks }: Scene): void {
   const client = (name: string) => `exec node '${join(import.meta.dirname, 'client.mjs')}' ${name} '${bin}' "$@"`;
-  const programs = { claude: client('claude'), codex: client('codex'), createdb: '', dropdb: '' };
+  const gh = issues && { gh: `exec node '${bin}/gh.mjs' "$@"` };
+  const programs = { claude: client('claude'), codex: client('codex'), createdb: '', dropdb: '', ...gh };
   mkdirSync(bin);
+  if (issues) write(bin, { 'gh.mjs': TRACKER, 'github.json': JSON.stringify({ issues }) });
   for (const [name, script] of Object.entries(programs))
     writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   symlinkSync(join(ROOT, 'bin/raft-manager'), join(bin, 'raft-manager'));
-  write(bin, { 'cast.json': JSON.stringify({ plans, tasks: { ...CAST.tasks, ...tasks } }) });
+  write(bin, { 'cast.json': JSON.stringify({ commits, plans, tasks: { ...CAST.tasks, ...tasks } }) });
 }
 
 /** The repository of a scene, and a user who has the scripted clients. */
@@ -38,7 +41,8 @@ export async function openScene(scene: Scene) {
   return { bin, github, project, top };
 }
 
-async function followGuide(page: string, scene: Scene): Promise<void> {
+/** Runs the examples in `text`, which is Markdown. */
+export async function followPage(text: string, scene: Scene): Promise<void> {
   const { bin, github, project, top } = await openScene(scene);
   const shell = (script: string) => project.start([script], { cwd: top, program: ['bash', '-c'] }).ended;
   const stage: Stage = {
@@ -48,9 +52,13 @@ async function followGuide(page: string, scene: Scene): Promise<void> {
     until: (script, output) =>
       eventually(`${output} from ${script}`, async () => output.test((await shell(script)).stdout)),
     waiting: () => eventually('an agent that waits', () => existsSync(join(bin, 'waiting'))),
+    openIssue: (issue) => {
+      const state = JSON.parse(readFileSync(join(bin, 'github.json'), 'utf8'));
+      write(bin, { 'github.json': JSON.stringify({ ...state, issues: [...state.issues, issue] }) });
+    },
     release: () => write(bin, { released: '' }),
   };
-  const steps = stepsOf(readFileSync(join(ROOT, 'docs/guides', page), 'utf8'));
+  const steps = stepsOf(text);
   expect(steps.map(({ script }) => script)).toEqual(expect.arrayContaining(Object.keys(scene.before ?? {})));
 
   const reader = new PageReader(project, top);
@@ -64,5 +72,7 @@ async function followGuide(page: string, scene: Scene): Promise<void> {
 /** Defines a test for each guide of the tier. */
 export function testGuides(tier: 'gate' | 'full'): void {
   const scenes = Object.entries(SCENES).filter(([, { isFull }]) => (isFull ? 'full' : 'gate') === tier);
-  test.each(scenes)('the commands of docs/guides/%s print what it shows', followGuide);
+  test.each(scenes)('the commands of docs/guides/%s print what it shows', (page, scene) =>
+    followPage(readFileSync(join(ROOT, 'docs/guides', page), 'utf8'), scene),
+  );
 }

@@ -2,6 +2,7 @@
 import { COPILOT, installAgent, playGoal } from '../../e2e/agent-clients/acp-agents.ts';
 import { startModelApi } from '../../e2e/agent-clients/model-api.ts';
 import type { GitHubModel } from '../forge/github-model.ts';
+import { BACKLOG, LATER_ISSUE } from './backlog.ts';
 import {
   CAST,
   type Cast,
@@ -28,6 +29,7 @@ export interface Stage {
   until(script: string, output: RegExp): Promise<unknown>;
   /** Resolves once an agent waits. */
   waiting(): Promise<unknown>;
+  openIssue(issue: object): void;
   /** Lets waiting agents continue. */
   release(): void;
 }
@@ -35,6 +37,8 @@ export interface Stage {
 export interface Scene extends Partial<Cast> {
   /** Committed, besides those of the shop. */
   readonly files?: Files;
+  /** The open issues on GitHub. With them, a stand-in takes the place of `gh`, and keeps its state in `bin/github.json`. */
+  readonly issues?: readonly object[];
   /** By command of the guide: what happens before it. */
   readonly before?: Readonly<Record<string, (stage: Stage) => unknown>>;
   /** The commands that exit with another code than 0, in order, without `raft-manager`. */
@@ -78,6 +82,11 @@ export const SCENES: Readonly<Record<string, Scene>> = {
     files: { 'plan.yaml': planOf('shipping', 'Add free shipping') },
     tasks: { shipping: [{ ...SHIPPING, ...QUESTION }] },
     before: { 'raft-manager worktrees list': ({ shell }) => shell('raft-manager run') },
+  },
+  'issues.md': {
+    ...BACKLOG,
+    before: { 'raft-manager plan --label ready --out tuesday.yaml': ({ openIssue }) => openIssue(LATER_ISSUE) },
+    failing: ['plan --label ready --run --yes --pr --budget-usd 5 --hard-budget'],
   },
   'landing.md': {
     files: PLANNED,

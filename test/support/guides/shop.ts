@@ -18,12 +18,14 @@ export interface Turn {
 export interface Cast {
   readonly tasks: Readonly<Record<string, readonly Turn[]>>;
   readonly plans: readonly object[];
+  /** The commits into which a task is divided. Each has the files of its `module`. */
+  readonly commits?: readonly object[];
   /** Every call of Claude Code meets the usage limit, whatever its role. */
   readonly isLimited?: true;
 }
 
 /** A module that exports the function `name`, and its test. */
-function tested(name: string, source: string, assertion: string): Files {
+export function tested(name: string, source: string, assertion: string): Files {
   const imports = `import assert from 'node:assert';\nimport { test } from 'node:test';\nimport { ${name} } from './${name}.js';`;
   return {
     [`${name}.js`]: `export const ${name} = ${source};\n`,

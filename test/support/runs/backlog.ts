@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { GoalProject } from './goal.ts';
 import { installGh } from './install-gh.ts';
 
-const TRACKER = readFileSync(new URL('issue-tracker.mjs', import.meta.url), 'utf8');
+/** The program that stands in for `gh`. */
+export const TRACKER = readFileSync(new URL('issue-tracker.mjs', import.meta.url), 'utf8');
 
 /** A project whose repository has a remote, and these issues on GitHub. */
 export class BacklogProject extends GoalProject {

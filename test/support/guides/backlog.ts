@@ -1,0 +1,49 @@
+/** The issues of the shop, as the README and the guide to issues have them. */
+import { discount, done, SHIPPING, tested } from './shop.ts';
+
+const TITLES = { 11: 'Discount codes', 12: 'Free shipping', 13: 'Gift wrapping', 14: 'Show cents' };
+
+const item = (number, coveredBy, outcome?) => ({
+  id: `item-${number}`,
+  text: 'A title',
+  item: true,
+  coveredBy,
+  outcome,
+});
+const wrapping = tested('wrap', '(sum) => sum + 2', 'wrap(40), 42');
+
+/** What is opened on the day after the first run. */
+export const LATER_ISSUE = { number: 15, title: 'Print a receipt' };
+
+export const BACKLOG = {
+  issues: Object.entries(TITLES).map(([number, title]) => ({ number: Number(number), title })),
+  plans: [
+    {
+      title: 'Issues of the shop',
+      criteria: [
+        item(11, ['pricing']),
+        item(12, ['pricing']),
+        item(13, [], { is: 'open', reason: 'What should wrapping cost? The issue leaves that to you.' }),
+        item(14, [], { is: 'no-change', reason: 'price() shows them already.' }),
+      ],
+      tasks: [{ id: 'pricing', title: 'Add discount codes and free shipping', prompt: 'Do #11 and #12.' }],
+    },
+    {
+      title: 'More issues of the shop',
+      criteria: [
+        item(12, ['second']),
+        item(14, [], { is: 'no-change', reason: 'price() shows them already.' }),
+        item(15, ['second']),
+      ],
+      tasks: [{ id: 'second', title: 'Add free shipping and a receipt', prompt: 'Do #12 and #15.' }],
+    },
+  ],
+  tasks: {
+    pricing: [done('Add discount codes and free shipping', 'Added both.', { ...discount().files, ...SHIPPING.files })],
+    'item-13-follow-up': [done('Offer gift wrapping (#13)', 'It costs 2.', wrapping)],
+  },
+  commits: [
+    { module: 'discount', message: 'Add discount codes (#11)', items: ['item-11'] },
+    { module: 'shipping', message: 'Add free shipping (#12)', items: ['item-12'] },
+  ],
+};
