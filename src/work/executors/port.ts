@@ -22,6 +22,8 @@ export interface SavedTurn {
   readonly turn: number;
   /** The usage so far: of this attempt when saving, and of all earlier attempts when loading. */
   readonly usage: Usage;
+  /** When loading: what this attempt has used since the turn in calls outside of its conversation. */
+  readonly spentAside?: Usage;
   /** Executor-specific data, possibly written by another release. At most `MAX_BLOB_BYTES`. */
   readonly state: Uint8Array;
 }

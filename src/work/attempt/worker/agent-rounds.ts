@@ -34,6 +34,8 @@ export class AgentRounds {
   #execution: Execution;
   readonly #inputs: RoundInputs;
   #usage: Usage | undefined;
+  /** The part of the usage since the last saved turn that the totals of the agent's session lack. */
+  #spentAside: Usage | undefined;
   readonly #deniedTools = new Set<string>();
   #remarks: Remarks = {};
   #summaries: string[] = [];
@@ -78,6 +80,7 @@ export class AgentRounds {
     const end = await executor.execute(call);
     if (end.usage === undefined) return end;
     this.#usage = addUsage(this.#usage ?? NO_USAGE, end.usage);
+    this.#spentAside = addUsage(this.#spentAside ?? NO_USAGE, end.usage);
     await execution.onUsage?.(this.#usage);
     return end;
   }
@@ -194,16 +197,23 @@ export class AgentRounds {
     return { ...result, usage: this.#usage };
   }
 
-  /** Wraps the checkpoint for one call so that turn numbers increase throughout the attempt, as the log expects. */
+  /**
+   * Wraps the checkpoint for one call so that turn numbers increase throughout the attempt, as the log expects. A loaded
+   * turn tells what was spent aside.
+   */
   #increasing(checkpoint: Checkpoint): Checkpoint {
     let offset: number | undefined;
     return {
-      load: () => checkpoint.load(),
+      load: async () => {
+        const saved = await checkpoint.load();
+        return saved && { ...saved, ...present({ spentAside: this.#spentAside }) };
+      },
       save: async (saved) => {
         // A session that could not be continued counts from 1 again.
         offset ??= saved.turn > this.#turn ? 0 : this.#turn;
         this.#turn = saved.turn + offset;
         await checkpoint.save({ ...saved, turn: this.#turn });
+        this.#spentAside = undefined;
         this.#inputs.lease.inbox.confirm();
       },
     };

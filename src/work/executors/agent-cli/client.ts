@@ -123,7 +123,7 @@ export interface ClientSession {
   readonly inherited?: Usage;
   /** Turns completed by earlier processes. */
   readonly turns: number;
-  /** The task's usage when the session started. */
+  /** The task's usage outside the session: before it started, and in calls aside from it. */
   readonly spent: Usage;
 }
 

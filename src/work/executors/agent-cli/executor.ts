@@ -117,7 +117,8 @@ class Attempt {
     if (session === undefined) return undefined;
     // A session keeps the prompt of a failed call, so the tries of a long outage would fill its context.
     const fork = this.#execution.isRepeated ? this.#forkOf(session) : {};
-    return { kind: 'resumed', turns: saved.turn, ...session, ...fork };
+    const spent = addUsage(session.spent, saved.spentAside ?? NO_USAGE);
+    return { kind: 'resumed', turns: saved.turn, ...session, spent, ...fork };
   }
 
   /** The fields that make a call continue a copy of the session `id`. Empty if the client cannot fork. */

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
+import type { Execution } from '#work/executors/port.ts';
 import {
   agent,
   line,
@@ -9,6 +11,7 @@ import {
   USAGE,
   WORK,
 } from '../../../../../support/executors/agent-cli/claude-code/stand-in.ts';
+import { executionOf } from '../../../../../support/executors/execution.ts';
 import { processesWith } from '../../../../../support/processes.ts';
 
 describe('a session', () => {
@@ -58,6 +61,24 @@ describe('a session', () => {
     await garden.execute({ begun: interrupted }, retriedAt(1_000_000));
     const end = await garden.execute({ resumed: [line.result({ total_cost_usd: 0.4 })] }, retriedAt(1_250_000));
     expect(end.usage?.costMicros).toBe(150_000);
+  });
+
+  test('does not take the cost of a call outside the conversation for its own', async () => {
+    const garden = openGarden();
+    const totals = [0.25, 0.4, 0.5];
+    const execute = (call: Execution) => {
+      const steps = [...WORK.slice(0, -1), line.result({ total_cost_usd: totals.shift() })];
+      return garden.execute({ begun: steps, resumed: steps }, { budget: call.budget, checkpoint: call.checkpoint });
+    };
+    const checkpoint = { load: async () => garden.saved.at(-1), save: async (turn) => void garden.saved.push(turn) };
+    const nothing = () => undefined;
+    const lease = { inbox: { take: nothing, confirm: nothing, notes: () => [] }, takeComments: nothing } as never;
+    const rounds = new AgentRounds({ execute }, executionOf({ checkpoint }), { lease, isSteerable: () => false });
+    const first = await rounds.run();
+    const aside = { ...first, usage: { ...NO_USAGE, costMicros: 100_000 } };
+    await rounds.callAside({ execute: async () => aside }, executionOf({}));
+    expect((await rounds.run('Resolve the conflict.')).usage?.costMicros).toBe(500_000);
+    expect((await rounds.run('Repair the test.')).usage?.costMicros).toBe(600_000);
   });
 
   test('leaves out the estimated cost of a model without a price', async () => {
