@@ -1,7 +1,7 @@
-import { readdirSync, statSync } from 'node:fs';
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
+import { loadPage } from '#surfaces/board/page-files.ts';
 import type { Card, Foot, MergeQueue, RunEntry } from '#surfaces/board/wire.ts';
 import { card, FOOT, runEntry, startScriptedServer } from '../../support/board/scripted-server.ts';
 import { STATUS } from '../../support/forge/readings.ts';
@@ -59,12 +59,11 @@ async function expectAccessible(page: Page): Promise<void> {
 }
 
 test('the page is smaller than 165 KB, and the highlighter that a diff loads than 200 KB with all languages', () => {
-  const directory = new URL('../../../dist/board/', import.meta.url);
-  const bytesOf = (files: readonly string[]) =>
-    files.reduce((sum, name) => sum + statSync(new URL(name, directory)).size, 0);
-  const names = readdirSync(directory);
-  expect(bytesOf(names.filter((name) => !name.startsWith('highlight')))).toBeLessThan(165_000);
-  expect(bytesOf(names.filter((name) => name.startsWith('highlight')))).toBeLessThan(200_000);
+  const sizes = { page: 0, highlighter: 0 };
+  for (const [path, { content }] of loadPage())
+    sizes[path.startsWith('/highlight') ? 'highlighter' : 'page'] += content.length;
+  expect(sizes.page).toBeLessThan(165_000);
+  expect(sizes.highlighter).toBeLessThan(200_000);
 });
 
 test('the header, the cards and the merge queue show the state of a run', async () => {
