@@ -47,7 +47,8 @@ export const REVIEWER = {
   when: {
     type: types.choice(REVIEW_CONDITIONS),
     default: '`always`',
-    description: '`findings` calls the reviewer only for work that a check would hold for your approval.',
+    description:
+      '`findings` calls the reviewer only for work that a check would hold, or whose second pass has failed.',
     flag: ['--review-when <when>', 'like --review; "findings" reviews only work that a check would hold'],
   },
 } satisfies Keys;

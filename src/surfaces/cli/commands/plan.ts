@@ -19,7 +19,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   '--setup': 'command that prepares each new worktree; "" for none (default: detected)',
   '--verify': 'command that must pass for each task and for its merge; "" for none (default: detected)',
   '--into': 'merge the result into this branch (default: the current branch)',
-  '--review': 'have a reviewer agent approve the work of each task before it is merged (default)',
+  '--review': 'have a reviewer agent approve the work of each task (default: only holds, after a second pass)',
   '--no-review': 'use no reviewer agent',
 };
 
