@@ -46,7 +46,9 @@ export class GoalChecks {
       { kind: 'decide-landing', queue: QUEUE, fence: machine.appliedIndex + 1, into: 'main', to: ledger.head },
     ]);
     if (ok) return this.#checkMayLand(ledger.head);
-    if (latestCheck(this.#tasks)?.phase.state !== 'cancelled') {
+    // The user has dropped the check, or the last repair.
+    const last = [latestCheck(this.#tasks), this.#tasks.findLast(({ spec }) => spec.role === undefined)];
+    if (!last.some((task) => task?.phase.state === 'cancelled')) {
       throw new Violation(
         'Liveness',
         `the run ends without landing, and its goal is ${machine.describeRuns(QUEUE)[0]?.goal?.status}`,

@@ -51,7 +51,9 @@ test("despite faults, a reviewer's last request goes to the planner once, and no
 });
 
 test('despite faults, open items keep nothing from landing, and an answer lands only with a verdict', async () => {
-  for (let seed = SEED; seed < SEED + SEEDS_PER_PART; seed++) {
+  // Most users answer before the run lands.
+  const seeds = () => (seen.has('landed beside open items') ? 1 : 5) * SEEDS_PER_PART;
+  for (let seed = SEED; seed < SEED + seeds(); seed++) {
     const plan = { hasRun: true, hasItems: true, unmetCriteria: seed % 3, areas: 1 + (seed % 2), faultsUntil: 150_000 };
     const { counts, failure } = await simulateQueue({ seed, plan });
     expect(failure, `seed ${seed}: ${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();

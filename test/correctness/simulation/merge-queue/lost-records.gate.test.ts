@@ -25,10 +25,12 @@ test("the user's last word counts when records and machines are lost", async () 
   const faults = { faultRate: 0.08, faultsUntil: 60_000, recordLossRate: 0.05 };
   const plan = { ...faults, tasks, failing: [], capacities: [2, 2], hasChecks: true, hasRepairTurns: true } as const;
   const seen = new Set<string>();
-  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
+  const missing = () => REQUIRED_EVENTS.filter((name) => !seen.has(name));
+  // A rare event may need further seeds.
+  for (let seed = SEED; seed < SEED + (missing().length > 0 ? 5 : 1) * SEEDS; seed++) {
     const { counts, failure } = await simulateQueue({ seed, plan });
     expect(failure, `seed ${seed}: ${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
     for (const name of counts.keys()) seen.add(name);
   }
-  expect(REQUIRED_EVENTS.filter((name) => !seen.has(name))).toEqual([]);
+  expect(missing()).toEqual([]);
 });
