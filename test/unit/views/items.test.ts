@@ -39,6 +39,14 @@ test('a summary fits a screen with whole questions and behavior changes, and one
   expect(lines.length).toBeLessThan(40);
 });
 
+test('a summary without room for their rows names the items by outcome', () => {
+  const log = new BacklogLog().deliver({ concerns: CHANGES });
+  log.judge({});
+  const report = { durationMs: 0, run: log.run('r'), tasks: log.tasks };
+  const lines = reportLines(report, { columns: 120, command: 'raft-manager', rows: 20 });
+  expect(lines.slice(lines.indexOf('items')).slice(1, 3)).toEqual(['  - [duplicate of i2] i4', '  - [done] i1, i2']);
+});
+
 test('the row of an item has the findings that name it, and MCP has every item with its whole question', () => {
   const log = checked();
   const { backlog, open } = reportParts(log.goal, log.tasks);

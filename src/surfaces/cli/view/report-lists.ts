@@ -22,6 +22,21 @@ export function briefSections(
     .flatMap(({ heading, items }) => ['', heading, ...items.flatMap(briefLines).map((line) => cut(line, columns))]);
 }
 
+/** The items of a backlog. Of more than `limit`, only the urgent ones have a row, and the others are named by outcome. */
+export function briefItems(
+  { heading, items }: ReportList,
+  { columns, limit }: { readonly columns: number; readonly limit: number },
+): readonly string[] {
+  const rows = items.filter(({ isUrgent }) => isUrgent || items.length <= limit);
+  const idsByOutcome = new Map<string, string[]>();
+  for (const { label = '', outcome } of items.filter((item) => !rows.includes(item))) {
+    const key = outcome?.text ?? '';
+    idsByOutcome.set(key, [...(idsByOutcome.get(key) ?? []), label]);
+  }
+  const named = [...idsByOutcome].map(([outcome, ids]) => plain(`  - [${outcome}] ${ids.join(', ')}`));
+  return [...briefSections([{ heading, items: rows }], { columns, limit: rows.length }), ...wrapLines(named, columns)];
+}
+
 /** The leading findings of a list, each with its whole text and without its rating. */
 export function wrappedFindings(
   list: ReportList,

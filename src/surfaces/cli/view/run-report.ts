@@ -22,7 +22,7 @@ import { wholeCostLines } from './costs.ts';
 import { DEFAULT_COLUMNS, type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { goalLines, messageSection } from './goal.ts';
-import { briefSections, detailedSections, wrappedFindings } from './report-lists.ts';
+import { briefItems, briefSections, detailedSections, wrappedFindings } from './report-lists.ts';
 import { resultText } from './runs.ts';
 import { usageWords } from './status.ts';
 import { type Column, cut, noColours, type Style, table, width } from './table.ts';
@@ -180,9 +180,7 @@ function findingsAndChecks(
           ? wrappedFindings(list, { columns, limit: Math.max(detail.findings, MIN_CHANGES) })
           : briefSections([list], brief),
       ),
-      ...(detail.notes === 0 && !backlog[0]?.items.some(({ isUrgent }) => isUrgent)
-        ? []
-        : lists(backlog, detail.notes)),
+      ...backlog.flatMap((list) => briefItems(list, { columns, limit: detail.notes })),
       '',
       ...evidenceLine(tasks, columns),
       ...lists([...unchecked, ...messageSection(tasks)], detail.notes),
