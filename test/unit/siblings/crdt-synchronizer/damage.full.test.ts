@@ -138,7 +138,7 @@ describe("damage to one instance's documents", () => {
     await swarm.raise(VICTIM);
     await expectMember(swarm);
     await expect(at(swarm, VICTIM).list()).rejects.toMatchObject({ code: 'DISK_FAILED' });
-    expect(troubles).toContainEqual(expect.stringContaining('EEXIST'));
+    expect(troubles).toContainEqual(expect.stringContaining(`${folder}: ENOTDIR`));
     expect((await at(swarm, 'raft-manager-1').get('hits', { strong: true })).value).toBe(7);
   });
 });
