@@ -91,7 +91,8 @@ test('Claude Code: prose is no verdict, and requested changes are reviewed again
   expect(last).toContain('@unread.txt');
   expect(last).not.toMatch(/Nobody opens this|VERDICT/);
   expect(task?.usage?.costMicros).toBeGreaterThan(0);
-  expect(task?.reviewUsage).toEqual(task?.usage);
+  // The coder is a program, which reports no usage.
+  expect(task?.usage).toEqual({ ...task?.reviewUsage, partialCalls: 1 });
 });
 
 test('Codex: prose is no verdict, and the reviewer can read but not write', async () => {
