@@ -8,7 +8,7 @@ const IMPORT = '--to --print --dry-run --run --prune --write-back --workspace --
 
 /** The flags that the short help shows, for each command that has many. */
 export const EVERYDAY_FLAGS: Readonly<Record<string, string>> = {
-  plan: '--from --out --run --yes --executor --model --verify --into --pr --detach --agents --budget-usd',
+  plan: '--from --label --out --run --yes --executor --model --verify --into --pr --detach --agents --budget-usd',
   run: '--dry-run --resume --detach --notify --executor --model --agents --budget-usd --verify --into --pr --verbose --json',
   'runs resume': '--detach --notify --executor --pr --follow --budget-usd --budget-tokens --verbose --json',
   'task add': '--in --file --title --run --prompt --priority --depends-on --agent --model --workspace --verify --json',
