@@ -15,19 +15,24 @@ export interface Failure extends Cause {
   readonly resetsAt?: number;
 }
 
+/** Whether a response had begun when its request failed. */
+type Stage = 'request' | 'streaming';
+
 /** Converts the error of a failed request to a task failure. */
-export function failureOf(error: unknown, stage: 'request' | 'streaming'): Failure {
-  // The SDK has one message for every failed connection, be it a proxy that demands a login or an unknown certificate.
+export function failureOf(error: unknown, stage: Stage): Failure {
+  // The SDK's message for a failed connection does not tell a proxy that demands a login from an unknown certificate.
   const causes = new Set([messageOf(error).trim(), requestFailureOf(error)]);
   const message = clip([...causes].join(' Cause: '), MAX_REASON_CHARS);
   const unclassified = stage === 'streaming' ? FAILED.INTERRUPTED : FAILED.BROKEN_ANSWER;
-  return { ...(classify(reportOf(error)) ?? unclassified), reason: `Messages API request failed: ${message}` };
+  return { ...(classify(reportOf(error, stage)) ?? unclassified), reason: `Messages API request failed: ${message}` };
 }
 
 /** Extracts what `classify` needs from an error of the SDK. An error in the middle of a stream has a type and no status. */
-function reportOf(error: unknown): FailureReport {
+function reportOf(error: unknown, stage: Stage): FailureReport {
   if (error instanceof Anthropic.APIConnectionTimeoutError) return { types: ['APIConnectionTimeoutError'] };
-  if (error instanceof Anthropic.APIConnectionError) return { types: ['APIConnectionError'] };
+  // A service that has begun to answer is not unreachable.
+  if (error instanceof Anthropic.APIConnectionError)
+    return stage === 'request' ? { types: ['APIConnectionError'] } : {};
   if (!(error instanceof Anthropic.APIError)) return {};
   return { status: error.status, types: [error.type, error.errorCode], text: error.message };
 }

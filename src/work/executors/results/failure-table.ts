@@ -82,7 +82,7 @@ const RULES: readonly Rule[] = [
   { failure: FAILED.OUTDATED_CLIENT, type: /^claude_code_version_too_old$/, narrows: [FAILED.BAD_REQUEST] },
   {
     failure: FAILED.ACCOUNT,
-    type: /^(claude_code_key_creator_not_member|cmek_key_(disabled|network_blocked)|organization_(on_hold|type_not_supported|not_enrolled_in_beta)|parent_organization_required|user_profile_(not_found|required))$/,
+    type: /^(claude_code_key_creator_not_member|(cmek|credential|external_key)_\w+|gcp_project_not_verified|inference_geo_required|organization_(on_hold|type_not_supported|not_enrolled_in_beta|url_fetch_disabled)|parent_organization_required|region_not_supported|storage_not_approved|user_profile_(not_found|required)|workspace_human_review_disabled)$/,
     wording: /this organization has been disabled/i,
     narrows: [FAILED.BAD_REQUEST],
   },

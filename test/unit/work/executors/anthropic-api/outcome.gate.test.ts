@@ -158,7 +158,7 @@ describe('an attempt that fails', () => {
   test('retries when the API is unreachable, and names the cause', async () => {
     const environment = { ANTHROPIC_BASE_URL: `http://${await openDeadEnd()}` };
     const garden = await openGarden([], { retry: { maxAttempts: 1 }, environment });
-    const reason = expect.stringMatching(/Connection error\. Cause: .*(closed|ECONNRESET|EPIPE)/);
+    const reason = expect.stringMatching(/Connection to .* Cause: .*(closed|ECONNRESET|EPIPE)/);
     expect(await garden.work()).toMatchObject({ outcome: 'failed', code: 'UNREACHABLE', next: 'retry', reason });
   });
 

@@ -93,13 +93,15 @@ test.each([
   expect([verdict.code, verdict.next]).toEqual([code, 'retry']);
 });
 
-test("of the SDK's codes for all endpoints with status 400, only a damaged body is the task's", () => {
+test("of the SDK's codes for all endpoints with status 400, only those about the request are the task's", () => {
   const sdk = join(createRequire(import.meta.url).resolve('@anthropic-ai/sdk'), '../resources');
   const codesIn = (file: string) =>
     readFileSync(join(sdk, file), 'utf8').match(/(?<=extends BadRequestError \{\s+readonly errorCode: ')\w+/g) ?? [];
   const isOfTask = (code: string) => classify({ status: 400, types: [code] })?.code === 'BAD_REQUEST';
   expect([...codesIn('shared.d.ts'), ...codesIn('beta/beta.d.ts')].filter(isOfTask)).toEqual([
     'request_body_encoding_invalid',
+    'request_json_values_limit_exceeded',
+    'mcp_server_name_invalid',
   ]);
   const others = [...codesIn('messages/messages.d.ts'), 'organization_of_a_new_kind'];
   expect(others.filter(isOfTask)).toEqual(others);
