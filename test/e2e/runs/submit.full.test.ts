@@ -144,7 +144,10 @@ test('an import adds to the active run, and marks items also after the run has e
   ]);
   await eventually('the import', () => following.stdout().includes(`TODO.md in run ${id}: 1 added`));
   project.write('go', '');
-  expect(await following.ended).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(await following.ended).toMatchObject({
+    exitCode: 0,
+    stderr: expect.stringMatching(/^raft-manager: these tasks have no "verify" command.*\n$/),
+  });
   await allGone(project);
   expect((await project.run([...later, '--to', 'later.yaml'])).stderr).toContain(
     `run ${id} has already completed two;`,
