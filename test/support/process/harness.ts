@@ -90,8 +90,9 @@ export function openProject(more: NodeJS.ProcessEnv = {}): Project {
     runInProcess(args, { cwd, environment: { ...env }, executable: MAIN, input });
   const mayCall = prefersInProcess();
   onTestFinished(async ({ task }) => {
-    if (task.result?.state === 'fail') console.error(logsIn(folder));
+    // First, because a running swarm removes folders while they are listed.
     await killAll(folder);
+    if (task.result?.state === 'fail') console.error(logsIn(folder));
     await inProcessCommandsEnded();
     rmSync(folder, { recursive: true, force: true });
   });
