@@ -260,10 +260,19 @@ export class Oracle {
       for (const [path, text] of unique) {
         if (!stores.some((store) => store.includes(text))) yield `3: ${show(path)} of ${script.id} is lost`;
       }
-      const unnamed = [...ignored].filter((path) => !this.#output.includes(/\w+\.\w+$/.exec(path)?.[0] ?? path));
+      const unnamed = [...ignored].filter((path) => !this.#leadsTo(script.id, path, files));
       const isKept = this.#output.includes(`/${script.id}: git has forgotten it`);
       if (state === 'completed' && !isKept && unnamed.length > 0) yield `3: the report does not name ${show(unnamed)}`;
     }
+  }
+
+  /** Whether the output names a task's file, or a directory of several archives that has it. `files` are absolute paths. */
+  #leadsTo(task: string, path: string, files: readonly string[]): boolean {
+    const name = /\w+\.\w+$/.exec(path)?.[0] ?? path;
+    const lines = [...this.#output.matchAll(/^archived \d+ uncommitted files of .+? in (.+) \(kept/gm)];
+    const directories = lines.flatMap(([, places = '']) => places.split(' and '));
+    const isArchived = (file: string) => directories.some((directory) => file.startsWith(`${directory}/${task}`));
+    return this.#output.includes(name) || files.some((file) => file.endsWith(name) && isArchived(file));
   }
 
   *#attempts(): Iterable<string> {
