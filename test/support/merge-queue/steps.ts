@@ -40,7 +40,11 @@ record_refs() {
 const GIT = `
 case "$PWD: $* " in
   */target:*' commit '*) step commit ;;
-  */target:*' diff-tree -r --patch '*) "$GIT" "$@"; status=$?; step enqueue; exit $status ;;
+  *' diff-tree -r --shortstat '*)
+    for commit; do :; done
+    "$GIT" "$@"; status=$?
+    if "$GIT" cat-file -e "$commit:target.txt" 2>/dev/null; then step enqueue; fi
+    exit $status ;;
   */merge*--raft:*' commit-tree '* | */merge*--raft:*' cherry-pick '*) step stack ;;
   *' merge --quiet --ff-only '*) before=landing after=landed ;;
   *' update-ref '*' --stdin '*)
