@@ -39,12 +39,27 @@ test('a summary fits a screen with whole questions and behavior changes, and one
   expect(lines.length).toBeLessThan(40);
 });
 
-test('a summary without room for their rows names the items by outcome', () => {
+test('a summary without room for their rows names the done items and their commits on one line', () => {
   const log = new BacklogLog().deliver({ concerns: CHANGES });
   log.judge({});
   const report = { durationMs: 0, run: log.run('r'), tasks: log.tasks };
   const lines = reportLines(report, { columns: 120, command: 'raft-manager', rows: 20 });
-  expect(lines.slice(lines.indexOf('items')).slice(1, 3)).toEqual(['  - [duplicate of i2] i4', '  - [done] i1, i2']);
+  expect(lines.slice(lines.indexOf('items')).slice(1, 4)).toEqual([
+    '  - [duplicate of i2] i4: Title of i4',
+    '      ran i4',
+    '  - [done] i1 (00000000), i2 (00000000)',
+  ]);
+});
+
+test('a summary without room still has whole defects, and the whole reason of an item that needed no work', () => {
+  const long = `${'It goes wrong. '.repeat(12)}The end`;
+  const log = new BacklogLog().deliver({ concerns: [1, 2, 3].map((at) => `[defect, low] ${long} ${at}.`) });
+  log.judge({ i2: { outcome: { is: 'no-change', reason: `${long} of the reason.` } } });
+  const report = { durationMs: 0, run: log.run('r'), tasks: log.tasks };
+  const lines = reportLines(report, { columns: 80, command: 'raft-manager', rows: 10 });
+  const text = lines.join(' ').replaceAll(/\s+/g, ' ');
+  expect(text.match(/defect, low\] (It goes wrong\. )+The end \d/g)).toHaveLength(3);
+  expect(text).toContain(`[no change] i2: Title of i2 ${long} of the reason.`);
 });
 
 test('the row of an item has the findings that name it, and MCP has every item with its whole question', () => {

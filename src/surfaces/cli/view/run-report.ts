@@ -65,9 +65,6 @@ const COLUMNS: readonly Column<TaskJson>[] = [
 /** The height for which a summary is shortened even on a taller screen. With the lines around it, it has at most 40. */
 const MAX_ROWS = 39;
 
-/** The changes for existing users that the summary of a backlog shows even if its questions fill the screen. */
-const MIN_CHANGES = 5;
-
 /** The summary of a run. Without `rows`, it has every item with its details. */
 export function reportLines(report: StoppedRun, options: ReportOptions): readonly string[] {
   const { exhausted = null, landing, tasks, toFollow } = report;
@@ -172,14 +169,9 @@ function findingsAndChecks(
     ...(isWhole || problems.length + folded.length === 0 ? [] : wrapLines([rest], columns)),
   ];
   if (isBacklogSummary(run, options)) {
-    const brief = { columns, limit: detail.findings };
     const listed = problems.filter(({ key }) => key !== 'abandoned');
     return [
-      ...listed.flatMap((list) =>
-        list.key === 'behavior'
-          ? wrappedFindings(list, { columns, limit: Math.max(detail.findings, MIN_CHANGES) })
-          : briefSections([list], brief),
-      ),
+      ...listed.flatMap((list) => wrappedFindings(list, { columns, limit: detail.findings })),
       ...backlog.flatMap((list) => briefItems(list, { columns, limit: detail.notes })),
       '',
       ...evidenceLine(tasks, columns),
