@@ -272,15 +272,23 @@ export function loadRoster(folder: SwarmFolder): Roster {
   return fromStored(folder, readRoster(folder));
 }
 
+/** The last valid content of each roster file, which an instance reads again whenever it dials a peer. */
+const validated = new Map<string, { readonly text: string; readonly roster: Roster }>();
+
 /** Reads and validates the roster, and leaves its paths as they are stored. */
 function readRoster(folder: SwarmFolder): Roster {
   const text = readIfThere(folder.roster);
   if (text === undefined) {
     throw new SwarmError('NOT_RUNNING', `no swarm found in ${folder.root}; start one with "raft-manager up"`);
   }
+  const known = validated.get(folder.roster);
+  if (known?.text === text) return known.roster;
   checkFormat(folder.roster, Object(parseJson(text)).format, ROSTER_FORMAT);
   const read = readJsonText(text, rosterSchema);
-  if (read.ok) return read.value;
+  if (read.ok) {
+    validated.set(folder.roster, { text, roster: read.value });
+    return read.value;
+  }
   const place = `${folder.roster}:${read.line}:${read.column}`;
   throw new SwarmError('DATA_DAMAGED', `${place} is not a valid roster for this version: ${read.why}`, {
     path: folder.roster,
