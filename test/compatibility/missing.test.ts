@@ -9,7 +9,7 @@ import { missingFields, shapeOf } from './json-shape.ts';
 import { missingTools, type ToolList } from './tool-schema.ts';
 import { missingExports } from './type-differences.ts';
 
-/** Tests of the comparisons in `surface.gate.test.ts`: additions are allowed, and losses are named. */
+/** Tests of the comparisons in `surface-checks.ts`: additions are allowed, and losses are named. */
 
 const program = (...commands: readonly Command[]): Command =>
   commands.reduce((parent, command) => parent.addCommand(command), new Command('p'));

@@ -7,14 +7,8 @@ import { PlanterPool } from './planter-pool.ts';
 
 const SIMULATOR = 'correctness/mutants/simulator.test.ts';
 
-/** Those that name their test are cheap, so every sample has them. */
-const CHOSEN = [
-  ...MUTANTS.filter((mutant) => mutant.test !== undefined),
-  ...sample(
-    MUTANTS.filter((mutant) => mutant.test === undefined),
-    9,
-  ),
-];
+/** `npm test` checks that each can still be planted, and the gate runs every test that they name. */
+const CHOSEN = sample(MUTANTS, 18);
 
 const planters = new PlanterPool();
 const rows: string[] = [];
@@ -69,7 +63,7 @@ describe.concurrent('a test fails when', () => {
 describe.concurrent('the simulator notices when', () => {
   const simulated = sample(
     MUTANTS.filter(({ isSimulated }) => isSimulated),
-    9,
+    27,
   );
   for (const mutant of simulated) test(`${mutant.bug} (${mutant.id})`, () => kill(mutant, { file: SIMULATOR }));
 });

@@ -71,17 +71,20 @@ export const SCENES: Readonly<Record<string, Scene>> = {
     },
     tasks: { discount: [discount(0.1), discount()], rounding: [ROUNDING] },
     failing: ['run rounding.yaml'],
+    isFull: true,
   },
   'claude-code.md': {},
-  'costs.md': { failing: ['run --budget-usd 0.50'] },
+  'costs.md': { failing: ['run --budget-usd 0.50'], isFull: true },
   'goal.md': {
     tasks: { checkout: [checkout('due')], 'fix-shipping': [checkout('sum', 'Decide on shipping before the discount')] },
     plans: [{ tasks: [{ id: 'fix-shipping', prompt: 'Decide on shipping before the discount.' }] }],
+    isFull: true,
   },
   'install.md': {
     files: { 'plan.yaml': planOf('shipping', 'Add free shipping') },
     tasks: { shipping: [{ ...SHIPPING, ...QUESTION }] },
     before: { 'raft-manager worktrees list': ({ shell }) => shell('raft-manager run') },
+    isFull: true,
   },
   'issues.md': {
     ...BACKLOG,
@@ -91,6 +94,7 @@ export const SCENES: Readonly<Record<string, Scene>> = {
   'landing.md': {
     files: PLANNED,
     tasks: { 'discount-follow-up': [discount(0.9, 'code?.toUpperCase()')] },
+    isFull: true,
   },
   'other-agents.md': {
     before: {
@@ -128,6 +132,7 @@ export const SCENES: Readonly<Record<string, Scene>> = {
     files: PLANNED,
     tasks: { checkout: [{ ...checkout(), waits: true }, checkout()] },
     before: { 'raft-manager status': ({ waiting }) => waiting() },
+    isFull: true,
   },
   'sandbox.md': { failing: ['run probe.yaml --sandbox strict'], isFull: true },
   'steering.md': {
@@ -145,6 +150,7 @@ export const SCENES: Readonly<Record<string, Scene>> = {
       'raft-manager runs watch': ({ release }) => release(),
     },
     failing: ['run', 'task answer shipping "Before the discount."', 'runs watch'],
+    isFull: true,
   },
   'task-files.md': { failing: ['run typo.yaml'] },
   'unattended.md': {

@@ -1,0 +1,72 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import ts from 'typescript';
+import { afterAll, describe, expect, test } from 'vitest';
+import { createProgram } from '#surfaces/cli/program.ts';
+import { missingCommands, treeOf } from './command-tree.ts';
+import { unpack } from './recording.ts';
+import { type SurfaceFacts, variablesIn } from './surface.ts';
+import { missingTools, readTools } from './tool-schema.ts';
+import { missingExports } from './type-differences.ts';
+
+const ROOT = resolve(import.meta.dirname, '../..');
+const MAIN = join(ROOT, 'dist/bin/main.js');
+const TYPES = join(ROOT, 'dist/index.d.ts');
+/** A folder from which the recorded types can import our dependencies. */
+const CACHE = join(ROOT, 'node_modules/.cache');
+
+const OPTIONS: ts.CompilerOptions = {
+  module: ts.ModuleKind.NodeNext,
+  target: ts.ScriptTarget.ES2022,
+  strict: true,
+  exactOptionalPropertyTypes: true,
+  noUncheckedIndexedAccess: true,
+  allowImportingTsExtensions: true,
+  noEmit: true,
+  skipLibCheck: true,
+  types: ['node'],
+  paths: { 'raft-manager': [TYPES] },
+};
+
+/**
+ * Declares the tests of what each of `releases` offers to programs. Each lists what is missing. Users rely on it: restore it,
+ * or keep the old name beside the new one.
+ */
+export function testSurfaces(releases: readonly string[]): void {
+  describe.each(releases)('programs and scripts written for release %s', testSurface);
+}
+
+function testSurface(release: string): void {
+  mkdirSync(CACHE, { recursive: true });
+  const folder = mkdtempSync(join(CACHE, `release-${release}-`));
+  afterAll(() => rmSync(folder, { recursive: true }));
+  const then = unpack<SurfaceFacts>(release, 'surface', folder);
+
+  test('find every command with its arguments and options', async () => {
+    expect(missingCommands(then.commands, treeOf(await createProgram()))).toEqual([]);
+  });
+
+  test('find every tool of the MCP server with its arguments and results', () => {
+    const tools = execFileSync(process.execPath, [MAIN, 'mcp', '--print-tools'], { encoding: 'utf8' });
+    expect(missingTools(then.tools, readTools(tools))).toEqual([]);
+  });
+
+  test('find every environment variable', () => {
+    const now = variablesIn(join(ROOT, 'src'));
+    // The recordings match names in the source, and so include these two private constants.
+    const constants = ['CLAUDE_CODE_VARIABLES', 'CLAUDE_MODEL_NAMES'];
+    expect(then.variables.filter((name) => !now.includes(name) && !constants.includes(name))).toEqual([]);
+  });
+
+  test('compile: every export accepts and returns what it did', () => {
+    const recorded = join(folder, 'dist/index.d.ts');
+    const examples = readdirSync(join(folder, 'examples'), { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.ts'))
+      .map((name) => join(folder, 'examples', name));
+    const program = ts.createProgram([recorded, TYPES, ...examples], OPTIONS);
+    expect(missingExports(program, recorded, TYPES)).toEqual([]);
+    const faults = examples.flatMap((path) => program.getSemanticDiagnostics(program.getSourceFile(path)));
+    expect(faults.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'))).toEqual([]);
+  });
+}
