@@ -15,12 +15,13 @@ type FailedRun = Pick<Failure, 'output' | 'reason' | 'whole'>;
  * the whole output. Takes linear time.
  */
 export function failsAlike(base: FailedRun, candidate: FailedRun): boolean {
+  const [known, reason] = [base.whole?.reason ?? base.reason, candidate.whole?.reason ?? candidate.reason];
   // Some runners exit with the number of failures.
-  if (withoutExitCode(base.reason) !== withoutExitCode(candidate.reason)) return false;
+  if (withoutExitCode(known) !== withoutExitCode(reason)) return false;
   const [before, after] = [signatureOf(base), signatureOf(candidate)];
   if (after.isPartial || after.kind !== before.kind || addedLines(before, after).length > 0) return false;
   if (after.kind === 'failure') return true;
-  return base.reason === candidate.reason && (after.lines.size > 0 || before.lines.size === 0);
+  return known === reason && (after.lines.size > 0 || before.lines.size === 0);
 }
 
 /** The line of a shortened output that counts the failures in the whole one, because the log has no signatures. */

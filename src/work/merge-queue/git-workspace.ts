@@ -23,12 +23,12 @@ import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../work
 import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import { judgedWork, passesEarlierTests } from './added-tests.ts';
+import { explainBaseFailure } from './base-failure.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { commitWithoutSuite, countDeclaredTests } from './suite-files.ts';
 import { StoredTestHistory } from './test-history.ts';
 import type { DeclaredTests } from './test-suites.ts';
-import { withVariableAdvice } from './withheld-variables.ts';
 
 export interface GitWorkspaceOptions {
   /** Locates the repository. Called when it is first needed, and again after an error. */
@@ -139,7 +139,7 @@ export class GitWorkspace implements MergeWorkspace {
       verify,
     });
     if (stacked.length === 0 && outcome.kind === 'failed') {
-      return { ...outcome, failure: withVariableAdvice(outcome.failure, { user: own, check: environment }) };
+      return { ...outcome, failure: await explainBaseFailure(checkout, outcome, { user: own, check: environment }) };
     }
     return compareWithWorktrees(checkout, stacked, outcome);
   }

@@ -13,7 +13,7 @@ const AMBIENT =
 
 const MAX_NAMES = 5;
 
-type Environments = Readonly<Record<'user' | 'check', Environment>>;
+export type Environments = Readonly<Record<'user' | 'check', Environment>>;
 
 /** The sorted names that only the user's environment has, and that `envFrom` could pass. */
 export function withheldVariables({ check, user }: Environments): readonly string[] {

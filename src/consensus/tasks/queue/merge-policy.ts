@@ -16,6 +16,8 @@ export interface WholeOutput {
   readonly signature: FailureSignature;
   /** More of the output, as much as a rejection has room for. Absent if nothing was cut. */
   readonly rest?: string;
+  /** The reason by which the failure is compared, if its own was extended for the user. */
+  readonly reason?: string;
 }
 
 /** The lines by which two failures are compared: those that report a failure, or the other lines if none does. */
