@@ -9,7 +9,7 @@ import { findRepository } from '#work/worktree/checkout/check.ts';
 import { cargo } from './cargo.ts';
 import type { DetectedSetting } from './choice.ts';
 import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';
-import type { DetectedStep, Detection, Detections, Ecosystem, PackageRoot } from './ecosystem.ts';
+import type { DetectedStep, Detection, Detections, Ecosystem, PackageRoot, Variant } from './ecosystem.ts';
 import { go } from './go.ts';
 import { make } from './make.ts';
 import { maven } from './maven.ts';
@@ -25,27 +25,28 @@ const MAX_SUBPROJECTS = 4;
 
 type Project = Detections & TestedProject;
 
-interface Search extends Pick<PackageRoot, 'isInstalled' | 'tree'> {
+interface Search extends Pick<PackageRoot, 'isInstalled' | 'tree' | 'variants'> {
   /** The directory in which the commands will start. */
   readonly start: string;
 }
 
 /**
  * The choices for `setup` and `verify`, in that order, for tasks that work in `directory`. `environment` has the `PATH`
- * of the workers.
+ * of the workers. Each of `variants` changes the commands of the projects to which it applies.
  *
  * @throws SwarmError BAD_INPUT if `directory` is not in a git repository.
  */
 export async function detectCommands(
   directory: string,
   environment: NodeJS.ProcessEnv = process.env,
+  variants: readonly Variant[] = [],
 ): Promise<DetectedSetting[]> {
   const repository = await findRepository(directory);
   const start = relative(repository, realpathSync.native(directory)) || '.';
   const tree = await GitTree.open(repository);
   const lookup = { cwd: '/', environment: { PATH: absolutePath(environment.PATH) } };
   const isInstalled = (program: string): boolean => 'path' in findProgram({ ...lookup, program });
-  const { projects, remarks } = await findProjects({ tree, start, isInstalled });
+  const { projects, remarks } = await findProjects({ tree, start, isInstalled, variants });
   const uncommitted = MANIFESTS.filter((name) => !tree.has(start, name) && existsSync(join(directory, name)));
   if (uncommitted.length > 0) remarks.push(`not committed, and so not in worktrees: ${uncommitted.join(', ')}`);
   if (projects.length + remarks.length === 0) remarks.push(`found none of ${MANIFESTS.join(', ')}`);
@@ -89,12 +90,12 @@ async function findProjects(search: Search): Promise<{ projects: Project[]; rema
  * Detects the projects in one directory. A Makefile counts only if no language has tests: its targets often need more
  * than the language's own tools.
  */
-async function projectsIn(directory: string, { isInstalled, start, tree }: Search): Promise<Project[]> {
+async function projectsIn(directory: string, { start, ...search }: Search): Promise<Project[]> {
   const from = upwardsFrom(start).includes(directory) ? start : directory;
   const detect = async (ecosystem: Ecosystem): Promise<Project[]> => {
-    const manifest = ecosystem.manifests.find((name) => tree.has(directory, name));
+    const manifest = ecosystem.manifests.find((name) => search.tree.has(directory, name));
     if (manifest === undefined) return [];
-    const findings = await ecosystem.detect({ tree, directory, from, manifest, isInstalled });
+    const findings = await ecosystem.detect({ ...search, directory, from, manifest });
     return [{ ...findings, directory, language: ecosystem.language }];
   };
   const projects = (await Promise.all(LANGUAGES.map(detect))).flat();

@@ -6,6 +6,12 @@ import type { Table } from '#base/values/table.ts';
 import type { Language } from './coverage.ts';
 import type { GitTree } from './tree.ts';
 
+/**
+ * A change to the usual commands that can make them pass, and does not weaken them: the script `build` before the
+ * tests, npm's `--legacy-peer-deps`, or the activated Python environment in place of a new one.
+ */
+export type Variant = 'build-first' | 'legacy-peers' | 'active-python';
+
 /** A directory to examine. Paths are relative to the top of the repository. */
 export interface PackageRoot {
   readonly tree: GitTree;
@@ -14,6 +20,7 @@ export interface PackageRoot {
   readonly from: string;
   /** The first of the ecosystem's manifests that the directory has. */
   readonly manifest: string;
+  readonly variants: readonly Variant[];
   isInstalled(program: string): boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Finds the script of a package that runs its tests once. */
+/** Finds the scripts of a package that build it and run its tests, once. */
 import { type Table, tableAt } from '#base/values/table.ts';
 
 export type TestScript =
@@ -40,6 +40,12 @@ export function testScriptOf(manifest: Table): TestScript {
     }
   }
   return first ?? { kind: 'missing', problem: 'no script "test"' };
+}
+
+/** Whether a package has a script `build` that exits by itself. */
+export function hasBuildScript(manifest: Table): boolean {
+  const commands = commandsOf(tableAt(manifest, 'scripts') ?? {}, 'build');
+  return commands.length > 0 && !commands.some(watches);
 }
 
 /** The simple commands of a script, and of the scripts that it calls. Quoted text is left out. */

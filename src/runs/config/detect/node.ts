@@ -12,7 +12,7 @@ import {
   notInstalled,
   type PackageRoot,
 } from './ecosystem.ts';
-import { type TestScript, testScriptOf } from './node-scripts.ts';
+import { hasBuildScript, type TestScript, testScriptOf } from './node-scripts.ts';
 import { membersOf, readPackage, workspaceRootOf } from './node-workspace.ts';
 
 export const node: Ecosystem = { language: 'JavaScript', manifests: ['package.json'], detect };
@@ -78,10 +78,31 @@ async function detect(site: PackageRoot): Promise<Detections> {
     INSTALL_SCRIPTS.some((name) => tableAt(manifest, 'scripts')?.[name] !== undefined);
   const isNeeded =
     hasPackages || isLocked || kind === 'berry' || kind === 'pnpm' || root !== directory || members.length > 0;
+  const install = INSTALL[kind][isLocked ? 'locked' : 'unlocked'];
+  const [command, reason] =
+    kind === 'npm' && site.variants.includes('legacy-peers')
+      ? [`${install} --legacy-peer-deps`, `${evidence}, whose peer dependencies conflict`]
+      : [install, evidence];
   const setup = isNeeded
-    ? found(root === directory ? site.from : root, INSTALL[kind][isLocked ? 'locked' : 'unlocked'], evidence)
+    ? found(root === directory ? site.from : root, command, reason)
     : none(`${manifestPath(site)} has no dependencies`);
-  return { setup, verify: await verifyOf(site, { manager, manifest, members }) };
+  const own = { manager, manifest, members };
+  const verify = await verifyOf(site, own);
+  const build = verify.steps.length > 0 && site.variants.includes('build-first') && (await buildOf(site, own));
+  if (!build) return { setup, verify };
+  // In `setup`, the build would be outdated after a change of the sources.
+  const steps = [{ directory: site.from, command: build }, ...verify.steps];
+  return { setup, verify: { steps, reason: `script "build", then ${verify.reason}` } };
+}
+
+/** The command that runs the script `build` of the package, or else those of its workspace; undefined if there is none. */
+async function buildOf({ tree }: PackageRoot, { manager, manifest, members }: Package): Promise<string | undefined> {
+  if (hasBuildScript(manifest)) return `${manager.program} run build`;
+  await tree.load(members.map((member) => `${member}/package.json`));
+  const manifests = await Promise.all(members.map((member) => readPackage(tree, member)));
+  if (!manifests.some((one) => one !== undefined && hasBuildScript(one))) return undefined;
+  if (manager.kind === 'berry') return 'yarn workspaces foreach -A -t run build';
+  return manager.kind === 'pnpm' ? 'pnpm -r run build' : 'npm run build --workspaces --if-present';
 }
 
 async function managerOf({ tree, isInstalled }: PackageRoot, root: string): Promise<Manager> {

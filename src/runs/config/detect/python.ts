@@ -22,6 +22,8 @@ export const python: Ecosystem = {
   detect,
 };
 
+/** The usual directories of packages that are not at the top of their project. */
+const SOURCE_DIRECTORIES = ['src', 'lib', 'python'];
 const OTHER_LOCK_FILES = ['pdm.lock', 'Pipfile.lock', 'pixi.lock'];
 /**
  * The arguments of `python` that run pytest. Unlike the `pytest` program, this form can import modules from the
@@ -59,12 +61,28 @@ async function detect(site: PackageRoot): Promise<Detections> {
   const runner: Runner = listsPytest
     ? { arguments: PYTEST_ARGUMENTS, reason: `pytest in ${path}` }
     : await unlistedRunner(site);
+  if (runner.arguments !== undefined && site.variants.includes('active-python')) return activeCommands(site, runner);
   if (program === 'uv') return uvCommands(site, { dependencies, lock, project, runner });
   if (runner.arguments === undefined) return neither(runner.reason);
   const addsPytest = runner.addsPytest ?? (program === 'poetry' && runner.requirements !== undefined);
   return {
     setup: await (program === 'poetry' ? poetrySetup : pipSetup)(site, { addsPytest, dependencies, project }),
     verify: found(directory, `${VENV_PYTHON} ${runner.arguments}`, runner.reason),
+  };
+}
+
+/** The commands for the environment that the user has activated, on which each worktree gets a layer of its own. */
+function activeCommands({ tree, directory }: PackageRoot, runner: Runner): Detections {
+  // The environment may have a released copy of the project, which the tests must not import.
+  const sources = SOURCE_DIRECTORIES.filter(
+    (name) =>
+      !tree.has(directory, `${name}/__init__.py`) &&
+      tree.below(posix.join(directory, name)).some((file) => file.endsWith('.py')),
+  );
+  const path = sources.length === 0 ? '' : `PYTHONPATH="${sources.map((name) => `$PWD/${name}`).join(':')}" `;
+  return {
+    setup: none('the activated Python environment has the packages'),
+    verify: found(directory, `${path}python ${runner.arguments}`, `${runner.reason}, in the activated environment`),
   };
 }
 

@@ -2,6 +2,7 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { detectCommands } from '#runs/config/detect/commands.ts';
+import type { Variant } from '#runs/config/detect/ecosystem.ts';
 import { TestRepository, write } from '../../../../support/worktree/repository.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -11,6 +12,7 @@ interface Case {
   readonly files: Files;
   readonly start?: string;
   readonly missing?: string;
+  readonly variants?: readonly Variant[];
   readonly commands: readonly [setup: string | null, verify: string | null];
   /** Part of either reason. */
   readonly reason?: string;
@@ -18,11 +20,14 @@ interface Case {
 
 const PROGRAMS = ['npm', 'pnpm', 'yarn', 'uv', 'python3', 'poetry', 'cargo', 'go', 'mvn', 'make'];
 
-function choose(repository: TestRepository, { missing, start = '.' }: Pick<Case, 'missing' | 'start'> = {}) {
+function choose(
+  repository: TestRepository,
+  { missing, start = '.', variants }: Pick<Case, 'missing' | 'start' | 'variants'> = {},
+) {
   const bin = join(repository.folder, 'bin');
   mkdirSync(bin, { recursive: true });
   for (const name of PROGRAMS.filter((one) => one !== missing)) writeFileSync(join(bin, name), '', { mode: 0o755 });
-  return detectCommands(join(repository.top, start), { PATH: bin });
+  return detectCommands(join(repository.top, start), { PATH: bin }, variants);
 }
 
 async function detect(...request: Parameters<typeof choose>) {
@@ -50,6 +55,36 @@ const pip = (...installs: readonly string[]): string =>
   ['python3 -m venv .venv', ...installs].join(' && .venv/bin/python -m pip install ');
 
 const CASES: readonly Case[] = [
+  {
+    why: 'the builds of a workspace without a script at its root',
+    files: { ...WORKSPACE, 'pnpm-lock.yaml': '', 'packages/b/package.json': '{"scripts": {"build": "tsc"}}' },
+    variants: ['build-first', 'legacy-peers'],
+    commands: ['pnpm install --frozen-lockfile', 'pnpm -r run build && pnpm -r run test'],
+  },
+  {
+    why: 'a build that would not exit',
+    files: { ...NPM, 'package.json': pkg({ scripts: { test: 'jest', build: 'tsc --watch' } }) },
+    variants: ['build-first'],
+    commands: ['npm ci', 'npm test'],
+  },
+  {
+    why: 'a build does not stand in for tests',
+    files: { ...NPM, 'package.json': pkg({ scripts: { build: 'tsc' } }) },
+    variants: ['build-first'],
+    commands: ['npm ci', null],
+  },
+  {
+    why: 'the activated environment',
+    files: { 'requirements.txt': 'units', 'test_a.py': UNITTEST },
+    variants: ['active-python'],
+    commands: [null, 'python -m unittest discover -v'],
+  },
+  {
+    why: 'the sources come before a release in the activated environment',
+    files: { 'pyproject.toml': PROJECT, 'src/x/__init__.py': '', 'test_a.py': 'import pytest' },
+    variants: ['active-python'],
+    commands: [null, 'PYTHONPATH="$PWD/src" python -m pytest -v'],
+  },
   { why: 'npm', files: NPM, commands: ['npm ci', 'npm test'], reason: 'package-lock.json' },
   {
     why: 'no lock file, and a byte order mark',
