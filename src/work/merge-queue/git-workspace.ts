@@ -24,6 +24,7 @@ import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import { judgedWork, passesEarlierTests } from './added-tests.ts';
 import { explainBaseFailure } from './base-failure.ts';
+import { recordPassedChecks, takePass } from './passes.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { commitWithoutSuite, countDeclaredTests } from './suite-files.ts';
@@ -94,6 +95,12 @@ export class GitWorkspace implements MergeWorkspace {
     const { isFresh = false, task } = batch;
     const taskIds = candidate.stacked.map(({ taskId }) => taskId);
     const requests = batch.requests.filter(({ taskId }) => taskIds.includes(taskId));
+    const isBase = batch.requests.length === 0 && candidate.commit === parent && !isFresh;
+    const pass = isBase ? await takePass(checkout.place, { commit: parent, task }) : undefined;
+    if (pass !== undefined) {
+      options.onOutput(`${parent.slice(0, 12)} has passed verify just before the run\n`);
+      return pass;
+    }
     if (!requests.some(hasAddedTests)) return this.#verify(checkout, { ...candidate, isFresh, task }, options);
     const base = await stack(checkout, judgedWork({ ...batch, requests }), { parent, signal: options.signal });
     const verify = (commit: string): Promise<CheckOutcome> => {
@@ -138,6 +145,7 @@ export class GitWorkspace implements MergeWorkspace {
       setup,
       verify,
     });
+    if (outcome.kind === 'passed') await recordPassedChecks(checkout.place, task);
     if (stacked.length === 0 && outcome.kind === 'failed') {
       return { ...outcome, failure: await explainBaseFailure(checkout, outcome, { user: own, check: environment }) };
     }

@@ -52,6 +52,8 @@ export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReuse
   | { readonly kind: 'failed'; readonly failure: Failure }
 );
 
+export type PassedCheck = Extract<CheckOutcome, { readonly kind: 'passed' }>;
+
 /**
  * Receives why a check waits, and undefined when it continues: as `onWait` for a port, and as `onTurn` for other runs of
  * `verify`. Without a listener, only the output has the reason.

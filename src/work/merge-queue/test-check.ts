@@ -5,15 +5,13 @@ import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
 import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import { type Found, LossSearch, mayPassInParts, type SearchOptions } from './loss-search.ts';
-import type { CheckOutcome } from './port.ts';
+import type { CheckOutcome, PassedCheck } from './port.ts';
 import { asIfFixed, baselineOf, describeLoss, mayLackVariables } from './test-loss.ts';
 import { type Judgement, judge, type Reference, TestReferences } from './test-references.ts';
 import type { KnownSuites } from './test-suites.ts';
 
-type Passed = Extract<CheckOutcome, { readonly kind: 'passed' }>;
-
 export type ComparedOutcome =
-  | (Passed & { readonly parentTests?: TestCounts; readonly suites?: KnownSuites })
+  | (PassedCheck & { readonly parentTests?: TestCounts; readonly suites?: KnownSuites })
   | (Extract<CheckOutcome, { readonly kind: 'failed' }> & Pick<Found, 'culprit'>);
 
 /** A judgement, with what it has shown about the suites of the candidate. */
@@ -69,7 +67,7 @@ export class TestCheck {
     return true;
   }
 
-  async #compare(commit: string, outcome: Passed): Promise<ComparedOutcome> {
+  async #compare(commit: string, outcome: PassedCheck): Promise<ComparedOutcome> {
     const { batch, parent, signal, workspace } = this.#options;
     const { requests, task } = batch;
     const { tests, ...uncounted } = outcome;

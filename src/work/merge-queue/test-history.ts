@@ -26,26 +26,21 @@ const MAX_RUNS = 3;
 
 const count = z.int().nonnegative();
 const names = z.array(z.string());
+/** Complete `TestResults`, as they are stored. */
+export const storedResults = z.object({
+  counts: z.object({ passed: count, failed: count, skipped: count, packages: z.int().positive().exactOptional() }),
+  runners: names,
+  names: z.object({ passed: names, failed: names, skipped: names }).exactOptional(),
+  scopes: names.exactOptional(),
+  isNamed: z.boolean(),
+});
 const fileSchema = z.object({
   runs: z.array(
     z.object({
       hasPassed: z.boolean(),
       subject: z.string(),
       suites: z.object({ counted: names, uncounted: names }).exactOptional(),
-      tests: z
-        .object({
-          counts: z.object({
-            passed: count,
-            failed: count,
-            skipped: count,
-            packages: z.int().positive().exactOptional(),
-          }),
-          runners: names,
-          names: z.object({ passed: names, failed: names, skipped: names }).exactOptional(),
-          scopes: names.exactOptional(),
-          isNamed: z.boolean(),
-        })
-        .exactOptional(),
+      tests: storedResults.exactOptional(),
     }),
   ),
 });
@@ -163,7 +158,8 @@ async function removeOldest(folder: string): Promise<void> {
   for (const { path } of files.sort((a, b) => b.at - a.at).slice(MAX_FILES)) await rm(path, { force: true });
 }
 
-function ifUnusable(error: unknown): undefined {
+/** Ignores an error in reading or writing a cache, and rethrows any other. */
+export function ifUnusable(error: unknown): undefined {
   if (!isSystemError(error) && !hasCode(error, 'DATA_FOREIGN')) throw error;
   return undefined;
 }

@@ -1,0 +1,84 @@
+/** Tries the `setup` and `verify` of a task outside a run, as a run checks its base. */
+
+import { invariant, SwarmError } from '#base/errors/errors.ts';
+import { networkErrorIn } from '#base/shell/network-errors.ts';
+import { OutputTail } from '#base/shell/output.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { firstLine } from '#work/merge-queue/output.ts';
+import type { CheckPhase, PassedCheck } from '#work/merge-queue/port.ts';
+import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
+import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
+import type { RunContext } from '../record/context.ts';
+import { verifyOnce } from './verify-commit.ts';
+
+export interface CheckFailure {
+  readonly phase: CheckPhase;
+  readonly reason: string;
+  /** The end of what the failed command printed. */
+  readonly output?: string;
+}
+
+export interface CheckTrialOptions {
+  readonly signal: AbortSignal;
+  /** Called with a line of text when a command starts, or has to wait. */
+  onPhase(line: string): void;
+  /** Whether the user has just read the commands. `onPhase` then names them without quoting them. */
+  readonly areShown?: boolean;
+}
+
+/** The settings that `tryChecks` uses for a task. Without a `verify`, a check would not run `setup` either. */
+export function withSomeVerify(worktree: WorktreeSpec): WorktreeSpec {
+  const { testReport: _ofVerify, ...others } = worktree;
+  return worktree.verify === undefined ? { ...others, verify: 'true' } : worktree;
+}
+
+/**
+ * Runs the commands of `task`, which the user must have allowed, in a disposable checkout of `base`. An outage counts as
+ * a failure.
+ *
+ * @throws the reason of `signal`
+ */
+export async function tryChecks(
+  { base, repository, root, task }: Omit<CheckedRepository, 'notes'> & { readonly task: TaskSpec },
+  { areShown, onPhase, signal }: CheckTrialOptions,
+  { environment, project, warn }: Pick<RunContext, 'environment' | 'project' | 'warn'>,
+): Promise<PassedCheck | { readonly kind: 'failed'; readonly failure: CheckFailure }> {
+  const { worktree } = task;
+  invariant(worktree !== undefined, 'a tried task has a worktree');
+  // The output of `setup` is collected here, because the error for an outage does not include it.
+  const setupOutput = new OutputTail();
+  let phase: CheckPhase = worktree.setup === undefined ? 'verify' : 'setup';
+  const onCommand = (next: CheckPhase): void => {
+    phase = next;
+    const command = worktree[next];
+    if (command === undefined) return;
+    const quoted = next === 'setup' ? firstLine(command) : command.trimEnd();
+    onPhase(areShown ? `running ${next}` : `${next}: ${quoted}`);
+  };
+  const onWait = (reason: string | undefined): unknown => reason !== undefined && onPhase(reason);
+  const outcome = await withDisposablePlace({ commit: base, repository, root, signal, warn }, (place) =>
+    verifyOnce(base, {
+      place,
+      task: { ...task, worktree: { ...withSomeVerify(worktree), run: place.run } },
+      environment,
+      stateDir: project.state,
+      verifyJobs: undefined,
+      signal,
+      isFresh: true,
+      onOutput: () => undefined,
+      onPhase: onCommand,
+      onSetupOutput: (text) => setupOutput.add(text),
+      onTurn: onWait,
+      onWait,
+    }),
+  ).catch((error: unknown) => {
+    if (!(error instanceof SwarmError)) throw error;
+    const advice =
+      networkErrorIn(setupOutput.text) === undefined ? '' : '; check the network, and your proxy and registry settings';
+    return { kind: 'failed', failure: { reason: `${error.message}${advice}`, output: setupOutput.text } } as const;
+  });
+  signal.throwIfAborted();
+  if (outcome.kind === 'passed') return outcome;
+  return { kind: 'failed', failure: { phase, reason: outcome.failure.reason, output: outcome.failure.output } };
+}
