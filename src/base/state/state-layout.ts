@@ -10,6 +10,9 @@ export const ROSTER_FORMAT = 3;
 /** The task file that `plan` writes and `run` reads, in the working directory. */
 export const DEFAULT_PLAN_FILE = 'plan.yaml';
 
+/** Matches `DEFAULT_PLAN_FILE`, and the names that a new plan gets beside it. */
+export const PLAN_FILE_NAME = /^plan(?:-\d+)?\.yaml$/;
+
 export type SwarmFolder = Readonly<ReturnType<typeof swarmFolder>>;
 
 /** Where things lie in the folder of one swarm. */
@@ -96,6 +99,8 @@ export function locateProject(
     costs: join(state, 'costs'),
     /** What planning has cost, one file for each conversation with a planner. */
     planningCosts: join(state, 'costs', 'planning'),
+    /** The hashes of the plan files that `plan` has written, one file each. */
+    planHashes: join(state, 'plans'),
     /** Instances here that joined swarms that live elsewhere, one folder each. */
     joined: join(state, 'joined'),
     /** The one that was named, where it was not the state folder that was named but one swarm in it. */

@@ -167,8 +167,11 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   if (error) throw new SwarmError('BAD_INPUT', `cannot plan in ${directory}: ${error.cause}`);
   const client = await chooseClient(planning, current);
   const agent = await choosePlanner(planning, { client, current, directory, edited, repository });
-  if (current === undefined) for (const note of [...notes, ...(await plannerNotices(agent))]) warn(note);
   const start = current ?? (await newDraft(planning, { ...objective, agent, client, directory, repository }));
+  if (current === undefined) {
+    await planning.onSettings?.({ ...start, text: withTasks(start.text, [SAMPLE], planning.model).text });
+    for (const note of [...notes, ...(await plannerNotices(agent))]) warn(note);
+  }
   const draft = await withPlanningCheckout({ commit: base, repository, root, signal, warn }, (checkout) =>
     consult(planning, { agent, checkout, client, directory, objective, start: withRevision(start, revise?.text) }),
   );
@@ -323,7 +326,7 @@ export function withRequestedCommands(
 }
 
 /** Stands in for the tasks while the settings of a new plan are checked. */
-const SAMPLE: AnsweredTask = { id: 'sample', prompt: 'sample' };
+const SAMPLE: AnsweredTask = { id: 'planned', prompt: 'sample' };
 
 interface Consulted {
   readonly agent: ConsultedAgent;

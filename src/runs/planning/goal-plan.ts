@@ -50,6 +50,11 @@ export interface GoalRequest extends PlanningKeys {
   readonly signal?: AbortSignal;
   onEvent?(event: PlanningEvent): void;
   /**
+   * Called before the planner of a new plan, with a draft that has all its settings and one placeholder task. An error
+   * ends the planning.
+   */
+  onSettings?(draft: PlanDraft): Promise<void>;
+  /**
    * Lets the planner of a new plan ask up to three questions, once. Returns the answers in their order; an empty one leaves
    * the choice to the planner. The wait does not count towards `timeoutMs`. Default: the planner assumes.
    */

@@ -55,11 +55,9 @@ export function emptyPlan(settings: PlanSettings): string {
     else if (!Array.isArray(value)) add(key, settingNode(document, value));
     else if (value.length > 0) add(key, listNode(value, 'flow'));
   }
-  for (const { reason, value, what } of choices.filter(
-    (choice) => choice.what !== 'client' && choice.value !== projectKeys[choice.what],
-  )) {
-    comments.push(value === null ? `No ${what} command (${reason}). ${PURPOSES[what]}` : `${what}: ${reason}`);
-    add(what, value ?? undefined);
+  for (const choice of choices.filter(({ value, what }) => what !== 'client' && value !== projectKeys[what])) {
+    comments.push(choiceComment(choice));
+    add(choice.what, choice.value ?? undefined);
   }
   add('tasks', new YAMLSeq());
   document.contents = root;
@@ -69,7 +67,7 @@ export function emptyPlan(settings: PlanSettings): string {
 
 function headerLines({ executor, name, projectKeys = {} }: PlanSettings): readonly string[] {
   return [
-    `Edit this plan as you like. To run it from a file: raft-manager run ${shellWord(name.startsWith('-') ? `./${name}` : name)}`,
+    `Edit this plan as you like. ${runLine(name)}`,
     'To leave out a part, remove it from "goal" and "specification" too, or the tester has it built.',
     ...(Object.keys(projectKeys).length > 0 ? [`${PROJECT_FILE_NAME} supplies the other settings.`] : []),
     ...((executor ?? projectKeys.executor) === undefined
@@ -91,6 +89,32 @@ const PURPOSES: Readonly<Record<string, string>> = {
   setup: 'Add "setup:" to install dependencies in each worktree.',
   verify: 'Add "verify:" to merge only work that passes the tests.',
 };
+
+function choiceComment({ reason, value, what }: DetectedSetting): string {
+  return value === null ? `No ${what} command (${reason}). ${PURPOSES[what]}` : `${what}: ${reason}`;
+}
+
+/** The task file `text` with other detected commands in place of `before`, and with their reasons in its comments. */
+export function withCommands(
+  text: string,
+  { after, before }: Readonly<Record<'after' | 'before', readonly DetectedSetting[]>>,
+): string {
+  let changed = withKeys(text, Object.fromEntries(after.map(({ value, what }) => [what, value ?? []])));
+  for (const choice of after) {
+    const replaced = before.find(({ what }) => what === choice.what) ?? choice;
+    changed = changed.replace(commentOf([choiceComment(replaced)]), () => commentOf([choiceComment(choice)]));
+  }
+  return changed;
+}
+
+/** The text of a new plan for a file with another name. */
+export function withName(text: string, { after, before }: Readonly<Record<'after' | 'before', string>>): string {
+  return text.replace(runLine(before), () => runLine(after));
+}
+
+function runLine(name: string): string {
+  return `To run it from a file: raft-manager run ${shellWord(name.startsWith('-') ? `./${name}` : name)}`;
+}
 
 function commentOf(lines: readonly string[]): string {
   return lines.map((line) => ` ${plain(line)}`).join('\n');

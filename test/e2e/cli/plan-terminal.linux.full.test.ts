@@ -1,44 +1,10 @@
-import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { openTerminal, type Planned } from '../../support/cli/plan-terminal.ts';
 import { plannedProject } from '../../support/cli/planned-project.ts';
-import { watchProcess } from '../../support/process/command.ts';
-import { eventually, MAIN } from '../../support/process/harness.ts';
 import { read, write } from '../../support/worktree/repository.ts';
 
-/** First adds a misspelled key, and then corrects it. */
-const EDITOR = `if grep -q '^histroy' "$1"; then sed -i 's/^histroy/history/' "$1"; else echo 'histroy: linear' >> "$1"; fi`;
-
 const OFFER = /There is no raft-manager\.yaml/;
-
-type Planned = ReturnType<typeof plannedProject>;
-
-function openTerminal(
-  flags: string,
-  { client, prepare }: { client?: NodeJS.ProcessEnv; prepare?(planned: Planned): void } = {},
-) {
-  const planned = plannedProject({ NODE: process.execPath, MAIN, TERM: 'xterm', ...client });
-  const { executor, planner, project, repository } = planned;
-  write(repository.top, { 'plan.yaml': 'mine' });
-  const env = { ...project.env, PLANNER: planner, AGENT: executor, VISUAL: `sh ${project.write('editor.sh', EDITOR)}` };
-  prepare?.(planned);
-  const executorFlag = client === undefined ? '--executor "$AGENT"' : '';
-  const command = `stty cols 200 rows 40; exec "$NODE" "$MAIN" plan "Write files" --planner "$PLANNER" ${executorFlag} --run ${flags}`;
-  const terminal = spawn('script', ['-qfec', command, '/dev/null'], { cwd: repository.top, env });
-  const plan = watchProcess(terminal);
-  const screen = plan.stdout;
-  let seen = 0;
-  /** Waits for new output that matches, and types. */
-  const answer = async (pattern: RegExp, keys: string): Promise<void> => {
-    await eventually(
-      () => `${pattern} in ${screen().slice(seen)}`,
-      () => pattern.test(screen().slice(seen)),
-    );
-    seen = screen().length;
-    terminal.stdin.write(keys);
-  };
-  return { ...planned, answer, plan, screen };
-}
 
 test('a plan is edited, corrected, revised and run', async () => {
   const { answer, plan, planText, repository } = openTerminal('--agents 1 --no-review');
@@ -49,6 +15,7 @@ test('a plan is edited, corrected, revised and run', async () => {
   await answer(/Write second[\s\S]*Run this plan\?/, 'v\r');
   await answer(/What should change\?/, 'add a third\r');
   await answer(/Write third[\s\S]*Run this plan\?/, 'r\r');
+  await answer(/fails its checks[\s\S]*anyway\?/, 'y\r');
   expect(await plan.ended).toMatchObject({ exitCode: 0 });
   expect(planText()).toContain('history: linear');
   expect(repository.git('ls-files', '*.txt').split('\n')).toEqual(['first.txt', 'second.txt', 'third.txt']);

@@ -1,3 +1,5 @@
+import { chmodSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { plannedProject } from '../../support/cli/planned-project.ts';
 import { eventually } from '../../support/process/harness.ts';
@@ -9,7 +11,8 @@ test('what can fail without a planner fails before it is called', async () => {
   const cases = [
     { args: [' '], error: 'the goal is empty' },
     { args: ['goal', '--force', '--run'], error: 'add --yes' },
-    { args: ['goal', '--run', '--yes'], error: 'use --force' },
+    { args: ['goal'], error: 'use --force' },
+    { args: ['goal', '--run', '--yes', '--out', 'plan.yaml'], error: 'use --force' },
     { args: ['goal', '--force', '--budget-usd', '5'], error: '--budget-usd applies to the run' },
     { args: ['--from', './plan.yaml', '--force'], error: 'would overwrite the specification' },
     { args: ['goal', '--force', '--run', '--yes', '--agent-file', 'missing.md'], error: 'missing.md' },
@@ -56,10 +59,70 @@ test('an interrupt during planning is STOPPED, with exit code 1', async () => {
   expect(planText()).toBeUndefined();
 });
 
-test('--run warns of uncommitted changes once', async () => {
-  const { plan, repository } = plannedProject();
-  write(repository.top, { 'notes.txt': 'mine' });
-  const { exitCode, stderr, stdout } = await plan('goal', '--run', '--yes');
-  expect(exitCode).toBe(0);
-  expect(`${stderr}${stdout}`.match(/uncommitted changes in notes\.txt/g)).toHaveLength(1);
+test('--run --yes warns once, keeps the plan of the user, and works again on the next evening', async () => {
+  const { plan, planText, project, repository } = plannedProject();
+  const scripts = { test: 'test -f dist', build: 'touch dist' };
+  repository.commit({ 'package.json': JSON.stringify({ scripts }), '.gitignore': 'dist\n' });
+  write(repository.top, { 'notes.txt': 'mine', 'plan.yaml': 'mine' });
+  for (const id of ['monday', 'tuesday']) {
+    project.write('plan.json', JSON.stringify({ tasks: [{ id, prompt: 'Write.' }] }));
+    const { exitCode, stderr, stdout } = await plan('goal', '--run', '--yes', '--agents', '1', '--no-review');
+    expect(exitCode, stderr + stdout).toBe(0);
+    expect(`${stderr}${stdout}`.match(/uncommitted changes in .*/g)).toEqual(['uncommitted changes in notes.txt']);
+    expect(stderr).toContain('the new plan is in plan-2.yaml');
+    expect(stdout).toMatch(/verify +npm run build && npm test +\(script "build".*which passes\n.*running /s);
+  }
+  expect(repository.git('ls-files', '*.txt')).toBe('monday.txt\ntuesday.txt');
+  expect(repository.git('status', '--porcelain')).toBe('?? notes.txt\n?? plan-2.yaml\n?? plan.yaml');
+  expect(planText()).toBe('mine');
 });
+
+/** What husky installs, in short, with a hook that needs a package. */
+const HUSKY = {
+  'package.json': JSON.stringify({ scripts: { test: 'true' }, devDependencies: { 'lint-staged': 'file:tool' } }),
+  '.husky/pre-commit': 'npx lint-staged\n',
+  '.husky/_/pre-commit': '#!/bin/sh\nPATH="node_modules/.bin:$PATH" sh -e "$(dirname "$0")/../pre-commit"\n',
+  '.husky/_/h': '',
+  'tool/package.json': '{"name": "lint-staged", "version": "1.0.0"}',
+  '.gitignore': 'node_modules\n',
+};
+
+test.each([
+  { why: 'a hook that needs the detected setup', isAccepted: true },
+  { why: 'a hook that needs the given setup', planning: ['--setup', 'true'], isAccepted: true },
+  { why: 'a hook without a setup', planning: ['--setup', ''], isAccepted: false },
+  {
+    why: 'a verify that no worktree has',
+    planning: ['--verify', 'lint-staged', '--setup', ''],
+    husky: '0',
+    isAccepted: false,
+  },
+  {
+    why: 'options that concern criteria, items and the reviewer',
+    planning: ['--no-review', '--no-tester', '--no-into', '--model', 'small'],
+    running: ['--history', 'items', '--batch', '2', '--retries', '1', '--no-into'],
+    isAccepted: true,
+  },
+  { why: 'a remote that does not exist', running: ['--remote', 'missing'], isAccepted: false },
+])(
+  '--run accepts what plan and then run accept: $why',
+  async ({ husky = '1', isAccepted, planning = [], running = [] }) => {
+    const { plan, plannerCalls, project, repository } = plannedProject({ HUSKY: husky });
+    repository.commit(HUSKY);
+    write(repository.top, { 'node_modules/.bin/lint-staged': '#!/bin/sh\n' });
+    for (const file of ['node_modules/.bin/lint-staged', '.husky/_/pre-commit'])
+      chmodSync(join(repository.top, file), 0o755);
+    repository.git('config', 'core.hooksPath', '.husky/_');
+    project.env.PATH = `${repository.top}/node_modules/.bin:${project.env.PATH}`;
+    expect(await plan('goal', ...planning)).toMatchObject({ exitCode: 0 });
+    const apart = await project.run(['run', '--dry-run', ...running], { cwd: repository.top });
+    // The planner fails, so no run starts.
+    project.write('plan.json', '');
+    const together = await plan('goal', ...planning, ...running, '--run', '--yes');
+    expect([apart.exitCode === 0, plannerCalls() > 1], apart.stderr + together.stderr).toEqual([
+      isAccepted,
+      isAccepted,
+    ]);
+    expect(project.processes()).toEqual([]);
+  },
+);

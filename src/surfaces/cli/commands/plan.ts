@@ -5,7 +5,8 @@ import { fieldOf, keysOf } from '#definitions/task-file/fields.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { collect, collectIssueNumbers, parseExecutor, parseTime, withPlace } from '../options.ts';
-import { type PlanFlags, planGoal } from '../plan/plan-goal.ts';
+import type { PlanFlags } from '../plan/plan-flags.ts';
+import { planGoal } from '../plan/plan-goal.ts';
 import { withRunFlags } from '../run-flags.ts';
 import { withWorktrees } from '../worktree-options.ts';
 
@@ -30,8 +31,12 @@ first, and you can run, edit or revise the plan. Budgets do not include planning
 
 --executor, --model, --setup, --verify, --into, --sandbox, --sandbox-host,
 --review-when, --no-review and --no-tester are written to the file, and so is
---planner if the plan has criteria. --yes does not imply --force. With --run,
-the exit code is that of the run, or 1 if you quit.
+--planner if the plan has criteria. An unedited, untracked plan whose run has
+ended is replaced. With --run --yes and no --out, any other plan.yaml is kept,
+and the new plan gets a name beside it.
+
+--run first tries setup and verify, unless they have passed on this machine.
+Its exit code is that of the run, or 1 if you quit.
 
 Examples:
   raft-manager plan "Move all date handling to Temporal" --run
@@ -86,7 +91,8 @@ export function definePlan(command: Command): void {
         `${unused.long} applies to the run and is not stored in the task file; ${remedy}`,
       );
     }
-    return planGoal(words.length === 0 ? undefined : words.join(' '), { ...flags, runArguments });
+    const isDefaultOut = command.getOptionValueSource('out') === 'default';
+    return planGoal(words.length === 0 ? undefined : words.join(' '), { ...flags, isDefaultOut, runArguments });
   });
 }
 

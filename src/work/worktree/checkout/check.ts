@@ -6,7 +6,7 @@ import { DISK_RESERVE_BYTES } from '#base/limits/log.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { type GitAnswer, gitSettings, isGitFolder, runGit } from '#base/shell/git.ts';
 import { plain } from '#base/shell/plain-text.ts';
-import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
+import { DEFAULT_PLAN_FILE, PLAN_FILE_NAME } from '#base/state/state-layout.ts';
 import { listText } from '#base/values/text.ts';
 import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
@@ -17,7 +17,7 @@ import { machineFolder } from '../../git/locks.ts';
 import { omittedPaths } from '../../git/omitted-paths.ts';
 import { commitOf, gitAt, type RunPlace } from '../../git/place.ts';
 import { signingNote } from '../../git/signing.ts';
-import { canonical } from '../../sandbox/paths.ts';
+import { canonical, entriesIn } from '../../sandbox/paths.ts';
 import { replaceFile } from '../shared-state/store.ts';
 import { isSparse } from './sparse-checkout.ts';
 import { checkOutsideCheckouts, usableRoot } from './worktree-root.ts';
@@ -251,7 +251,8 @@ function withoutOwnFiles(
   cwd: string,
   { taskFile = DEFAULT_PLAN_FILE }: CheckOptions,
 ): readonly string[] {
-  const files = [join(repository, PROJECT_FILE_NAME), resolve(cwd, DEFAULT_PLAN_FILE), resolve(cwd, taskFile)];
+  const plans = entriesIn(cwd).flatMap(({ name }) => (PLAN_FILE_NAME.test(name) ? name : []));
+  const files = [join(repository, PROJECT_FILE_NAME), ...[...plans, taskFile].map((name) => resolve(cwd, name))];
   const exclusions = files
     .filter((path) => existsSync(path))
     // If the file is a link, git lists the link.

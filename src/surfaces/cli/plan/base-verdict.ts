@@ -1,0 +1,41 @@
+/** What `plan --run` says about its trial of the base. */
+
+import { plain } from '#base/shell/plain-text.ts';
+import { durationText } from '#base/values/duration.ts';
+import { shellWord } from '#base/values/shell-word.ts';
+import type { DetectedSetting } from '#runs/config/detect/choice.ts';
+import { type BaseVerdict, MAX_TRIAL_WAIT_MS } from '#runs/planning/base-trial.ts';
+
+const WAIT = durationText(MAX_TRIAL_WAIT_MS);
+
+export const WAITING_LINE: string = `waiting up to ${WAIT} for setup and verify ...`;
+
+/** The lines are not wrapped, because they have commands to copy. There are none for commands that work. */
+export function verdictLines(verdict: BaseVerdict): readonly string[] {
+  return rawLines(verdict).map(plain);
+}
+
+function rawLines(verdict: BaseVerdict): readonly string[] {
+  switch (verdict.kind) {
+    case 'usable':
+      return [];
+    case 'unfinished':
+      return [`setup and verify have not finished within ${WAIT}; the run tries them again while its agents work`];
+    case 'replaced':
+      return [
+        `the detected ${verdict.failure.phase} fails on your last commit; using ${flagsOf(verdict.choices)}, which passes`,
+      ];
+    case 'failed':
+      return [
+        `warning: your last commit fails its checks: ${verdict.failure.reason}`,
+        `  Nothing lands until they pass. Unless the goal repairs them, correct the cause, or set ${verdict.failure.phase} in the plan.`,
+        ...(verdict.unfinished === undefined
+          ? []
+          : [`  ${flagsOf(verdict.unfinished)} may pass, but has not finished within ${WAIT}.`]),
+      ];
+  }
+}
+
+function flagsOf(choices: readonly DetectedSetting[]): string {
+  return choices.map(({ value, what }) => `--${what} ${shellWord(value ?? '')}`).join(' ');
+}

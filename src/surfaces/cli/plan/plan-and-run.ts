@@ -1,0 +1,185 @@
+/** The steps of `plan --run`: rehearse, plan, show or ask, try the base, and start. */
+
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { readTaskText } from '#definitions/task-file/task-file.ts';
+import { type BaseTrial, type BaseVerdict, startBaseTrial } from '#runs/planning/base-trial.ts';
+import { deliveryWarnings } from '#runs/planning/delivery.ts';
+import type { GoalPlan, GoalRequest, PlanDraft } from '#runs/planning/goal-plan.ts';
+import { withCommands } from '#runs/planning/plan-file.ts';
+import { readPlan } from '#runs/planning/read-plan.ts';
+import { agentFilesOfRun } from '#runs/prepare/agent-files.ts';
+import type { PlannedRun } from '#runs/prepare/plan.ts';
+import { planRun } from '#runs/prepare/plan.ts';
+import type { RunContext } from '#runs/record/context.ts';
+import { EXIT, Interrupts, warn } from '../exit.ts';
+import { askText, confirm } from '../prompt.ts';
+import { tableOptions } from '../reach.ts';
+import { startShownRun } from '../run-in-terminal.ts';
+import { detailLines, fileSetting, planLines, roleSettings } from '../view/plan.ts';
+import { wrapLines } from '../view/wrap.ts';
+import { verdictLines, WAITING_LINE } from './base-verdict.ts';
+import { type CheckedPlan, confirmPlan } from './dialogue.ts';
+import { draft, reportInterrupt } from './draft-in-terminal.ts';
+import { editFile } from './editor.ts';
+import { type Invocation, type PlanFlags, runOptionsOf, savedLine } from './plan-flags.ts';
+import type { PlanOutput } from './plan-output.ts';
+import { runSettings } from './run-overview.ts';
+
+/** A shorter wait for the trial needs no explanation. */
+const SILENT_WAIT_MS: Millis = 3_000;
+
+interface RunnablePlan extends CheckedPlan, Pick<GoalPlan, 'choices'> {
+  readonly run: PlannedRun;
+}
+
+/** Plans `request` into `file`, and runs that. Exits with 1 if the user interrupts or quits before the start. */
+export async function planAndRun(request: GoalRequest, file: PlanOutput): Promise<void> {
+  const deferred: string[] = [];
+  let trial: BaseTrial | undefined;
+  const onSettings = async (settings: PlanDraft): Promise<void> => {
+    const run = await rehearse(settings, file.invocation, (warning) => deferred.push(warning));
+    // Without --yes, nothing of the repository runs before the user has confirmed the plan.
+    if (file.invocation.flags.yes) trial = tryBase({ run, choices: settings.choices ?? [] }, file.invocation);
+  };
+  let run: PlannedRun | undefined;
+  try {
+    const plan = await draft({ ...request, onSettings }, file.invocation, deferred).catch(reportInterrupt);
+    if (plan === undefined) return;
+    const { text } = await file.create(plan.text);
+    const prepared = trial === undefined ? askToRun(plan, file) : showAndRun({ ...plan, text }, file, trial);
+    run = await prepared.catch((error: unknown) => {
+      warn(savedLine(file.invocation.flags));
+      return reportInterrupt(error);
+    });
+  } finally {
+    await trial?.finish({ limitMs: 0 });
+  }
+  if (run !== undefined) return startShownRun(run, file.invocation);
+  process.exitCode = EXIT.failed;
+}
+
+/**
+ * Validates the run with the settings of the plan and a placeholder task, so that it cannot be refused for them after the
+ * planner has been paid.
+ */
+async function rehearse(
+  { text }: PlanDraft,
+  { context, flags }: Invocation,
+  onWarning: (text: string) => void,
+): Promise<PlannedRun> {
+  try {
+    // The overview has what `inform` would say.
+    const quiet: RunContext = { ...context, inform: () => undefined, warn: onWarning };
+    return await planRun({ name: flags.out, text }, runOptionsOf(flags), quiet);
+  } catch (error) {
+    if (!hasCode(error, 'BAD_INPUT') || !Array.isArray(error.details.problems)) throw error;
+    // Positions in a text that no one has seen would mean nothing.
+    const messages = error.details.problems.map(({ message }: { readonly message: string }) => message);
+    throw new SwarmError('BAD_INPUT', `a plan cannot run with these options: ${messages.join('\n')}`);
+  }
+}
+
+/** Returns the run for `--yes`. A failing base does not stop it, because the goal may be to repair the tests. */
+async function showAndRun(drafted: GoalPlan, file: PlanOutput, trial: BaseTrial): Promise<PlannedRun> {
+  const verdict = await awaitVerdict(trial);
+  const plan = await withVerdict(drafted, verdict, file);
+  const { overview, run } = await check(plan, file.invocation);
+  print([...overview, ...verdictLines(verdict), ''], file.invocation);
+  return run;
+}
+
+/** Returns the run that the user has confirmed; undefined if the user quits. */
+async function askToRun(drafted: GoalPlan, file: PlanOutput): Promise<PlannedRun | undefined> {
+  const { invocation } = file;
+  const { context, flags } = invocation;
+  let plan = drafted;
+  const confirmed = await confirmPlan(
+    {
+      print: (lines) => print(lines, invocation),
+      ask: (message) => askText({ input: process.stdin, output: process.stderr }, message),
+    },
+    {
+      check: () => check(plan, invocation),
+      edit: () => editFile(flags.out, context.environment),
+      revise: async (text) => {
+        const before = await readTaskText(flags.out);
+        const revised = await draft({ revise: { plan: { ...plan, text: before }, text } }, invocation);
+        await file.update({ before, after: revised.text });
+        plan = revised;
+      },
+      report: ({ message }) => warn(message),
+    },
+  );
+  if (confirmed !== undefined) {
+    const { choices, run, text } = confirmed;
+    const verdict = await awaitVerdict(tryBase(confirmed, invocation));
+    const final = await withVerdict({ ...plan, choices, text }, verdict, file);
+    print(verdictLines(verdict), invocation);
+    if (verdict.kind === 'replaced') return (await check(final, invocation)).run;
+    if (verdict.kind !== 'failed' || (await confirm('Run the plan anyway?'))) return run;
+  }
+  print([`nothing was started; ${savedLine(flags)}`], invocation);
+  return undefined;
+}
+
+function tryBase({ choices, run }: Pick<RunnablePlan, 'choices' | 'run'>, { context }: Invocation): BaseTrial {
+  const onPhase = (line: string): void => void process.stderr.write(`trying your last commit: ${plain(line)}\n`);
+  return startBaseTrial(run, { choices, onPhase }, context);
+}
+
+/** @throws SwarmError STOPPED after an interrupt. */
+async function awaitVerdict(trial: BaseTrial): Promise<BaseVerdict> {
+  const interrupts = new Interrupts();
+  const timer = setTimeout(() => process.stderr.write(`${WAITING_LINE}\n`), SILENT_WAIT_MS);
+  const verdict = await trial.finish({ signal: interrupts.signal }).finally(() => {
+    clearTimeout(timer);
+    interrupts.close();
+  });
+  if (interrupts.signal.aborted) throw new SwarmError('STOPPED', 'interrupted; nothing was started');
+  return verdict;
+}
+
+/** Writes the commands that have passed in place of the detected ones, and returns the plan as it then is. */
+async function withVerdict(plan: GoalPlan, verdict: BaseVerdict, file: PlanOutput): Promise<GoalPlan> {
+  if (verdict.kind !== 'replaced') return plan;
+  const text = withCommands(plan.text, { before: plan.choices, after: verdict.choices });
+  await file.update({ before: plan.text, after: text });
+  return { ...plan, text, choices: [...verdict.choices, ...plan.choices] };
+}
+
+function print(lines: readonly string[], { flags }: Invocation): void {
+  overviewStream(flags).write(lines.map((line) => `${line}\n`).join(''));
+}
+
+/** The question is asked on standard error, and `--json` needs standard output for the report. */
+function overviewStream({ json, yes }: PlanFlags): NodeJS.WriteStream {
+  return json || !yes ? process.stderr : process.stdout;
+}
+
+/** Validates the task file as it is now. */
+async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise<RunnablePlan> {
+  const notes: string[] = [];
+  // The overview names the client.
+  const notingContext: RunContext = { ...context, inform: () => undefined, warn: (note) => notes.push(note) };
+  const text = await readTaskText(flags.out);
+  const run = await planRun({ path: flags.out }, runOptionsOf(flags), notingContext);
+  const plan = await readPlan({ ...drafted, text }, flags.out, notingContext);
+  const agentFiles = await agentFilesOfRun(run, context);
+  const warnings = [...notes, ...agentFiles.notices, ...deliveryWarnings(run)];
+  const settings = [
+    ...roleSettings(agentFiles),
+    ...(await runSettings(run, context.environment)),
+    fileSetting(plan, flags.out),
+  ];
+  const choices = plan.choices.filter(({ what }) => what !== 'client');
+  const columns = overviewStream(flags).columns || undefined;
+  const overview = [
+    ...planLines({ ...plan, choices }, settings, { ...tableOptions(), ...present({ columns }) }),
+    // Warnings are not wrapped, because they have commands to copy.
+    ...[...new Set(warnings)].map((warning) => `warning: ${plain(warning)}`),
+  ];
+  return { text, run, choices, overview, details: wrapLines(detailLines(plan), columns) };
+}
