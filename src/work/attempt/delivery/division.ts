@@ -22,7 +22,7 @@ import { readFileDiffs, withWholeFiles } from '../../worktree/parts/change.ts';
 import type { NumberedChange } from '../../worktree/parts/lines.ts';
 import { formatRanges, numberLines } from '../../worktree/parts/lines.ts';
 import { formatNumberedDiff } from '../../worktree/parts/numbered-diff.ts';
-import { readMessages, taskTrailer } from '../../worktree/record/task-commits.ts';
+import { partTrailer, readMessages, taskTrailer } from '../../worktree/record/task-commits.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { ConsultedCoder } from '../port.ts';
@@ -127,9 +127,11 @@ async function openMessageChecks(
   const trailer = taskTrailer(worktree.place.run, bareId(task.id));
   const finish = async (parts: readonly PlannedPart[]): Promise<readonly PlannedPart[] | string> => {
     const finished: PlannedPart[] = [];
-    for (const part of parts) {
+    for (const [at, part] of parts.entries()) {
       const draft = partMessage(part.message, { whole, items: items.filter(({ id }) => part.items.includes(id)) });
-      const checked = (await runHooks?.(finalMessage(draft, trailer))) ?? draft;
+      // The merge queue writes these lines again, where no hook runs.
+      const marks = `${partTrailer({ number: at + 1, count: parts.length }, part.items)}\n${trailer}`;
+      const checked = (await runHooks?.(finalMessage(draft, marks))) ?? draft;
       if (typeof checked !== 'string') return checked.rejection;
       const message = cleanMessage(checked);
       const [secret] = await inspector.message(message);

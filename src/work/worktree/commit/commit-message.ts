@@ -16,6 +16,8 @@ export interface CommitSubject extends IssueScope {
 /** The longest subject that is taken from a prompt, and the longest other subject, in UTF-16 code units. */
 const MAX_SUMMARY_CHARS = 72;
 const MAX_SUBJECT_CHARS = 200;
+/** The `header-max-length` of commitlint's conventional configuration. */
+const MAX_MERGE_SUBJECT_CHARS = 100;
 
 /** Control characters, direction marks and invisible characters. The joiners inside emoji and words are allowed. */
 const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u200B\u2060-\u206F\uFEFF\u{E0000}-\u{E007F}]/gu;
@@ -38,6 +40,11 @@ export function asSubject(text: string, limit = MAX_SUBJECT_CHARS): string {
   if (line.length <= limit) return line;
   const space = line.lastIndexOf(' ', limit);
   return space < limit / 2 ? clip(line, limit) : line.slice(0, space);
+}
+
+/** The subject of one of our merge commits, which no hook sees: `start`, and as much of `quoted` as commitlint allows. */
+export function quotingSubject(start: string, quoted: string): string {
+  return `${start}: ${asSubject(quoted, MAX_MERGE_SUBJECT_CHARS - start.length - 2)}`;
 }
 
 /**
@@ -103,6 +110,19 @@ export function combinedMessage(messages: readonly string[]): string | undefined
 export function withTrailersOf(message: string, replaced: string): string {
   const { text, trailers } = splitTrailers(message);
   return paragraphs(text, [...new Set([...trailers, ...splitTrailers(replaced).trailers])].join('\n'));
+}
+
+/**
+ * Both forms of a message, without the `given` copy of each trailer that the hooks have added again. A message may have passed
+ * them before, and `git interpret-trailers` skips a trailer only if it is the last one.
+ */
+export function withoutRepeatedTrailers(forms: Record<'given' | 'hooked', string>): Record<'given' | 'hooked', string> {
+  const count = (text: string, line: string): number => text.split('\n').filter((one) => one === line).length;
+  const repeated = splitTrailers(forms.given).trailers.filter(
+    (line) => count(forms.hooked, line) > count(forms.given, line),
+  );
+  const without = (text: string): string => repeated.reduce((rest, line) => rest.replace(`\n${line}\n`, '\n'), text);
+  return { given: without(forms.given), hooked: without(forms.hooked) };
 }
 
 /** `message` with a trailer for each issue of the task's items that it does not name. */

@@ -3,7 +3,7 @@ import { hasCode } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { COMMIT_ADVICE } from '#prompts/feedback.ts';
-import { gitWithHooks, hasGitHook } from '../../git/git-hooks.ts';
+import { gitWithHooks, hasGitHook, readIfPresent } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
 import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.ts';
 import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
@@ -32,6 +32,7 @@ import {
   lastLine,
   proposedMessage,
   withItemIssues,
+  withoutRepeatedTrailers,
   withTrailersOf,
 } from './commit-message.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, UTF8_MESSAGES } from './own-commits.ts';
@@ -166,7 +167,7 @@ async function commitStaged(
     return { refused: rejection.output, advice: COMMIT_ADVICE.commit };
   }
   const replaced = isAmended ? own.at(-1) : undefined;
-  const commit = await finishCommits(worktree, { known, replaced, settings, task, trailer, signal });
+  const commit = await finishCommits(worktree, { given: message, known, replaced, settings, task, trailer, signal });
   await changeRecord(worktree.record, { message: { commit, accepted: state.pending ?? state.accepted } });
   return { commit: (await hasWork(worktree, commit)) ? commit : undefined };
 }
@@ -309,8 +310,19 @@ async function commitWithHooks(worktree: Worktree, run: CommitRun): Promise<Hook
   return runCommit(worktree, run);
 }
 
-/** Runs `git commit` with the user's hooks, and returns their rejection. */
+/** Commits, and does so once more without the trailers that one hook has repeated, if another then rejected the message. */
 async function runCommit(worktree: Worktree, run: CommitRun): Promise<HookRejection | undefined> {
+  const rejection = await runGitCommit(worktree, run);
+  if (rejection?.cause !== 'message') return rejection;
+  const { given } = withoutRepeatedTrailers({
+    given: run.message,
+    hooked: readIfPresent(gitFile(worktree, 'COMMIT_EDITMSG')),
+  });
+  return given === run.message ? rejection : runGitCommit(worktree, { ...run, message: given });
+}
+
+/** Runs `git commit` with the user's hooks, and returns their rejection. */
+async function runGitCommit(worktree: Worktree, run: CommitRun): Promise<HookRejection | undefined> {
   const { confinement, environment = {}, isAmended, message, settings, signal, timeoutMs = HOOKS_TIMEOUT_MS } = run;
   const reader = run.createOutputReader?.();
   // Git writes this file after the pre-commit hook has passed, and before the hooks that read the message.
@@ -363,6 +375,8 @@ function withHeadline(output: string, { uncut }: { readonly uncut: string }): st
 }
 
 interface Finish {
+  /** The message of the tip before the hooks. */
+  readonly given: string;
   /** The revisions that exclude the commits from before the task. */
   readonly known: readonly string[];
   /** The tip that was amended. */
@@ -373,9 +387,9 @@ interface Finish {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Signs and cleans the agent's commits, and restores a trailer that a hook has removed. Returns the tip. */
+/** Signs and cleans the agent's commits, restores a trailer that a hook has removed, and drops one that it has repeated. Returns the tip. */
 async function finishCommits(worktree: TaskWorktree, finish: Finish): Promise<string> {
-  const { known, replaced, settings, signal, task, trailer } = finish;
+  const { given, known, replaced, settings, signal, task, trailer } = finish;
   const commits = await ownCommits(worktree, ['HEAD', ...known]);
   const tip = commits.at(-1);
   const id = tip?.id ?? (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
@@ -386,7 +400,10 @@ async function finishCommits(worktree: TaskWorktree, finish: Finish): Promise<st
     return finishCommits(worktree, { ...finish, replaced: undefined });
   }
   const messageOf = ({ id: other, message }: Commit): string => {
-    if (other === id) return isFinal(message, trailer) ? message : finalMessage(message, trailer);
+    if (other === id) {
+      const { hooked } = withoutRepeatedTrailers({ given, hooked: message });
+      return isFinal(hooked, trailer) ? hooked : finalMessage(hooked, trailer);
+    }
     if (isFinal(message, trailer)) return message;
     return closingOnlyOwn(isClean(message, trailer) ? message : `${cleanMessage(message)}\n`, task);
   };
@@ -394,7 +411,7 @@ async function finishCommits(worktree: TaskWorktree, finish: Finish): Promise<st
 }
 
 function isSame(before: Commit, after: Commit): boolean {
-  const [one, other] = [before, after].map(({ message }) => message.split('\n').sort().join('\n'));
+  const [one, other] = [before, after].map(({ message }) => [...new Set(message.split('\n'))].sort().join('\n'));
   return before.tree === after.tree && one === other;
 }
 

@@ -1,12 +1,12 @@
 /** Runs the user's hooks on the message of a commit that `git commit` does not make. */
 
-import { readFile } from 'node:fs/promises';
 import { SwarmError } from '#base/errors/errors.ts';
 import { writeFile } from '#base/shell/files.ts';
 import type { GitRun } from '#base/shell/git.ts';
-import { gitWithHooks, hasGitHook } from '../../git/git-hooks.ts';
+import { gitWithHooks, hasGitHook, readIfPresent } from '../../git/git-hooks.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { commitSettings } from '../../git/signing.ts';
+import { withoutRepeatedTrailers } from './commit-message.ts';
 import { gitFile } from './reflog.ts';
 
 /** The hooks, with the arguments that follow the file of the message. */
@@ -14,7 +14,7 @@ const MESSAGE_HOOKS = [['prepare-commit-msg', 'message'], ['commit-msg']] as con
 const TIMEOUT_MS = 60_000;
 const ANY_EXIT_CODE = Array.from({ length: 255 }, (_, at) => at + 1);
 
-/** Returns a message as the hooks leave it, or the output of the one that has rejected it. */
+/** Returns a message as the hooks leave it, but with no trailer added twice, or the output of the one that has rejected it. */
 export type MessageHooks = (message: string) => Promise<string | { readonly rejection: string }>;
 
 /** The message hooks of a worktree. @throws SwarmError BAD_INPUT if there are some, and git is too old to run them by themselves. */
@@ -33,7 +33,7 @@ export async function openMessageHooks(
   const file = gitFile(worktree, 'COMMIT_EDITMSG');
   const { identity } = await commitSettings(worktree);
   const run = { environment: { ...identity, ...environment }, exitCodes: ANY_EXIT_CODE, signal, timeoutMs: TIMEOUT_MS };
-  return async (message) => {
+  const runAll = async (message: string): Promise<string | undefined> => {
     await writeFile(file, message);
     for (const [event = '', ...args] of installed) {
       const { exitCode, output } = await gitWithHooks(
@@ -41,8 +41,15 @@ export async function openMessageHooks(
         ['hook', 'run', '--ignore-missing', event, '--', file, ...args],
         run,
       );
-      if (exitCode !== 0) return { rejection: `the ${event} hook rejected a message: ${output.trim()}` };
+      if (exitCode !== 0) return `the ${event} hook rejected a message: ${output.trim()}`;
     }
-    return readFile(file, 'utf8');
+    return undefined;
+  };
+  return async (given) => {
+    let rejection = await runAll(given);
+    const reduced = withoutRepeatedTrailers({ given, hooked: readIfPresent(file) }).given;
+    if (rejection !== undefined && reduced !== given) rejection = await runAll(reduced);
+    if (rejection !== undefined) return { rejection };
+    return withoutRepeatedTrailers({ given, hooked: readIfPresent(file) }).hooked;
   };
 }

@@ -11,6 +11,9 @@ type Repository = Pick<RunPlace, 'repository'>;
 /** The trailer of a merge commit that a task starts from. Its value is `RUN/TASK`. */
 export const START_TRAILER = 'Raft-Start';
 
+/** The width of the lines that we compose for a message: git's custom, and within the limits of commitlint and gitlint. */
+const MAX_OWN_LINE_CHARS = 72;
+
 /** The place of a commit among those of its task. `number` counts from 1. */
 export interface PartPosition {
   readonly number: number;
@@ -41,9 +44,18 @@ export function taskTrailer(run: string, taskId: BareId): string {
   return `Raft-Task: ${run}/${taskId}`;
 }
 
-/** The line that gives the position and the items of a part, such as `Raft-Part: 2/5 item-7`. */
+/**
+ * The lines that give the position and the items of a part, such as `Raft-Part: 2/5 item-7`. Each has the position, and as many
+ * items as fit. Every release reads only the first position.
+ */
 export function partTrailer({ count, number }: PartPosition, items: readonly string[]): string {
-  return ['Raft-Part:', `${number}/${count}`, ...items].join(' ');
+  const start = `Raft-Part: ${number}/${count}`;
+  const lines = [[start, ...items.slice(0, 1)].join(' ')];
+  for (const item of items.slice(1)) {
+    const fits = `${lines.at(-1)} ${item}`.length <= MAX_OWN_LINE_CHARS;
+    lines.push(`${fits ? lines.pop() : start} ${item}`);
+  }
+  return lines.join('\n');
 }
 
 function parsePosition(value: string): PartPosition {

@@ -3,6 +3,7 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { firstItems, shortened } from '#base/values/text.ts';
 import type { RunPlace } from '../../git/place.ts';
+import { quotingSubject } from '../commit/commit-message.ts';
 import { isCommitOfRun, isTaskMerge, type LogEntry, readLog } from '../record/task-commits.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
@@ -31,7 +32,7 @@ export interface Division {
 
 /** The message of the merge commit with which a result takes in a commit of the user. */
 export function updateMessage(commit: string, subject: string): string {
-  return `Merge commit '${commit.slice(0, 12)}': ${subject}\n`;
+  return `${quotingSubject(`Merge commit '${commit.slice(0, 12)}'`, subject)}\n`;
 }
 
 function isUpdate({ parents: [, merged], subject }: LogEntry): boolean {

@@ -4,6 +4,7 @@ import type { ItemDivision } from '#consensus/tasks/task/division.ts';
 import { listMergedCommits, rewriteWork, undividedReason } from '#consensus/tasks/task/division.ts';
 import { type AbortOptions, isMergedInto, type Worktree } from '../../git/place.ts';
 import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
+import { quotingSubject } from '../commit/commit-message.ts';
 import { taskTrailer } from '../record/task-commits.ts';
 import { updateMessage } from './base-commits.ts';
 import { replay, rewritableCommits } from './restack.ts';
@@ -186,7 +187,7 @@ async function commitWork(
 ): Promise<Added> {
   const trailer = taskTrailer(checkout.place.run, taskId);
   if (history === 'merge') {
-    const message = `Merge task ${taskId}: ${subjectOf(commit)}\n\n${trailer}\n`;
+    const message = `${quotingSubject(`Merge task ${taskId}`, subjectOf(commit))}\n\n${trailer}\n`;
     return { tip: await merger.write({ tree, parents: [...parents, commit.id], message }), commit: commit.id };
   }
   const message = withTrailer(commit.message, trailer);

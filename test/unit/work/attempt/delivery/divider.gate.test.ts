@@ -2,10 +2,17 @@ import { expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution } from '#work/executors/port.ts';
 import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
+import { installHooks, REJECTS_DUPLICATES, SIGN_OFF, SIGNS_OFF } from '../../../../support/worktree/message-hooks.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
+import { signCommits } from '../../../../support/worktree/signer.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 
-const criteria = ['one', 'two'].map((id) => ({ id, text: id, item: {}, coveredBy: ['a'] }));
+const criteria = ['one', 'two'].map((id, at) => ({
+  id,
+  text: id,
+  item: { source: `acme/app#${at + 1}` },
+  coveredBy: ['a'],
+}));
 const usage = (costMicros: number) => ({ ...NO_USAGE, turns: 1, costMicros });
 const answer = (first = 'Do one') => ({
   structured: {
@@ -69,6 +76,58 @@ test.each(['one', 'several'])(
   },
 );
 
+test('each part is signed, passes the hooks after a correction, and has the trailers of the task and of its own item', async () => {
+  const { asked, coder, subjects, swarm } = open({ verify: 'echo "$TASK_IDS" >>"$HOME/verified"' });
+  const { folder, git } = swarm.repository;
+  const needsType = `grep -q '^fix: ' "$1" || exit 3\necho "Change-Id: I$(git hash-object "$1")" >>"$1"`;
+  installHooks(swarm.repository, {
+    'prepare-commit-msg': SIGNS_OFF,
+    'commit-msg': `${REJECTS_DUPLICATES}\n${needsType}`,
+  });
+  signCommits(swarm.repository);
+  const divide: Script = (_, call) => {
+    const commits = answer().structured.commits.map((part) => ({
+      ...part,
+      message: `${call === 1 ? '' : 'fix: '}${part.message}\n\nFixes #99\n\nCo-authored-by: Nobody <no@example.com>`,
+    }));
+    return { structured: { commits } };
+  };
+  await swarm.work({
+    a: coder(divide, (execution) => ({
+      ...addLines(execution),
+      output: 'DONE\nCOMMIT: fix: all\n\nAssisted-by: A model',
+    })),
+  });
+  expect(subjects()).toEqual(['fix: Do one', 'fix: Do two']);
+  expect(asked[1].prompt).toContain('the commit-msg hook rejected a message');
+  expect(git('log', '-1', '--format=%B', 'raft/r1/result').split('\n')).toEqual([
+    ...['fix: Do two', '', 'Fixes (#99)', '', 'Refs: #2', 'Assisted-by: A model', SIGN_OFF],
+    ...[expect.stringMatching(/^Change-Id: I\w+$/), 'Raft-Part: 2/2 two', 'Raft-Task: r1/a'],
+  ]);
+  const all = git('log', '--format=raw', 'main..raft/r1/result');
+  expect([all.match(/^gpgsig/gm).length, new Set(all.match(/Change-Id.*/g)).size]).toEqual([2, 2]);
+  expect(read(folder, 'verified').match(/a$/gm)).toHaveLength(1);
+});
+
+test('the hooks see the message of a part as it lands, and a trailer that they add again lands once', async () => {
+  const { coder, swarm } = open();
+  installHooks(swarm.repository, { 'prepare-commit-msg': SIGNS_OFF, 'commit-msg': 'cp "$1" "$HOME/seen"' });
+  await swarm.work({ a: coder(() => answer()) });
+  const lines = swarm.repository.git('log', '-1', '--format=%B', 'raft/r1/result').split('\n');
+  expect(lines).toEqual(['Do two', '', 'Refs: #2', SIGN_OFF, 'Raft-Part: 2/2 two', 'Raft-Task: r1/a']);
+  expect(read(swarm.repository.folder, 'seen').split('\n')).toEqual(expect.arrayContaining(lines));
+});
+
+test('if the model loses lines twice, the task lands as one commit with a note, and is verified once', async () => {
+  const { asked, coder, subjects, swarm } = open({ verify: 'echo "$TASK_IDS" >>"$HOME/verified"' });
+  const { a } = await swarm.work({
+    a: coder(() => ({ structured: { commits: [{ message: 'm', items: [], lines: '1' }] } })),
+  });
+  expect([a.attempts, asked.length, subjects()]).toEqual([1, 2, ['Do all']]);
+  expect(a.notes).toMatchObject([{ text: expect.stringMatching('lands as one commit.*not assigned: 2') }]);
+  expect(read(swarm.repository.folder, 'verified').match(/a$/gm)).toHaveLength(1);
+});
+
 test('the model divides while the reviewer reads, and again only after the lines have changed', async () => {
   const { asked, coder, subjects, swarm } = open({ review: {} });
   const divided = new EventTarget();
@@ -115,17 +174,21 @@ test.each([
   expect([a.parts, subjects()]).toEqual([undefined, ['Do all']]);
 });
 
-test('a filtered, a lock and a binary file have one number each, and held-back content reaches no model', async () => {
-  const { asked, coder, swarm } = open({ files: { '.gitattributes': 'f filter=x\n' } });
-  const files = { f: '1\n2\n', 'package-lock.json': '{\n}\n', z: '\0\n\n' };
+test('a filtered, a lock, a denied and a binary file have one number each, and held-back content reaches no model', async () => {
+  const settings = JSON.stringify({ permissions: { deny: ['Read(private)'] } });
+  const { asked, coder, swarm } = open({
+    files: { '.gitattributes': 'f filter=x\n', '.claude/settings.json': settings, private: 'A secret.\n' },
+  });
+  const files = { f: '1\n2\n', 'package-lock.json': '{\n}\n', private: 'A secret.\nAnother secret.\n', z: '\0\n\n' };
   const work: Script = ({ cwd }, round) => {
     write(cwd, { ...files, key: round === 1 ? madeUpToken() : 'x\n' });
     return 'DONE';
   };
   await swarm.work({ a: coder(() => '', work) });
   expect(asked.map(({ prompt }) => prompt.match(/^\d+ .*/gm))).toEqual([
-    ['1 * the whole file', '2 +x', '3 * the whole file', '4 * the whole file'],
+    ['1 * the whole file', '2 +x', '3 * the whole file', '4 * the whole file', '5 * the whole file'],
   ]);
+  expect(asked[0].prompt).not.toMatch(/A(nother)? secret/);
 });
 
 test('a worker that stops during the question loses no work, and the next attempt divides it', async () => {

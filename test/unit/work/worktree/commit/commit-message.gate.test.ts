@@ -6,7 +6,9 @@ import {
   isFinal,
   lastLine,
   proposedMessage,
+  quotingSubject,
 } from '#work/worktree/commit/commit-message.ts';
+import { updateMessage } from '#work/worktree/result/base-commits.ts';
 
 const TRAILER = 'Raft-Task: r1/t';
 
@@ -66,6 +68,12 @@ test.each([
   expect(message).toBe(`${text}\n${TRAILER}\n`);
   expect([isFinal(given, TRAILER), isFinal(message, TRAILER)]).toEqual([false, true]);
   expect(finalMessage(message, TRAILER)).toBe(message);
+});
+
+test("the subjects of our merge commits fit commitlint's limit", () => {
+  const subject = `fix: ${'word '.repeat(19)}`.trim();
+  expect(updateMessage('a'.repeat(40), subject)).toBe(`Merge commit 'aaaaaaaaaaaa': ${subject.slice(0, 69)}\n`);
+  expect(quotingSubject(`Merge task ${'t'.repeat(64)}`, subject)).toHaveLength(96);
 });
 
 test('combines several messages and keeps one Change-Id', () => {

@@ -5,6 +5,7 @@ import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { catchUpWithHead } from '#work/worktree/commit/catch-up.ts';
 import { commitTask, recentSubjects } from '#work/worktree/commit/commit.ts';
 import { changeRecord } from '#work/worktree/record/record.ts';
+import { installHooks, REJECTS_DUPLICATES, SIGN_OFF, SIGNS_OFF } from '../../../../support/worktree/message-hooks.ts';
 import { preparedTask } from '../../../../support/worktree/prepared.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 
@@ -86,6 +87,33 @@ test('later rounds keep the message until the agent proposes another', async () 
   await commit('COMMIT: feat: welcome');
   expect(message()).toBe(`feat: welcome\n\n${first.split('\n').at(-1)}\n${TRAILER}`);
   expect(subjects()).toEqual(['feat: greet', 'feat: greet', 'feat: welcome']);
+});
+
+test.each([
+  { why: 'one hook signs off', hooks: { 'prepare-commit-msg': SIGNS_OFF } },
+  { why: 'another rejects a duplicate', hooks: { 'prepare-commit-msg': SIGNS_OFF, 'commit-msg': REJECTS_DUPLICATES } },
+  { why: 'a hook appends a paragraph', hooks: { 'commit-msg': `printf '\\n${SIGN_OFF}\\n' >>"$1"` } },
+])('a trailer that the agent or an earlier round has is not repeated when $why', async ({ hooks }) => {
+  const { commit, commitAsAgent, edit, message, repository, worktree } = await openTask();
+  installHooks(repository, hooks);
+  commitAsAgent('feat: greet');
+  const first = await commit('Done.');
+  expect(
+    message()
+      .match(/^(Signed-off-by|Raft-Task).*/gm)
+      .sort(),
+  ).toEqual([TRAILER, SIGN_OFF]);
+  edit('c');
+  expect(await commit('Fixed.')).not.toEqual(first);
+  expect(
+    message()
+      .match(/^(Signed-off-by|Raft-Task).*/gm)
+      .sort(),
+  ).toEqual([TRAILER, SIGN_OFF]);
+  const second = await commit('Fixed.');
+  expect(second).toHaveProperty('commit');
+  await changeRecord(worktree.record, { message: undefined });
+  expect(await commit('Fixed.')).toEqual(second);
 });
 
 test('takes the messages of the agent, cleans them and adds no commit', async () => {
