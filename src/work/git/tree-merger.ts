@@ -38,12 +38,15 @@ export class TreeMerger {
   readonly #checkout: Worktree;
   readonly #signal: AbortSignal | undefined;
   readonly #scratch: string;
+  readonly #overrides: readonly string[];
   /** The tree in the index; undefined before the first merge and after a conflict. */
   #loaded: string | undefined;
   #settings: CommitSettings | undefined;
   #strategy: readonly string[] | undefined;
 
-  constructor(checkout: Worktree, signal: AbortSignal | undefined) {
+  /** `overrides` are settings of git for the merges, as `name=value`. */
+  constructor(checkout: Worktree, signal: AbortSignal | undefined, overrides: readonly string[] = []) {
+    this.#overrides = overrides;
     this.#checkout = checkout;
     this.#signal = signal;
     this.#scratch = join(checkout.record, 'scratch');
@@ -152,7 +155,10 @@ export class TreeMerger {
     const isFresh = this.#loaded !== ours.tree;
     if (isFresh) await this.#load(ours.tree);
     this.#loaded = undefined;
-    const { exitCode } = await this.#inScratch(command, { exitCodes: isFresh ? [1] : [1, 128] });
+    const { exitCode } = await this.#inScratch(command, {
+      exitCodes: isFresh ? [1] : [1, 128],
+      settings: this.#overrides,
+    });
     // A file from an earlier merge can look modified, for example if it was committed with the wrong line endings.
     if (exitCode === 128) return this.#mergeWith(command, { base, ours, theirs });
     if (exitCode === 0) {

@@ -3,6 +3,7 @@
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { gitError } from '#base/shell/git-errors.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { withoutMergeDrivers } from '../../git/merge-drivers.ts';
 import { type AbortOptions, gitIn, isAncestor, type RunPlace } from '../../git/place.ts';
 import { FALLBACK_IDENTITY } from '../../git/signing.ts';
 import { type Tip, TreeMerger } from '../../git/tree-merger.ts';
@@ -68,7 +69,8 @@ type Sequence = readonly [LoggedCommit, ...LoggedCommit[]];
 
 /**
  * Applies the inverse of `commits`, which are newest first, to the files and the index of a clean worktree, without
- * committing. If the history was rewritten, it reverts the copies that the worktree has.
+ * committing. If the history was rewritten, it reverts the copies that the worktree has. Merge drivers are off, so that none
+ * hides a conflict.
  *
  * @throws SwarmError BAD_INPUT if a commit is missing or git cannot apply it.
  */
@@ -99,7 +101,7 @@ async function revertSequence(
     sequence.length === 1 ? id : (await gitIn(worktree, squash, { environment: FALLBACK_IDENTITY })).stdout.trim();
   const mainline = parents.length > 1 ? ['--mainline', '1'] : [];
   const { exitCode, output } = await gitIn(worktree, ['revert', '--no-commit', ...mainline, change], {
-    settings: ['merge.conflictStyle=diff3', 'rerere.enabled=false'],
+    settings: ['merge.conflictStyle=diff3', 'rerere.enabled=false', ...(await withoutMergeDrivers(worktree))],
     exitCodes: [1, 128],
     signal,
   });
@@ -126,7 +128,7 @@ export async function previewRevert(
   const sequences = await readSequences(worktree, commits, options);
   const parents = sequences.flatMap((sequence) => parentOf(sequence) ?? []);
   if (parents.length < sequences.length) return undefined;
-  const merger = new TreeMerger(worktree, options.signal);
+  const merger = new TreeMerger(worktree, options.signal, await withoutMergeDrivers(worktree));
   try {
     const find = await merger.read([options.start, ...parents]);
     let tip: Tip = find(options.start);

@@ -11,7 +11,7 @@ import type { Work } from '#surfaces/api/work.ts';
 import { WHOLE } from '#work/worktree/record/task-commits.ts';
 import { findCommitsToRevert } from '#work/worktree/result/revert.ts';
 import { commitIn } from '../../../support/worktree/landing.ts';
-import { TestRepository, write } from '../../../support/worktree/repository.ts';
+import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
 import type { Script } from '../../work/attempt/worktree-swarm.ts';
 import { endedRun, type MergedRun, mergedRun, onFeature, RESULT } from './merged-run.ts';
 
@@ -218,6 +218,42 @@ describe('in a running run', () => {
     };
     expect(await revertIn(run, 'a', { agent, review: {} })).toMatchObject({ merged: true });
     expect(reviewsIn(run, 'revert-a')).toBe(1);
+  });
+
+  /** A run in which `a` and then `b` have added an entry to `log`, whose merge driver is `name`. */
+  function withDriver({ command, name }: { name: string; command?: string }, entriesOfB: string): Promise<MergedRun> {
+    const before = (repository: TestRepository): undefined => {
+      if (command !== undefined) repository.git('config', `merge.${name}.driver`, command);
+      repository.commit({ '.gitattributes': `log merge=${name}\n`, log: 'old\n' });
+    };
+    return mergedRun({ before, tasks: { a: { files: { log: 'old\na\n' } }, b: { files: { log: entriesOfB } } } });
+  }
+
+  test('an agent gets the conflict that `merge=union` would hide, and its work is reviewed', async () => {
+    const run = await withDriver({ name: 'union' }, 'old\na\nb\n');
+    const agent: Script = ({ consultation, cwd }) => {
+      if (consultation !== undefined) return { structured: { verdict: 'approve', summary: 'fine', comments: [] } };
+      expect(read(cwd, 'log')).toBe('old\n<<<<<<< ours\na\nb\n||||||| base\na\n=======\n>>>>>>> theirs\n');
+      write(cwd, { log: 'old\nb\n' });
+      return 'Resolved.';
+    };
+    await revertIn(run, 'a', { agent, review: {} });
+    expect([run.git('show', `${RESULT}:log`), reviewsIn(run, 'revert-a')]).toEqual(['old\nb', 1]);
+  });
+
+  test.each([
+    { why: 'keeps our side', name: 'ours', command: 'true', log: 'old\na\nb\n' },
+    { why: 'keeps our side of a binary file', name: 'ours', command: 'true', log: 'b\0' },
+    { why: 'forbids every merge', name: 'never', command: 'false', log: 'b\nold\na\n' },
+  ])('a revert conflicts under a driver that $why', async ({ log, ...driver }) => {
+    const reason = expect.stringMatching(/^the revert conflicts.*Files: log$/);
+    expect(await revertIn(await withDriver(driver, log), 'a')).toMatchObject({ state: 'parked', reason });
+  });
+
+  test('git alone makes a revert that a driver would replace with the earlier file', async () => {
+    const run = await withDriver({ name: 'Take.theirs', command: 'cp %B %A' }, 'b\nold\na\n');
+    await revertIn(run, 'a', { agent: noAgent, review: {} });
+    expect([run.git('show', `${RESULT}:log`), run.swarm.calls]).toEqual(['b\nold', []]);
   });
 
   test('a later attempt submits the revert of an earlier one without an agent or a reviewer', async () => {
