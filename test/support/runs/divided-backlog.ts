@@ -15,9 +15,7 @@ const TESTER = `const isUnmet = (id) => id === "item-2" && fs.existsSync(process
   console.log("VERDICT " + process.env.RAFT_REVIEW_ID + ": " + JSON.stringify({ criteria }))`;
 
 const AGENT = `: \${TASK_ID:=plan}
-  if [ "$AGENT_NAME" = divider ]; then
-    echo "$TASK_ID" >>"$here/divided"; cp "$1" "$here/prompt"; . "$here/divide.sh"
-  fi
+  [ "$AGENT_NAME" != divider ] || exec node "$here/divider.mjs" "$1"
   case $TASK_ID in
     plan) echo '${JSON.stringify(PLAN)}' ;;
     replan*) echo '${JSON.stringify(REPAIR)}' ;;
@@ -25,26 +23,18 @@ const AGENT = `: \${TASK_ID:=plan}
     repair) echo x >item-2.fix; printf '%s\\n' DONE 'COMMIT: fix: finish it' ;;
     fixes) for n in 1 2; do echo "test $n" >item-$n.test; done
       changed=$(sed 's/ old$/ new/' list); echo "$changed" >list
-      echo both >item-3+item-4; echo 'item-1 is private' >>private.txt
-      printf '%s\\n' DONE 'COMMIT: fix: do all' '' 'Assisted-by: A model' ;;
+      echo both >item-3+item-4
+      printf '%s\\n' DONE 'COMMIT: fix: do all' ;;
   esac`;
 
-/** A backlog whose one task has four items, of which two share a file. `divide` is the script that divides it. */
-export function backlogOf(divide = 'exec node "$here/divider.mjs" "$1"') {
+/** A backlog whose one task has four items, of which two share a file. */
+export function backlogOf() {
   const backlog = new BacklogProject(NUMBERS.map((number) => ({ number, title: `Wish ${number}` })));
   const { project, repository } = backlog;
-  const settings = JSON.stringify({ permissions: { deny: ['Read(private.txt)'] } });
-  repository.commit({
-    list: `item-1 old\n${'kept\n'.repeat(9)}item-2 old\n`,
-    'private.txt': 'A secret.\n',
-    '.claude/settings.json': settings,
-  });
+  repository.commit({ list: `item-1 old\n${'kept\n'.repeat(9)}item-2 old\n` });
   repository.git('push', '--quiet', 'origin', 'main');
   project.write('divider.mjs', DIVIDER);
-  project.write('divide.sh', divide);
-  const verify = `echo "$TASK_IDS" >>'${project.folder}/verified'`;
-  const plan = ['plan', '--label', 'ready', '--executor', backlog.agent(AGENT), '--verify', verify, '--no-review'];
-  const run = (...flags: readonly string[]) => backlog.command(...plan, '--run', '--yes', '--agents', '1', ...flags);
-  const subjects = () => repository.git('log', '--reverse', '--format=%s', 'origin/main..main').split('\n');
-  return { backlog, project, repository, run, subjects };
+  const plan = ['plan', '--label', 'ready', '--executor', backlog.agent(AGENT), '--verify', 'true', '--no-review'];
+  const run = () => backlog.command(...plan, '--run', '--yes', '--agents', '1');
+  return { project, repository, run };
 }

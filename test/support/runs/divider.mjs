@@ -10,9 +10,8 @@ for (const line of prompt.split('\n')) {
   const [items = ''] = /item-\d+(?:\+item-\d+)*/.exec(`${line} ${file}`) ?? [];
   if (number !== undefined) numbers.set(items, [...(numbers.get(items) ?? []), number]);
 }
-const isCorrection = prompt.includes('Correct this earlier answer');
 const commits = [...numbers].map(([items, lines]) => ({
-  message: `${isCorrection ? 'fix: ' : ''}Do ${items || 'the rest'}\n\nFixes #99\n\nCo-authored-by: Nobody <no@example.com>`,
+  message: `Do ${items || 'the rest'}`,
   items: items.match(/item-\d+/g) ?? [],
   lines: lines.join(),
 }));

@@ -65,6 +65,8 @@ export interface Plan {
   readonly follow?: true;
   /** Of the workers in the settings. Default: one that takes prompts. */
   readonly executor?: 'command';
+  /** As for `WorktreeSwarm`, whose worker divides a task only if its executor has a real name. */
+  readonly executors?: readonly string[];
   /** What the user does before the run starts at HEAD. May return further settings. */
   before?(repository: TestRepository): Place | undefined | Promise<Place>;
 }
@@ -73,7 +75,8 @@ const TASKS = { a: { files: { 'a.txt': 'a\n' } }, b: { files: { 'b.txt': 'b\n' }
 
 /** Starts the run `r1` on a repository whose `main` has `base.txt`, and merges its tasks. */
 export async function mergedRun(plan: Plan = {}): Promise<MergedRun> {
-  const swarm = new WorktreeSwarm({ files: { 'base.txt': 'base\n' }, hasOwnRun: true, level: LATEST_LEVEL });
+  const { executors } = plan;
+  const swarm = new WorktreeSwarm({ files: { 'base.txt': 'base\n' }, hasOwnRun: true, level: LATEST_LEVEL, executors });
   const { place, top } = swarm.repository;
   const worktrees = { repository: top, root: place.root, branch: 'main', continues: [] };
   const roster = planSwarm({
