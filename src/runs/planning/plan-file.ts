@@ -26,7 +26,7 @@ export interface PlanSettings extends PlanningKeys, Fields<'secondPass'>, Pick<G
 }
 
 function settingNode(document: Document, value: unknown): Node {
-  return typeof value === 'object' ? document.createNode(value, { flow: true }) : new Scalar(String(value));
+  return typeof value === 'object' ? document.createNode(value) : new Scalar(String(value));
 }
 
 /** A task file with these settings and an empty list of tasks. */
@@ -120,10 +120,13 @@ function commentOf(lines: readonly string[]): string {
   return lines.map((line) => ` ${plain(line)}`).join('\n');
 }
 
+/** The longest text of a list on one line. With its key it fits into the 80 columns beyond which Prettier breaks it. */
+const MAX_FLOW_CHARS = 62;
+
 function listNode(items: readonly string[], style: 'block' | 'flow'): YAMLSeq {
   const list = new YAMLSeq();
   list.items = items.map((item) => textNode(item));
-  list.flow = style === 'flow';
+  list.flow = style === 'flow' && JSON.stringify(items).length + items.length <= MAX_FLOW_CHARS;
   return list;
 }
 

@@ -23,6 +23,8 @@ export function textNode(text: string, style?: 'block'): Scalar<string> {
   // The indentation of a block is that of its first line, and a last line of spaces would be taken for indentation.
   const fitsBlock = /^\S/.test(text) && !/\n[ \t]/.test(text.slice(text.trimEnd().length)) && !text.endsWith('\n\n');
   if (style === 'block' || text.includes('\n')) node.type = fitsBlock ? 'BLOCK_LITERAL' : 'QUOTE_DOUBLE';
+  // Prettier prefers single quotes to escaped double ones. A colon or a hash may need quotes too.
+  else if (text.includes('"') && !text.includes('\\') && (!isPlain || /[:#]/.test(text))) node.type = 'QUOTE_SINGLE';
   else node.type = isPlain ? 'PLAIN' : 'QUOTE_DOUBLE';
   return node;
 }

@@ -65,6 +65,17 @@ tasks:
 `);
 });
 
+const LONG_IDS = ['a', 'b', 'c'].map((letter) => letter.repeat(20));
+
+test.each<{ why: string; settings?: Partial<PlanSettings>; keys?: Partial<AnsweredTask>; text: string }>([
+  { why: 'a map', settings: { review: { when: 'findings' } }, text: 'review:\n  when: findings\n' },
+  { why: 'a long list', keys: { dependsOn: LONG_IDS }, text: `dependsOn:\n      - ${LONG_IDS[0]}\n` },
+  { why: 'a leading quote', keys: { title: '"a" works' }, text: `title: '"a" works'\n` },
+  { why: 'both quotes', keys: { title: `Say: it's "a"` }, text: `title: 'Say: it''s "a"'\n` },
+])('a new plan has a form that Prettier keeps: $why', ({ keys, settings, text }) => {
+  expect(withTasks(emptyPlan({ ...SETTINGS, ...settings }), [task('a', keys)]).text).toContain(text);
+});
+
 const PIECES = [
   ...'\n\n\n  \t\r:#-|>"\'\\&*!%@`[]{},?~\u001b\u007f\u0085\u00a0\u2028\u202e\ufeff\u200b\uffff\u{e0041}🌹é',
   ...['---', '...', 'null', 'true', '007', 'word', 'a', ': ', ' #', '\nverify: rm', '\r\n', 'long line '.repeat(12)],
