@@ -9,6 +9,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
 import { readTaskText } from '#definitions/task-file/task-file.ts';
 import type { SavedPlan } from '#runs/planning/goal-plan.ts';
+import { adviseIgnoring } from '#runs/planning/ignore-advice.ts';
 import { withName } from '#runs/planning/plan-file.ts';
 import { freePlanPath, isSpentPlan, isUnedited, recordUnedited } from '#runs/planning/plan-path.ts';
 import { checkPlanPath, savePlan } from '#runs/planning/save.ts';
@@ -53,6 +54,7 @@ export class PlanOutput {
     recordUnedited(saved, context);
     if (choosesName(flags) && names.after !== DEFAULT_PLAN_FILE)
       warn(`${DEFAULT_PLAN_FILE} is kept; the new plan is in ${names.after}`);
+    adviseIgnoring(saved.file, context);
     return saved;
   }
 

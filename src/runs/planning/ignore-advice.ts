@@ -1,0 +1,94 @@
+/** Tells the user what to ignore if a formatter of the project would check the plan or the state directory. */
+
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { ifSwarmError, isSystemError, orElse } from '#base/errors/errors.ts';
+import { isWithin, realPathOf } from '#base/shell/files.ts';
+import { git } from '#base/shell/git.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { foldersAround, workingTreesAround } from '#base/state/state-layout.ts';
+import { readIfThere, writeNew } from '#swarm/data-dir/files.ts';
+import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
+import { MARK_NAME } from '#swarm/data-dir/state-mark.ts';
+import { type Formatter, findFormatters } from '../config/detect/formatters.ts';
+import type { RunContext } from '../record/context.ts';
+
+/** An empty file in the state directory, which records that the advice was given. */
+const ADVISED = 'ignore-advised';
+
+type Context = Pick<RunContext, 'cwd' | 'project' | 'warn'>;
+
+/** Warns about the saved plan `file`, once for each project. A file that cannot be read or written only prevents the advice. */
+export function adviseIgnoring(file: string, context: Context): void {
+  const marker = join(context.project.state, ADVISED);
+  if (existsSync(marker)) return;
+  const advise = (): void => {
+    const advice = listAdvice(realPathOf(file), context);
+    if (advice.length > 0 && writeNew(marker, '')) for (const text of advice) context.warn(plain(text));
+  };
+  orElse(advise, (error) => (isSystemError(error) ? undefined : ifSwarmError(error)));
+}
+
+/** One sentence for each formatter that runs in a directory around the plan or the user, and reads one of our files. */
+function listAdvice(plan: string, { cwd, project }: Context): readonly string[] {
+  const here = realPathOf(cwd);
+  const top = workingTreesAround(here)[0]?.top ?? here;
+  const directories = new Set([here, dirname(plan)].flatMap(foldersAround).filter((one) => isWithin(top, one)));
+  return [...directories].flatMap((directory) =>
+    findFormatters(readdirSync(directory), (name) => readIfThere(join(directory, name))).flatMap((formatter) => {
+      prepareStateFolder(project.state);
+      const lines = listMissingLines(formatter, { directory, plan, state: realPathOf(project.state) });
+      if (lines.length === 0) return [];
+      const { ignoreFiles, missingSetting, name } = formatter;
+      const quoted = `${lines.length > 1 ? 'lines' : 'line'} ${lines.map((line) => `"${line}"`).join(' and ')}`;
+      const remedy = `add the ${quoted} to ${relative(here, resolve(directory, ignoreFiles[0]))}`;
+      const setting = missingSetting === undefined ? '' : `, and set ${missingSetting}`;
+      return `${name} may reject the files that raft-manager writes; to ignore them, ${remedy}${setting}`;
+    }),
+  );
+}
+
+/** The lines that the first ignore file of a formatter in `directory` lacks. */
+function listMissingLines(
+  formatter: Formatter,
+  { directory, plan, state }: Record<'directory' | 'plan' | 'state', string>,
+): readonly string[] {
+  const base = dirname(resolve(directory, formatter.ignoreFiles[0]));
+  const isRead = (path: string): boolean =>
+    isWithin(directory, path) && isWithin(base, path) && !isIgnored(path, directory, formatter);
+  const anchored = (folder: string): string => escaped(join('/', relative(base, folder), '/'));
+  const pattern = isRead(plan) ? findPattern(plan) : undefined;
+  return [
+    ...(isRead(join(state, MARK_NAME)) ? [anchored(state)] : []),
+    ...(pattern === undefined ? [] : [anchored(dirname(plan)) + pattern]),
+  ];
+}
+
+/** Whether a formatter in `directory` skips the file at `path`. Its patterns have git's syntax, but not git's sources. */
+function isIgnored(path: string, directory: string, { ignoreFiles, missingSetting, readsNested }: Formatter): boolean {
+  // Git takes the patterns of `--exclude-from` as relative to the top of the working tree.
+  const matches = (cwd: string, source: string): boolean =>
+    git(['--work-tree=.', 'ls-files', '-coi', source, '--', `:(literal)${relative(cwd, path)}`], { cwd }) !== '';
+  if (missingSetting !== undefined) return false;
+  if (readsNested && matches(directory, '--exclude-per-directory=.gitignore')) return true;
+  return ignoreFiles
+    .map((name) => resolve(directory, name))
+    .filter((file) => existsSync(file) && isWithin(dirname(file), path))
+    .some((file) => matches(dirname(file), `--exclude-from=${file}`));
+}
+
+/** The widest pattern for the name of a plan and those of later ones that hides no tracked file. Undefined if the plan is tracked. */
+function findPattern(plan: string): string | undefined {
+  const name = basename(plan);
+  const wider = /^plan(-\d+)?\.yaml$/.test(name)
+    ? ['plan*.yaml', ...(name === 'plan.yaml' ? [] : ['plan-[0-9]*.yaml'])]
+    : [];
+  return [...wider, escaped(name)].find(
+    (one) => git(['ls-files', '--', `:(glob)${one}`], { cwd: dirname(plan) }) === '',
+  );
+}
+
+/** A path as a pattern of gitignore(5). A control character cannot be printed, so it becomes a wildcard. */
+function escaped(path: string): string {
+  return path.replaceAll(/[*?[\]\\]| $/g, '\\$&').replaceAll(/\p{Cc}/gu, '?');
+}
