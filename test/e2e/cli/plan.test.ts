@@ -94,7 +94,7 @@ test.each([
   {
     why: 'a verify that no worktree has',
     planning: ['--verify', 'lint-staged', '--setup', ''],
-    husky: '0',
+    isInPath: true,
     isAccepted: false,
   },
   {
@@ -106,14 +106,14 @@ test.each([
   { why: 'a remote that does not exist', running: ['--remote', 'missing'], isAccepted: false },
 ])(
   '--run accepts what plan and then run accept: $why',
-  async ({ husky = '1', isAccepted, planning = [], running = [] }) => {
-    const { plan, plannerCalls, project, repository } = plannedProject({ HUSKY: husky });
+  async ({ isAccepted, isInPath, planning = [], running = [] }) => {
+    const { plan, plannerCalls, project, repository } = plannedProject();
     repository.commit(HUSKY);
     write(repository.top, { 'node_modules/.bin/lint-staged': '#!/bin/sh\n' });
     for (const file of ['node_modules/.bin/lint-staged', '.husky/_/pre-commit'])
       chmodSync(join(repository.top, file), 0o755);
     repository.git('config', 'core.hooksPath', '.husky/_');
-    project.env.PATH = `${repository.top}/node_modules/.bin:${project.env.PATH}`;
+    if (isInPath) project.env.PATH = `${repository.top}/node_modules/.bin:${project.env.PATH}`;
     expect(await plan('goal', ...planning)).toMatchObject({ exitCode: 0 });
     const apart = await project.run(['run', '--dry-run', ...running], { cwd: repository.top });
     // The planner fails, so no run starts.
