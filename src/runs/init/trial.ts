@@ -9,9 +9,9 @@ import { warnOfSharedModules } from '../config/maven-modules.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
 import { trialTaskFile } from '../config/trial-task.ts';
 import type { RunContext } from '../record/context.ts';
-import { type CheckFailure, type CheckTrialOptions, tryChecks } from '../result/try-checks.ts';
+import { type CheckTrialOptions, type TrialFailure, tryChecks } from '../result/try-checks.ts';
 
-export type TrialResult = { readonly kind: 'passed' } | ({ readonly kind: 'failed' } & Omit<CheckFailure, 'phase'>);
+export type TrialResult = { readonly kind: 'passed' } | ({ readonly kind: 'failed' } & Omit<TrialFailure, 'phase'>);
 
 /** The outcome for a file that has nothing to try. */
 export const NO_VERIFY: TrialResult = {
@@ -50,7 +50,7 @@ export async function tryCommands(
   { keys, path }: Commands,
   options: TrialOptions,
   context: RunContext,
-): Promise<CheckFailure | undefined> {
+): Promise<TrialFailure | undefined> {
   const { cwd, environment, warn } = context;
   const phase = keys.setup === undefined ? 'verify' : 'setup';
   const lacking = lackingVariable(environment, keys.envFrom ?? []);

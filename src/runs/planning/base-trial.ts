@@ -18,7 +18,7 @@ import { detectCommands } from '../config/detect/commands.ts';
 import type { Variant } from '../config/detect/ecosystem.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
-import { type CheckFailure, type CheckTrialOptions, tryChecks, withSomeVerify } from '../result/try-checks.ts';
+import { type CheckTrialOptions, type TrialFailure, tryChecks, withSomeVerify } from '../result/try-checks.ts';
 
 /** The longest time for which the start of a run waits for the trial. */
 export const MAX_TRIAL_WAIT_MS: Millis = 5 * 60_000;
@@ -27,9 +27,9 @@ export const MAX_TRIAL_WAIT_MS: Millis = 5 * 60_000;
 export type BaseVerdict =
   | { readonly kind: 'usable' }
   /** Only other commands pass. `choices` has those that differ, and `failure` is that of the plan's. */
-  | { readonly kind: 'replaced'; readonly choices: readonly DetectedSetting[]; readonly failure: CheckFailure }
+  | { readonly kind: 'replaced'; readonly choices: readonly DetectedSetting[]; readonly failure: TrialFailure }
   /** `unfinished` has the other commands that were still running when the wait ended. */
-  | { readonly kind: 'failed'; readonly failure: CheckFailure; readonly unfinished?: readonly DetectedSetting[] }
+  | { readonly kind: 'failed'; readonly failure: TrialFailure; readonly unfinished?: readonly DetectedSetting[] }
   | { readonly kind: 'unfinished' };
 
 /** A trial that has started. */
@@ -109,7 +109,7 @@ async function* verdictsOn(
 }
 
 /** The variants that may help after a failure, the most likely first. */
-function variantsFor({ output = '', phase }: CheckFailure, { environment }: Context): readonly Variant[] {
+function variantsFor({ output = '', phase }: TrialFailure, { environment }: Context): readonly Variant[] {
   const python = findPython(environment);
   return [
     ...(phase === 'setup' && /\bERESOLVE\b/.test(output) ? (['legacy-peers'] as const) : []),
@@ -139,7 +139,7 @@ async function findFailure(
   subject: Subject,
   options: CheckTrialOptions,
   context: Context,
-): Promise<CheckFailure | undefined> {
+): Promise<TrialFailure | undefined> {
   const { base: commit, task: spec } = subject;
   const taskId = qualifiedId(spec.worktree.run, spec.id);
   const task: CheckedTask = { ...spec, taskId, attempts: 1, worktree: withSomeVerify(spec.worktree) };

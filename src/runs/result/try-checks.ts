@@ -12,7 +12,7 @@ import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 import type { RunContext } from '../record/context.ts';
 import { verifyOnce } from './verify-commit.ts';
 
-export interface CheckFailure {
+export interface TrialFailure {
   readonly phase: CheckPhase;
   readonly reason: string;
   /** The end of what the failed command printed. */
@@ -43,7 +43,7 @@ export async function tryChecks(
   { base, repository, root, task }: Omit<CheckedRepository, 'notes'> & { readonly task: TaskSpec },
   { areShown, onPhase, signal }: CheckTrialOptions,
   { environment, project, warn }: Pick<RunContext, 'environment' | 'project' | 'warn'>,
-): Promise<PassedCheck | { readonly kind: 'failed'; readonly failure: CheckFailure }> {
+): Promise<PassedCheck | { readonly kind: 'failed'; readonly failure: TrialFailure }> {
   const { worktree } = task;
   invariant(worktree !== undefined, 'a tried task has a worktree');
   // The output of `setup` is collected here, because the error for an outage does not include it.
