@@ -8,7 +8,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { cargo } from './cargo.ts';
 import type { DetectedSetting } from './choice.ts';
-import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';
+import { AUXILIARY, findOtherTests, findUntestedParts, type TestedProject } from './coverage.ts';
 import type { DetectedStep, Detection, Detections, Ecosystem, PackageRoot, Variant } from './ecosystem.ts';
 import { go } from './go.ts';
 import { make } from './make.ts';
@@ -50,7 +50,8 @@ export async function detectCommands(
   const uncommitted = MANIFESTS.filter((name) => !tree.has(start, name) && existsSync(join(directory, name)));
   if (uncommitted.length > 0) remarks.push(`not committed, and so not in worktrees: ${uncommitted.join(', ')}`);
   if (projects.length + remarks.length === 0) remarks.push(`found none of ${MANIFESTS.join(', ')}`);
-  const leftOut = findUntestedParts(tree, start, projects.filter(hasTests));
+  const tested = projects.filter(hasTests);
+  const leftOut = [...findUntestedParts(tree, start, tested), ...(await findOtherTests(tree, tested))];
   return (['setup', 'verify'] as const).map((what) => {
     const findings = projects.map((project) => project[what]);
     const value = commandLine(

@@ -20,10 +20,12 @@ const SETUP_TARGETS = ['setup', 'deps'];
 /** The targets and prerequisites of a rule, but not of an assignment such as `test := 1` or `test: FLAGS = -v`. */
 const RULE = /^(?!\t)([^:=#]+)::?(?![:=])([^=#;]*)(?:$|[#;])/;
 
+const WORD = /\w[\w.-]*/g;
+
 async function detect(site: PackageRoot): Promise<Detections> {
   const { tree, directory } = site;
   const path = manifestPath(site);
-  const lines = (await tree.read(directory, site.manifest)).replaceAll('\\\n', ' ').split('\n');
+  const lines = linesOf(await tree.read(directory, site.manifest));
   const rules = lines.map((line) => RULE.exec(line)).filter((rule) => rule !== null);
   const words = (text = ''): string[] => text.trim().split(/\s+/);
   const targets = new Set(rules.flatMap(([, names]) => words(names)));
@@ -41,4 +43,23 @@ async function detect(site: PackageRoot): Promise<Detections> {
     setup: setup === undefined ? none(`${path} has no target "setup" or "deps"`) : run(setup),
     verify: run(test),
   };
+}
+
+/** The words of a Makefile's test target, and of the targets and variables that it names, directly or through others. */
+export function wordsOfTestTarget(makefile: string): ReadonlySet<string> {
+  const definitions = new Map<string, string>();
+  let names: readonly string[] = [];
+  for (const line of linesOf(makefile).map((one) => one.replace(/(?:^|\s)#.*/, ''))) {
+    const defined = /^(?!\t)([^:=]+)[:=]/.exec(line)?.[1];
+    if (defined !== undefined) names = defined.match(WORD) ?? [];
+    for (const name of names) definitions.set(name, `${definitions.get(name) ?? ''} ${line}`);
+  }
+  const words = new Set(TEST_TARGETS.filter((name) => definitions.has(name)).slice(0, 1));
+  // Grows during the loop.
+  for (const word of words) for (const next of definitions.get(word)?.match(WORD) ?? []) words.add(next);
+  return words;
+}
+
+function linesOf(makefile: string): readonly string[] {
+  return makefile.replaceAll('\\\n', ' ').split('\n');
 }

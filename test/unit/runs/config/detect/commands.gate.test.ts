@@ -316,6 +316,27 @@ test.each([
   expect(verify).toMatchObject({ value: 'npm test', reason: expect.stringContaining(leftOut ?? '') });
 });
 
+const CMAKE = { 'CMakeLists.txt': 'add_subdirectory(unit)', 'unit/CMakeLists.txt': 'ADD_TEST (NAME a COMMAND a)' };
+
+test.each([
+  {
+    why: "CMake's tests",
+    makefile: 'test:\n\t./demo # not ctest\nall:\n\tcmake .',
+    files: CMAKE,
+    leftOut: 'unit/CMakeLists.txt',
+  },
+  { why: "Meson's", makefile: 'test: ; ./demo', files: { 'meson.build': "test('a', a)" }, leftOut: "Meson's tests" },
+  { why: 'not if it calls the tool', makefile: 'RUN ?= ctest\ntest: unit\nunit:\n\t$(RUN)', files: CMAKE },
+  {
+    why: 'not without tests of its own',
+    makefile: 'test:',
+    files: { 'CMakeLists.txt': '# add_test(a)', 'vendor/CMakeLists.txt': 'add_test(a)' },
+  },
+])('what make test leaves out: $why', async ({ files, leftOut, makefile }) => {
+  const [, verify] = await choose(TestRepository.withFiles({ Makefile: makefile, ...files }));
+  expect([verify?.value, verify?.leftOut]).toEqual(['make test', leftOut && [expect.stringContaining(leftOut)]]);
+});
+
 test('only committed files count', async () => {
   const repository = TestRepository.withFiles({ 'package.json': pkg() });
   write(repository.top, { 'package.json': '{}', 'package-lock.json': '{}', 'go.mod': '' });
