@@ -144,6 +144,8 @@ function stepsFor(task: TaskJson, name: string, { command, isExecutorSuspect, ru
   const grant = choicesOf(task).includes('grant')
     ? [`allow the denied commands: ${command} task grant ${name} [--for run]`]
     : [];
+  if (task.code === 'BASE_FAILING' && run !== undefined && run.state !== 'running')
+    return [`fix the base, then resume: ${command} ${resumeArguments(run)}`, `${command} review`];
   if (task.state !== 'failed' || task.role === 'tester' || run === undefined || run.state === 'running') {
     const answer = task.code === 'QUESTION' ? [`answer: ${command} task answer ${name} TEXT`] : [];
     return [`${command} review`, ...answer, ...grant];

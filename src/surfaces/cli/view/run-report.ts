@@ -2,6 +2,7 @@
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { counted, firstItems } from '#base/values/text.ts';
+import { baseFailureNotice } from '#consensus/tasks/queue/queue-record.ts';
 import { canProgress } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
@@ -16,6 +17,7 @@ import { closingLines } from '#views/fixed-issues.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { listWaitingItems } from '#views/item-report.ts';
+import { currentNotices } from '#views/queue-text.ts';
 import { type ReportList, type ReportParts, reportParts } from '#views/report.ts';
 import { isWorkDone, setupLines, uncountedText } from '#views/run-result.ts';
 import { wholeCostLines } from './costs.ts';
@@ -133,11 +135,15 @@ function withOneHousekeepingLine(report: StoppedRun, command: string): StoppedRu
   return { ...report, landing: { ...landing, lines: [`housekeeping: ${parts.join('; ')}`, ...rest] } };
 }
 
-/** Where the result is. Only the notices of the merge queue are shortened, because `runs show` has those. */
+/** Where the result is. Only the notices of the merge queue are shortened, because `runs show` has those. A failing base stays. */
 function deliveryLines({ landing, run }: StoppedRun, { notes }: Detail): readonly string[] {
   const result = resultText(run);
-  if (landing === undefined) return [...(result === '-' ? [] : [plain(result)]), ...setupLines(run.result)];
-  const omitted = landing.lines.filter((line) => run.queue?.notices.includes(line)).slice(0, -notes || undefined);
+  const failure = run.queue?.baseFailure;
+  const base = failure == null ? [] : [baseFailureNotice(failure)];
+  if (landing === undefined)
+    return [...[...base, ...(result === '-' ? [] : [result])].map(plain), ...setupLines(run.result)];
+  const notices = run.queue == null ? [] : currentNotices(run.queue);
+  const omitted = landing.lines.filter((line) => notices.includes(line)).slice(0, -notes || undefined);
   if (omitted.length < 2) return landing.lines.flatMap(plainLines);
   const kept = landing.lines.filter((line) => !omitted.includes(line));
   return [`… ${omitted.length} notices of the merge queue omitted`, ...kept.flatMap(plainLines)];
