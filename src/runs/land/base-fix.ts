@@ -1,4 +1,4 @@
-/** Brings a fix that the user has committed into a run whose base fails `verify`. */
+/** Brings a fix that the user has committed into a run whose base fails `setup` or `verify`. */
 
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { canProgress } from '#consensus/tasks/run/completion.ts';
@@ -11,7 +11,7 @@ import type { HeldResult } from './held-result.ts';
 interface BaseFix {
   /** The user's latest commit. */
   readonly commit: string;
-  /** A task that is parked because the base fails. Its commands verify the fix. */
+  /** A task that is parked because the base fails, or whose `setup` has failed. Its commands verify the fix. */
   readonly task: TaskSpec;
 }
 
@@ -22,12 +22,15 @@ interface BaseFix {
 export async function findBaseFix({ project }: RunContext, store: RunStore): Promise<BaseFix | undefined> {
   const run = await store.run();
   const { base, queue } = run;
-  const [parked] = queue?.standby ?? [];
-  if (base === null || queue == null || parked === undefined || canProgress(await store.tasks())) return undefined;
+  if (base === null || queue == null) return undefined;
+  const tasks = await store.tasks();
+  const stopped =
+    queue.standby[0] ?? tasks.find(({ code, state }) => state === 'failed' && code === 'SETUP_FAILED')?.id;
+  if (stopped === undefined || canProgress(tasks)) return undefined;
   const settings = settingsOf(project, run);
   const { joinRun } = await import('../submit/submit-base.ts');
   const { place } = await joinRun({ ...run, base }, settings, { merging: {}, remote: undefined, dryRun: true });
-  const task = await store.spec(parked);
+  const task = await store.spec(stopped);
   if (task === null || settings.worktrees === undefined) return undefined;
   const isKnown = await isAncestor(settings.worktrees, place.base, queue.head);
   return isKnown ? undefined : { commit: place.base, task };
@@ -36,7 +39,7 @@ export async function findBaseFix({ project }: RunContext, store: RunStore): Pro
 /** Moves the head onto the fix if the two pass together. The log then returns the parked work to the queue. */
 export async function adoptBaseFix(result: HeldResult, { commit: onto, task }: BaseFix): Promise<undefined> {
   const { head } = await result.read();
-  const { history, remote } = task.worktree ?? {};
+  const { history, remote, verify } = task.worktree ?? {};
   const update = await result.port.updateResult(result.place, { head, onto, history, remote });
   const intro = `the base fails, and your branch has new commits up to ${onto.slice(0, 12)}`;
   if (update.kind === 'conflict') return void result.say(`${intro}, but they conflict with the result`);
@@ -47,7 +50,7 @@ export async function adoptBaseFix(result: HeldResult, { commit: onto, task }: B
     from: head,
     to: update.commit,
     rewritten: update.rewritten,
-    verified: true,
+    verified: verify !== undefined,
     flaky: verdict.flaky,
   });
 }

@@ -4,7 +4,7 @@ import type { Millis } from '#base/values/ids.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { UNCHECKED_WORK } from '#prompts/feedback.ts';
-import { hasFewerFailures } from '../checks/failure-signature.ts';
+import { countFixedFailures } from '../checks/failure-signature.ts';
 import { type CheckFailure, type CompletedAttempt, type FailedAttempt, parked } from './outcome.ts';
 
 /** A verdict that ends the attempt. */
@@ -93,8 +93,8 @@ const MAX_FIXES = 3;
 export interface RevisionCounts {
   readonly conflicts: number;
   readonly fixes: number;
-  /** The latest failure that the base shares. */
-  readonly shared?: Rejection;
+  /** How many failures of the base the work had fixed at its latest revision for the others. */
+  readonly fixedOfBase?: number;
 }
 
 export const NO_REVISIONS: RevisionCounts = { conflicts: 0, fixes: 0 };
@@ -105,7 +105,7 @@ export function countRevision(
   { about, rejection }: RetryVerdict,
   worker: 'agent' | 'command',
 ): RevisionCounts | undefined {
-  const { conflicts, fixes, shared } = before;
+  const { conflicts, fixedOfBase = 0, fixes } = before;
   const fix = (limit: number) => (fixes < limit ? { ...before, fixes: fixes + 1 } : undefined);
   // `holdBack` and the reviewer have their own limits, which span attempts.
   if (about === 'held') return before;
@@ -113,10 +113,10 @@ export function countRevision(
   // A command cannot react to a failure. It can only run again, on other files.
   if (worker === 'command') return about === 'combination' ? fix(1) : undefined;
   if (about !== 'base' || rejection === undefined) return fix(MAX_FIXES);
-  if (shared === undefined) return { ...before, shared: rejection };
-  // An agent that has fixed some of the base's failures may fix the others.
-  const after = hasFewerFailures(rejection, shared) ? fix(MAX_FIXES - 1) : undefined;
-  return after && { ...after, shared: rejection };
+  // Only an agent that has fixed further failures of the base is likely to fix the others.
+  const fixed = countFixedFailures(rejection);
+  const after = fixed > fixedOfBase ? fix(MAX_FIXES) : undefined;
+  return after && { ...after, fixedOfBase: fixed };
 }
 
 /** The least that a model's round on a new task is expected to take. A quick round of one task says little about the next. */

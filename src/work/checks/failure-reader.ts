@@ -10,7 +10,7 @@ import { MAX_FEEDBACK_CHARS } from '#prompts/blocks.ts';
 import { Pauses } from '../git/changes.ts';
 import { EXCERPTS_HEADING, FailureExcerpts } from './failure-excerpts.ts';
 import { type OutputLine, OutputLineReader } from './failure-lines.ts';
-import { failureCountLine, SignatureBuilder } from './failure-signature.ts';
+import { SignatureBuilder } from './failure-signature.ts';
 import { shapeOf } from './test-names.ts';
 import { copyString } from './test-results/lines.ts';
 import { SEPARATOR } from './test-results/results.ts';
@@ -65,7 +65,7 @@ export class FailureReader {
     const saved = withoutSequences(text) + section(EXCERPTS_HEADING, this.#excerpts.text);
     const footer = `${list}\n${saveOutput(saved)}\n`;
     const excerpts = section(EXCERPTS_HEADING, this.#excerpts.within(MAX_FEEDBACK_CHARS / 2));
-    const summary = `\n${failureCountLine(signature)}${excerpts}${footer}`;
+    const summary = excerpts + footer;
     const end = lastChars(text, Math.max(1, MAX_FEEDBACK_CHARS - summary.length - discardedLine(length).length));
     const output = copyString(discardedLine(length - end.length) + end + summary);
     const rest = copyString(withoutMiddle(saved, MAX_REST_CHARS));

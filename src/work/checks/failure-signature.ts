@@ -24,15 +24,20 @@ export function failsAlike(base: FailedRun, candidate: FailedRun): boolean {
   return known === reason && (after.lines.size > 0 || before.lines.size === 0);
 }
 
-/** The line of a shortened output that counts the failures in the whole one, because the log has no signatures. */
-export function failureCountLine({ kind, lines }: FailureSignature): string {
-  return `[lines with failures: ${kind === 'failure' ? [...lines.values()].reduce((sum, count) => sum + count) : 0}]`;
+/**
+ * The last line of a rejection whose `candidate` fails as `base` does, but lacks some of its failures; otherwise empty. The
+ * log has no signatures, so only this line tells the attempt that its agent makes progress.
+ */
+export function fixedFailuresLine(base: FailedRun, candidate: FailedRun): string {
+  const { lines } = signatureOf(candidate);
+  let fixed = 0;
+  for (const [line, count] of signatureOf(base).lines) fixed += Math.max(0, count - (lines.get(line) ?? 0));
+  return fixed === 0 ? '' : `\n[lines with failures of the base that are gone: ${fixed}]\n`;
 }
 
-/** Whether a `later` rejection lacks a failure of an `earlier` one. Both must have only failures of the base. */
-export function hasFewerFailures(later: FailedRun, earlier: FailedRun): boolean {
-  const [after, before] = [later, earlier].map(({ output }) => /^\[lines with failures: (\d+)\]$/m.exec(output)?.[1]);
-  return after === undefined || before === undefined ? !failsAlike(later, earlier) : Number(after) < Number(before);
+/** The number in the `fixedFailuresLine` of a rejection; 0 without one. */
+export function countFixedFailures({ output }: Pick<Failure, 'output'>): number {
+  return Number(/\[lines with failures of the base that are gone: (\d+)\]\n$/.exec(output)?.[1] ?? 0);
 }
 
 /** The normalized lines that report a failure of `candidate`, and that `base` lacks. */

@@ -39,7 +39,7 @@ const IRRELEVANT =
  */
 export async function explainBaseFailure(
   clean: Worktree,
-  { failure, tests }: Extract<CheckOutcome, { kind: 'failed' }>,
+  { failure, tests }: { readonly failure: Failure } & Pick<CheckOutcome, 'tests'>,
   environments: Environments,
 ): Promise<Failure> {
   const { reason, whole } = failure;

@@ -1,7 +1,7 @@
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { formatListSection } from '../checks/failure-reader.ts';
-import { newFailures } from '../checks/failure-signature.ts';
+import { fixedFailuresLine, newFailures } from '../checks/failure-signature.ts';
 
 /**
  * The rejection for the log, without `whole`. If its output was cut, it names the failures that `base` lacks, which
@@ -13,7 +13,9 @@ export function loggedRejection(
   { base, remote }: { readonly base: Failure | undefined; readonly remote: string | undefined },
 ): Rejection {
   const { whole, ...rejection } = failure;
-  if (whole?.rest === undefined) return rejection;
-  const output = failure.output + formatListSection('[not on the base]', base ? newFailures(base, failure) : []);
+  const fixed = base && failure.code === 'BASE_FAILING' ? fixedFailuresLine(base, failure) : '';
+  if (whole?.rest === undefined) return { ...rejection, output: failure.output + fixed };
+  const added = formatListSection('[not on the base]', base ? newFailures(base, failure) : []);
+  const output = failure.output + added + fixed;
   return { ...rejection, output: remote === undefined ? output : `${whole.rest}\n${output}` };
 }

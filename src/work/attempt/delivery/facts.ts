@@ -7,6 +7,7 @@ import { readRecord } from '../../worktree/record/record.ts';
 import { hasMergeOf } from '../../worktree/record/task-commits.ts';
 import type { AttemptEntry, AttemptFacts } from '../machine/state.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
+import { keptCommit } from './kept-work.ts';
 import { describeWork } from './worktree-steps.ts';
 
 /**
@@ -27,7 +28,8 @@ export async function readFacts(
     return { ...known, tip, merged: await describeWork(worktree, { start: tip, commit: tip }) };
   }
   const earlier = await earlierVerdict(attempt);
-  if (earlier === undefined || tip === undefined || tip !== submitted) return { ...known, tip, earlier };
+  const expected = earlier === undefined ? keptCommit(attempt, known.record) : submitted;
+  if (tip === undefined || tip !== expected) return { ...known, tip, earlier };
   const status = await gitIn(worktree, ['status', '--porcelain', '--untracked-files=normal'], { signal });
   return { ...known, tip, earlier, isAsSubmitted: status.stdout === '' };
 }

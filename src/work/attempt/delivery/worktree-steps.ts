@@ -19,8 +19,8 @@ import { FailureReader } from '../../checks/failure-reader.ts';
 import { hidesTestOutput } from '../../checks/weakened/find.ts';
 import { readClaims } from '../../executors/results/item-answer.ts';
 import { gitIn, isMergedInto } from '../../git/place.ts';
+import { explainBaseFailure } from '../../merge-queue/base-failure.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
-import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
 import { beginAgain, catchUpWithHead, openConflicts } from '../../worktree/commit/catch-up.ts';
 import { changedPaths, commitTask } from '../../worktree/commit/commit.ts';
 import { setCheckpoint } from '../../worktree/commit/reflog.ts';
@@ -31,7 +31,7 @@ import { whyNoDirectory } from '../../worktree/files/directory.ts';
 import { readHookFiles, uncommittedWork } from '../../worktree/files/provenance.ts';
 import { endDaemons, hasDaemons } from '../../worktree/isolation/daemons.ts';
 import { listChangedInstructions } from '../../worktree/open/changed-instructions.ts';
-import { type TaskWorktree, undoMerge } from '../../worktree/open/worktree.ts';
+import { includeAgain, type TaskWorktree, undoMerge } from '../../worktree/open/worktree.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import { ownStart } from '../../worktree/record/task-start.ts';
 import { pushTask } from '../../worktree/result/remote.ts';
@@ -50,6 +50,7 @@ import type { AttemptEffect, AttemptSteps, CommittedChange, RoundReport } from '
 import { Divider } from './divider.ts';
 import { runChecks } from './findings.ts';
 import { holdBack, missingApproval } from './hold-back.ts';
+import { recordKeptWork } from './kept-work.ts';
 import { forgetLostTests, markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
 import { despiteOutages } from './outages.ts';
 import { headForRevision, requestedFiles } from './overlap.ts';
@@ -88,8 +89,14 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   async #openNew(head: string): Promise<readonly Conflict[]> {
-    const { confinement, environment, lease, signal, spec, task, worktree } = this.#attempt;
+    const { confinement, environment, signal, spec, worktree } = this.#attempt;
     const { conflicts } = await catchUpWithHead(worktree, { head, base: spec.base, confinement, environment, signal });
+    return this.#startWith(conflicts, head);
+  }
+
+  /** Returns the conflicts with which the first round starts. */
+  async #startWith(conflicts: readonly Conflict[], head: string): Promise<readonly Conflict[]> {
+    const { lease, signal, spec, task, worktree } = this.#attempt;
     // Only an agent resolves conflicts. A revert is made by git, like the work of a command.
     if (conflicts.length === 0 || (task.prompt !== undefined && spec.reverts === undefined)) return conflicts;
     await lease.note(`${spec.base.slice(0, 12)} conflicts with the result, so the task starts without that commit.`);
@@ -98,10 +105,16 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   async #reopen(): Promise<readonly Conflict[]> {
-    const { signal, task, worktree } = this.#attempt;
+    const { signal, spec, task, worktree } = this.#attempt;
     // An earlier attempt may have stopped while its agent was resolving conflicts.
     const unresolved = await openConflicts(worktree, { signal });
-    if (unresolved.length > 0 || task.replannedFor === undefined) return unresolved;
+    if (unresolved.length > 0) return unresolved;
+    // If `setup` has only failed here, the user may have added the file or the commit that it needs.
+    const hasFailed = task.history?.some(({ outcome }) => outcome === 'failed') === true;
+    const isUnprepared = hasFailed && spec.setup !== undefined && !(await readRecord(worktree.record))?.wasPrepared;
+    if (isUnprepared) await includeAgain(worktree, signal);
+    if (task.replannedFor === undefined)
+      return isUnprepared ? this.#startWith((await this.#mergeHead()) ?? [], await this.#refresh()) : [];
     // The planner may have added tasks whose work this one needs.
     const conflicts = await this.#mergeHead();
     if (conflicts !== undefined) return conflicts;
@@ -112,12 +125,13 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   async runSetup({ isFresh, showsFailure }: AttemptEffect<'runSetup'>) {
-    const { environment, host, merger, report } = this.#attempt;
+    const { environment, host, merger, report, worktree } = this.#attempt;
     const failure = await setUpWorktree(this.#attempt, isFresh ? 'fresh' : 'used');
     await merger.report('working');
     if (failure === undefined) return undefined;
     if (showsFailure) report(`${failure.reason}\n`);
-    return { ...failure, advice: withVariableAdvice(failure, { user: host.environment, check: environment }).reason };
+    const explained = await explainBaseFailure(worktree, { failure }, { user: host.environment, check: environment });
+    return { ...failure, advice: explained.reason };
   }
 
   async recordRound({ round }: AttemptEffect<'recordRound'>) {
@@ -348,6 +362,9 @@ export class WorktreeSteps implements AttemptSteps {
     await this.#refresh();
     // Ignored files cannot be the cause if the base fails alike.
     if (code !== 'BASE_FAILING') await this.#noteIgnored(ignored);
+    await despiteOutages(this.#attempt, () =>
+      recordKeptWork(this.#attempt, code === 'BASE_FAILING' ? commit : undefined),
+    );
     return !(await isMergedInto(this.#attempt.worktree.place, head, commit));
   }
 

@@ -47,6 +47,8 @@ function withFinishedWork(state: AttemptState): AttemptState | undefined {
   const hasStopped = task.prompt !== undefined && (isStop(resultIn(round)) || record.isUnfinished || record.isRevising);
   if (tip !== undefined && !hasStopped) {
     if (task.approvedCommit === tip) return state;
+    // The base may pass now. If it does not, the agent has nothing to fix either.
+    if (isAsSubmitted && earlier === undefined && task.prompt !== undefined) return state;
     if (task.pendingReview?.commit === tip) {
       const { output, result } = task.pendingReview;
       return { ...state, round: { ...round, output, ...present({ result }) } };

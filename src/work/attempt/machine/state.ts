@@ -45,7 +45,10 @@ export interface AttemptFacts {
   readonly merged?: WorktreeResult | undefined;
   /** The verdict of the merge queue on work that was submitted before. Absent if there is none yet, or the work is lost. */
   readonly earlier?: MergeVerdict | undefined;
-  /** Whether the worktree has exactly the work that was submitted before, and no user has commented since. */
+  /**
+   * Whether the worktree has exactly the work that was submitted before, and no user has commented since. Without `earlier`,
+   * that work has failed only as the base did, and the task was retried.
+   */
   readonly isAsSubmitted?: boolean;
 }
 

@@ -38,7 +38,7 @@ import { checkOutsideCheckouts, usableRoot } from '../checkout/worktree-root.ts'
 import { grantWorktreeAccess } from '../files/access.ts';
 import { DEPENDENCY_PATTERNS } from '../files/dependency-folders.ts';
 import { attributeRepositories } from '../files/nested-repositories.ts';
-import { recoverProvenance, startProvenance } from '../files/provenance.ts';
+import { asSetup, recoverProvenance, startProvenance } from '../files/provenance.ts';
 import { restoreOwnFiles } from '../files/substitutes.ts';
 import { refreshUnchanged } from '../files/unchanged-files.ts';
 import { discardIsolation } from '../isolation/directory.ts';
@@ -320,6 +320,12 @@ async function include(worktree: Worktree, signal: AbortSignal | undefined): Pro
   const missing = await attributeRepositories(worktree, () => copyIncluded(place.repository, path, signal));
   await unshareFiles(worktree);
   return missing;
+}
+
+/** Copies the files of `.worktreeinclude` that a used worktree lacks. They count as output of `setup`, not as the agent's. */
+export async function includeAgain(worktree: Worktree, signal: AbortSignal | undefined): Promise<void> {
+  if (existsSync(join(worktree.place.repository, '.worktreeinclude')))
+    await asSetup(worktree, () => include(worktree, signal));
 }
 
 /** Removes the lock files of a killed git process. No other process uses this worktree. */

@@ -136,10 +136,9 @@ describe('"no change"', () => {
     const { a } = await swarm.work({ a: says('NO CHANGES: I could not find the cause.') });
     const reason = expect.stringMatching(/^the agent made no changes: I could not find the cause; but .*exit code 1/);
     expect(a).toMatchObject({ state: 'parked', code: 'BASE_FAILING', reason, commit: null });
-    expect(swarm.told.get('a')?.[1]).toContain('You reported that the task requires no changes');
 
     expect((await swarm.work({ b: says(['COMMIT: fix', { fix: 'f' }]) })).a).toMatchObject(UNCHANGED);
-    expect(swarm.calls).toEqual(['a', 'a', 'b']);
+    expect(swarm.calls).toEqual(['a', 'b']);
     expect(resultLog(swarm)).toBe('fix');
   });
 

@@ -15,7 +15,7 @@ import { runBash } from '#base/shell/bash.ts';
 import { adoptOutput, saveOutput } from '#base/state/saved-output.ts';
 import { MAX_FEEDBACK_CHARS, outputTail } from '#prompts/blocks.ts';
 import { FailureReader } from '#work/checks/failure-reader.ts';
-import { failsAlike, hasFewerFailures } from '#work/checks/failure-signature.ts';
+import { countFixedFailures, failsAlike } from '#work/checks/failure-signature.ts';
 import { loggedRejection } from '#work/merge-queue/rejection.ts';
 import { withOutputCopies } from '#work/worktree/steps/output-copies.ts';
 import { ownFolder, PATH } from '../../../support/shell/playground.ts';
@@ -67,8 +67,11 @@ describe('a failure is quoted and compared', () => {
 });
 
 test('the log shows that an agent has fixed a failure that was cut', () => {
-  const logged = (count: number) => ({ reason: '', output: failure(oldFailures(count) + passes(2e4)).output });
-  expect([199, 200].map((count) => hasFewerFailures(logged(count), logged(200)))).toEqual([true, false]);
+  const withFailures = (count: number) => failure(oldFailures(count) + passes(2e4));
+  const logged = (count: number) =>
+    loggedRejection({ ...withFailures(count), code: 'BASE_FAILING' }, { base: withFailures(200), remote: undefined });
+  // Each test has two lines.
+  expect([199, 200].map(logged).map(countFixedFailures)).toEqual([2, 0]);
 });
 
 test('short output is kept, and gets the names that its last lines lack', () => {

@@ -129,15 +129,14 @@ test('a base that fails once is not called failing', async () => {
 describe('on a base that fails', () => {
   const verify = 's=0; for t in 1 2; do test -e fix$t || { echo "FAIL: test$t"; s=1; }; done; exit $s';
 
-  test('unrelated work is told once, parks, and is merged without its agent after a fix', async () => {
+  test('unrelated work parks at once, and is merged without its agent after a fix', async () => {
     const swarm = new WorktreeSwarm({ verify });
     const { other } = await swarm.work(ownFiles('other'));
     expect(other).toMatchObject({ state: 'parked', code: 'BASE_FAILING' });
-    expect(swarm.told.get('other')).toEqual([undefined, expect.stringContaining('same way without your changes')]);
     expect(swarm.log.machine.queues.get('r1')?.notices).toEqual([expect.stringContaining('the base fails')]);
     const tasks = await swarm.work({ fix: writes({ fix1: '', fix2: '' }) });
     expect(tasks.other).toMatchObject({ state: 'completed', merged: true, code: null, attempts: 1 });
-    expect(swarm.calls).toEqual(['other', 'other', 'fix']);
+    expect(swarm.calls).toEqual(['other', 'fix']);
   });
 
   test('a fix that is split over two tasks is merged together', async () => {
@@ -148,8 +147,9 @@ describe('on a base that fails', () => {
 
   test('an agent that fixes one failure after the other may continue', async () => {
     const swarm = new WorktreeSwarm({ verify });
-    const { fix } = await swarm.work({ fix: writes({ note: '' }, { fix1: '' }, { fix2: '' }) });
+    const { fix } = await swarm.work({ fix: writes({ fix1: '' }, { fix2: '' }) });
     expect(fix).toMatchObject({ state: 'completed', attempts: 1 });
+    expect(swarm.told.get('fix')).toEqual([undefined, expect.stringContaining('same way without your changes')]);
   });
 });
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Conflict } from '#prompts/feedback.ts';
+import { fixedFailuresLine } from '#work/checks/failure-signature.ts';
 import {
   CLEAN,
   COMPLETE_CLAIM,
@@ -24,7 +25,11 @@ const MISSING_PROGRAM = { commit: [{ refused: 'the hook failed\nsh: eslint: not 
 
 const parked = (code: string) => ({ kind: 'failed', next: 'park', code });
 const COMPLETED = { kind: 'completed' };
-const onRedBase = (output: string) => rejected('BASE_FAILING', { output, isBaseRed: true });
+/** The rejection of work that leaves `output` of the base's three failures. */
+const onRedBase = (output: string) => {
+  const fixed = fixedFailuresLine({ reason: '', output: 'not ok a\nnot ok b\nnot ok c' }, { reason: '', output });
+  return rejected('BASE_FAILING', { output: output + fixed, isBaseRed: true });
+};
 
 /** `rounds`: of the agent. `requests`: to the merge queue. */
 test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>([
@@ -73,12 +78,12 @@ test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>
     expected: { rounds: 1, requests: 2, outcome: COMPLETED },
   },
   {
-    why: 'a failure of the base is shown to the agent once',
-    script: { enqueue: [onRedBase('not ok a')] },
-    expected: { rounds: 2, requests: 2, outcome: parked('BASE_FAILING') },
+    why: 'the failures of the base are not for the agent',
+    script: { enqueue: [onRedBase('not ok a\nnot ok b\nnot ok c')] },
+    expected: { rounds: 1, requests: 1, outcome: parked('BASE_FAILING') },
   },
   {
-    why: 'and again while the agent fixes parts of it',
+    why: 'unless each round fixes more of them',
     script: { enqueue: [onRedBase('not ok a\nnot ok b'), onRedBase('not ok a')] },
     expected: { rounds: 3, requests: 3, outcome: parked('BASE_FAILING') },
   },

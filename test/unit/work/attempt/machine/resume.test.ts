@@ -20,6 +20,11 @@ interface Row {
 test.each<Row>([
   { why: 'a new worktree starts', facts: {}, kinds: START },
   { why: 'a commit that was never submitted needs its agent', facts: { tip: TIP }, kinds: START },
+  {
+    why: 'one that has failed only as the base did needs none',
+    facts: { tip: TIP, isAsSubmitted: true },
+    kinds: `runSetup ${DELIVER}`,
+  },
   { why: 'merged work is only recorded', facts: { ...approved, merged: WORK }, kinds: 'enqueue archive' },
   { why: 'an approved commit needs no agent', facts: approved, kinds: `runSetup ${DELIVER}` },
   { why: 'also in a new worktree', facts: { ...approved, isNew: true }, kinds: `runSetup ${DELIVER}` },
