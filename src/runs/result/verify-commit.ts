@@ -46,7 +46,7 @@ export async function verifyCommit(commit: string, check: Check): Promise<Commit
       return {
         kind: 'passed',
         ...present({ notice: second.notice }),
-        ...(!first.isSetupReused && { flaky: first.failure.reason }),
+        ...(!first.isSetupReused && { flaky: first.failure.whole?.reason ?? first.failure.reason }),
       };
     return { kind: 'failed', reason: `in a clean checkout, ${second.failure.reason}`, output: second.failure.output };
   } catch (error) {
