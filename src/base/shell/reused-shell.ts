@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import type { Millis } from '../values/ids.ts';
-import { shellWord } from '../values/shell-word.ts';
+import { isAssignable, shellWord } from '../values/shell-word.ts';
 import { findProgram } from './parent-shell.ts';
 import { reportSession } from './processes.ts';
 import { type Spawned, spawnPlain } from './spawn.ts';
@@ -144,8 +144,7 @@ class Shell {
 }
 
 function commandOf({ args, environment, input }: Start, path: string): string {
-  // A shell cannot set other names.
-  const variables = Object.entries(environment).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
+  const variables = Object.entries(environment).filter(([name]) => isAssignable(name));
   const assignments = variables.map(([name, value]) => `${name}=${shellWord(value)}`);
   const command = [...assignments, ...[path, ...args].map(shellWord), '4<&-'].join(' ');
   if (input === undefined) return `</dev/null ${command}`;

@@ -1,5 +1,5 @@
 /** The script that runs first inside the sandbox. It restores the command's environment and executes the command. */
-import { shellWord } from '#base/values/shell-word.ts';
+import { isAssignable, shellWord } from '#base/values/shell-word.ts';
 import { CARRIER, SANDBOX_VARIABLE } from './launch.ts';
 import { isLoopback } from './registries.ts';
 
@@ -25,9 +25,6 @@ const PROXY_VARIABLE = /^(https?|all|no|ftp|grpc)_proxy$/i;
 /** The variables that the sandbox sets too. The command's value is appended, so that both apply. */
 const JOINED = ['GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS'];
 
-/** Names that bash can export. */
-const EXPORTABLE = /^(?!(E?UID|PPID|SHELLOPTS|BASHOPTS|BASH_VERSINFO)$)[A-Za-z_]\w*$/;
-
 /** Where the sandbox runtime listens inside the network namespace on Linux. */
 export const PROXY_PORT = 3128;
 const SOCKS_PORT = 1080;
@@ -41,9 +38,9 @@ export function startScript({ command, cwd, environment, hosts }: Start): StartS
   };
   const variables = Object.entries(environment).filter(([name]) => !PROXY_VARIABLE.test(name));
   const exports = variables
-    .filter(([name]) => EXPORTABLE.test(name))
+    .filter(([name]) => isAssignable(name))
     .map(([name, value]) => `export ${name}=${JOINED.includes(name) ? `"\${${name}:+$${name} }"` : ''}${carry(value)}`);
-  const others = variables.filter(([name]) => !EXPORTABLE.test(name)).map(([name, value]) => `${name}=${value}`);
+  const others = variables.filter(([name]) => !isAssignable(name)).map(([name, value]) => `${name}=${value}`);
   const words = [...(others.length === 0 ? [] : ['/usr/bin/env', '--', ...others]), ...command];
   const script = [
     ...(process.platform === 'linux' ? networkLines(hosts) : []),

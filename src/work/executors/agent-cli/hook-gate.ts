@@ -29,9 +29,13 @@ const KILL_CHECK_MS = 50;
 /** How often a hook looks for its answer, at intervals of 10 ms. It must give up before the client's timeout of a minute. */
 const MAX_POLLS = 3_000;
 
-/** The shell command that passes the gate in `directory`, and then runs `command`. If the gate is closed, it blocks. */
+/**
+ * The shell command that passes the gate in `directory`, and then runs `command`. If the gate is closed, it exits with 2,
+ * the only code that blocks. A failing `.` or `exec` ends a POSIX shell with a code of its choice, so a trap sets the code
+ * until the gate replaces it.
+ */
 export function behindGate(directory: string, command: string): string {
-  return `. ${shellWord(join(directory, 'gate'))} || exit 2; ( ${command}\n) 9>&-`;
+  return `trap 'exit 2' EXIT; . ${shellWord(join(directory, 'gate'))} || exit 2; ( ${command}\n) 9>&-`;
 }
 
 /**

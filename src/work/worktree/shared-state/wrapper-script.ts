@@ -67,7 +67,7 @@ is_users_repository() {
 }
 
 refuse() {
-  echo "fatal: raft-manager does not let a task $1, because all worktrees share it with the user" >&2
+  printf 'fatal: raft-manager does not let a task %s, because all worktrees share it with the user\n' "$1" >&2
   exit 128
 }`;
 

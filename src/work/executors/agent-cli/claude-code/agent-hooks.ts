@@ -70,9 +70,10 @@ exit $code
 
 /**
  * Wraps a hook in `FILTER_SCRIPT`, so that it cannot allow a call. The script is in a file, because the client quotes a
- * blocking command to the model.
+ * blocking command to the model. Without that file the hook blocks; bash would exit with 127, which does not.
  */
 function withoutApproval(hook: ClientLaunch, { cwd, filter }: HookPlace): ClientLaunch {
   const { args: _args, ...rest } = hook;
-  return { ...rest, command: ['/bin/sh', filter, '/bin/sh', '-c', toShellCommand(hook, cwd)].map(shellWord).join(' ') };
+  const words = ['/bin/sh', filter, '/bin/sh', '-c', toShellCommand(hook, cwd)].map(shellWord);
+  return { ...rest, command: `[ -r ${shellWord(filter)} ] || exit 2; ${words.join(' ')}` };
 }

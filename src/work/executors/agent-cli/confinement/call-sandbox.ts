@@ -12,7 +12,7 @@ import { realPathOf } from '../settings-files.ts';
 import { loginsDirectory } from './access.ts';
 import { clientPolicy, strictClientProblem, withoutWorktree } from './client-policy.ts';
 import { LoginCopy } from './login-copy.ts';
-import { receiverOf, SANDBOX_VARIABLES, shellScript } from './shell-script.ts';
+import { FIXED_VARIABLES, receiverOf, shellScript } from './shell-script.ts';
 
 const MAX_HOSTS_CHARS = 300;
 
@@ -72,7 +72,7 @@ export class CallSandbox {
     if (execution.sandbox === undefined || directory.includes(':')) return undefined;
     const policy = this.#editsNothing() ? withoutWorktree(execution.sandbox) : execution.sandbox;
     // The client may hide the other variables from commands.
-    const given = Object.entries(environment).filter(([name]) => SANDBOX_VARIABLES.includes(name));
+    const given = Object.entries(environment).filter(([name]) => FIXED_VARIABLES.includes(name));
     const confined = await this.#confine(
       { ...policy, readOnly: [...policy.readOnly, tempDir] },
       { program: '/bin/sh', args: ['-c', receiverOf(rules)], environment: Object.fromEntries(given) },

@@ -1,16 +1,19 @@
 /** The script that a client without a usable sandbox starts in place of its shell under `sandbox: auto`. */
-import { shellWord } from '#base/values/shell-word.ts';
+import { READ_ONLY_VARIABLES, shellWord } from '#base/values/shell-word.ts';
 import { WORK_VARIABLE } from '../../port.ts';
 import type { Launch, ShellRules } from '../client.ts';
 
 /** The environment variable that passes the command to the shell in the sandbox. */
 const COMMAND = 'RAFT_MANAGER_SHELL_COMMAND';
 
-/** Variables that the sandbox sets, extends or withholds. They are given to it once, and not with each command. */
-export const SANDBOX_VARIABLES: readonly string[] = [
+/** Variables that the sandbox sets, extends or withholds. */
+const SANDBOX_VARIABLES: readonly string[] = [
   ...['HTTP', 'HTTPS', 'ALL', 'NO', 'FTP', 'GRPC'].flatMap((one) => [`${one}_PROXY`, `${one.toLowerCase()}_proxy`]),
   ...['TMPDIR', 'TMPPREFIX', 'GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS', 'RAFT_MANAGER_TOKEN', 'SSH_AUTH_SOCK'],
 ];
+
+/** Variables that are given to the sandbox once, and not with each command. */
+export const FIXED_VARIABLES: readonly string[] = [...SANDBOX_VARIABLES, ...READ_ONLY_VARIABLES];
 
 /**
  * The script that runs in the sandbox, for `/bin/sh -c`. It reads the command, its directory and its variables from its
@@ -24,7 +27,8 @@ export function receiverOf({ shell }: ShellRules): string {
 const literal = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
 /**
- * The text of the script. It removes `directory`, its own, from the start of `PATH`.
+ * The text of the script. It removes `directory`, its own, from the start of `PATH`. Only bash has read-only
+ * variables, and `export -n` to leave them out.
  *
  * @param confined starts `receiverOf(rules)` in the sandbox.
  */
@@ -49,7 +53,7 @@ esac
 unset ${SANDBOX_VARIABLES.join(' ')}
 export PWD ${COMMAND}="$command"
 exec /usr/bin/env -i ${WORK_VARIABLE}="$${WORK_VARIABLE}" ${[...variables, confined.program, ...confined.args].map(literal).join(' ')} <<END
-$(export -p)
+$(command export -n ${READ_ONLY_VARIABLES.join(' ')} 2>/dev/null; export -p)
 END
 `;
 }
