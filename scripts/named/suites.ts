@@ -15,6 +15,7 @@ export const SUITES: NamedCommands = {
   filters: { about: "git's filters, and isolation with real package managers", command: vitest('filters') },
   forge: { about: 'the real gh against a mock of GitHub', command: vitest('forge') },
   'old-git': { about: 'most git commands, with the oldest supported git', command: ['bash', '.ci/old-git'] },
+  'bash-as-sh': { about: 'our shell code, with bash in place of dash', command: ['bash', '.ci/bash-as-sh'] },
   etcd: { about: 'a log in etcd, while members and instances are killed', command: vitest('etcd') },
   conformance: { about: 'files of other projects', command: vitest('conformance') },
   chaos: { about: 'real processes under faults, and random repositories', command: vitest('chaos') },

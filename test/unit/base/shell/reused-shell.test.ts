@@ -1,3 +1,4 @@
+// Also runs with bash as sh: see .ci/bash-as-sh.
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { processStart, reportSessions, signalGroup } from '#base/shell/processes.ts';
@@ -26,7 +27,7 @@ test('the next program has the same shell, and nothing of the environment or dir
   const cwd = ownFolder();
   const script = `${GROUP}; pwd; printf "%s\\n" "$TEXT"`;
   const text = `it's "$HOME" \`id\` \\n\n) é`;
-  const first = await sh(script, { cwd, environment: { PATH, TEXT: text, 'not;a name': '' } });
+  const first = await sh(script, { cwd, environment: { PATH, TEXT: text, 'not;a name': '', UID: '1000' } });
   const group = `group=${numberIn(first.stdout, 'group')}`;
   expect(first.stdout).toBe(`${group}\n${cwd}\n${text}\n`);
   expect((await sh(script)).stdout).toBe(`${group}\n/\n\n`);

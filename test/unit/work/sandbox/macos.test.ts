@@ -1,4 +1,5 @@
 /** What differs on macOS, decided on any platform. */
+// Also runs with bash as sh: see .ci/bash-as-sh.
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';

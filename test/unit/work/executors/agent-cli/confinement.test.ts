@@ -1,3 +1,4 @@
+// Also runs with bash as sh: see .ci/bash-as-sh.
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -36,7 +37,8 @@ describe('the shell script', () => {
     const rules = { shell: 'bash', exact: ['printenv WHERE *', 'true; printenv WHERE'], prefixes: ['printenv WHERE'] };
     const launch = { program: '/bin/sh', args: ['-c', receiverOf(rules)], environment: { WHERE: 'inside' } };
     writeFileSync(join(folder, 'bash'), shellScript(rules, launch, folder), { mode: 0o700 });
-    const env = { PATH: `${folder}:${PATH}`, ODD: `a'b\nEND\n$c` };
+    // UID is read-only in bash.
+    const env = { PATH: `${folder}:${PATH}`, ODD: `a'b\nEND\n$c`, UID: '1000' };
     return execFileSync('sh', ['-c', 'bash -c "$0" </dev/null; true', command], { env, cwd: '/usr', encoding: 'utf8' });
   }
 

@@ -1,4 +1,5 @@
 /** The hooks of a call in a real worktree, started by a shell as a client starts them. */
+// Also runs with bash as sh: see .ci/bash-as-sh.
 import { chmodSync, existsSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -145,6 +146,17 @@ test('a hook keeps its input and its exit code, says which edits it lacked, and 
   expect((await shell(command, { input: 'a' })).stderr).toMatch(/without the task's edits of hooks.rule.part/);
   await stop();
   expect(await shell(command, { input: 'c' })).toMatchObject({ exitCode: 2, stdout: '' });
+});
+
+test.each([
+  { why: 'its script is gone', harm: 'rm "$GATE/gate"' },
+  { why: 'its pipe cannot be opened', harm: 'rm "$GATE/running"; mkdir "$GATE/running"' },
+])('a hook blocks at a gate if $why', async ({ harm }) => {
+  const { hooks, place, shell } = await openCall();
+  const { command } = hooks.protect({ command: 'sh top.sh' }, place);
+  const stop = await hooks.start();
+  await shell(harm, { env: { GATE: hooks.directory } });
+  expect(await shell(command).finally(stop)).toMatchObject({ exitCode: 2, stdout: '' });
 });
 
 test.each([

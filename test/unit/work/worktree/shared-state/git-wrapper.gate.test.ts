@@ -1,3 +1,4 @@
+// Also runs with bash as sh: see .ci/bash-as-sh.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { commitTask } from '#work/worktree/commit/commit.ts';

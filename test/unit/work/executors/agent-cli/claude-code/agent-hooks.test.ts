@@ -1,3 +1,4 @@
+// Also runs with bash as sh: see .ci/bash-as-sh.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -20,12 +21,13 @@ test.each([
   { why: 'text', answer: "it's $fine" },
   { why: 'a missing program blocks', answer: '', script: 'node_modules/.bin/gone' },
   { why: 'so does one that is not executable', answer: '', script: '/dev/null' },
+  { why: 'so does a filter that was removed', answer: '', script: 'exit 0', files: {} },
 ])('a guard keeps its exit code and its answer, except for an approval: $why', async (row) => {
-  const { answer, kept = answer, script = 'cat; exit 2' } = row;
+  const { answer, files = { filter: FILTER_SCRIPT }, kept = answer, script = 'cat; exit 2' } = row;
   const handler = { type: 'command', command: 'sh', args: ['-c', script] };
   const agent = agentWith(`hooks: ${JSON.stringify({ PreToolUse: [{ hooks: [handler] }] })}`);
   const cwd = ownFolder();
-  writeFiles(cwd, { filter: FILTER_SCRIPT });
+  writeFiles(cwd, files);
   const { command = '' } =
     agentHooks(agent, { cwd, directories: [], home: cwd, hooks: await TaskHooks.open({}), filter: join(cwd, 'filter') })
       .PreToolUse?.[0]?.hooks[0] ?? {};
