@@ -13,7 +13,7 @@ import { read, TestRepository } from '../../support/worktree/repository.ts';
 
 /** Runs a task in a worktree of a repository with the files `committed`, whose checkout also has `untracked`. */
 async function work(steps, { committed = {}, untracked = {}, ...task } = {}) {
-  const [repository, home] = [new TestRepository('shop'), ownFolder()];
+  const [repository, home] = [new TestRepository('OneDrive - shop'), ownFolder()];
   const cwd = join(ownFolder(), 'tree');
   writeFiles(repository.top, committed);
   repository.git('add', '--all');
@@ -75,12 +75,14 @@ test('only the Stop hooks that the client counts send the agent back, even if th
   expect(result.outcome).toBe('completed');
 });
 
-test('a hook that two settings have runs once in /bin/sh, and commands keep their own shell', async () => {
+test('a hook that two settings have runs once in /bin/sh; commands keep their shell, and servers their variables', async () => {
   const hooks = [{ command: 'sh log.sh "$0"' }, { command: 'sh', args: ['log.sh', 'direct'] }];
+  const save = 'fs.writeFileSync("key", process.env["api-key"])';
+  const server = { type: 'stdio', command: process.execPath, args: ['-e', save], env: { 'api-key': 'given' } };
   const { cwd } = await work(
     [wants(use('Bash', { command: 'git config --file shell is.bash "$BASH_VERSION"' })), says('DONE')],
     {
-      agent: agentWith('tools: Bash'),
+      agent: agentWith('tools: Bash, mcp__own', `mcpServers: ${JSON.stringify([{ own: server }])}`),
       committed: {
         '.claude/settings.json': { hooks: { Stop: [{ hooks: hooks.map((one) => ({ type: 'command', ...one })) }] } },
         'log.sh': 'echo "$1" >>ran',
@@ -89,6 +91,7 @@ test('a hook that two settings have runs once in /bin/sh, and commands keep thei
   );
   expect(read(cwd, 'ran').trim().split('\n').sort()).toEqual(['/bin/sh', 'direct']);
   expect(read(cwd, 'shell')).toMatch(/bash = \d/);
+  expect(read(cwd, 'key')).toBe('given');
 });
 
 test('rules with parentheses hold, and a * in verify is no wildcard', async () => {

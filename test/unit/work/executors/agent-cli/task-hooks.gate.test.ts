@@ -267,3 +267,14 @@ test("Claude Code gets the user's hooks and prefix, and skips a hook that only t
   }).finally(stop);
   expect(answers.stdout.split('\n')).toEqual(['-x', 'user', '-x', '-x', 'other']);
 });
+
+test('Claude Code starts a server through the whole prefix, with all its variables and no startup file', async () => {
+  const { environment, hooks, place, worktree } = await openCall({
+    more: { '.claude/settings.json': settings('sh top.sh') },
+  });
+  const given = await checkoutHooks(await readSettingsLayers(worktree.path, environment), place, environment);
+  const stop = await hooks.start();
+  const env = { 'api-key': 'given', BASH_ENV: join(worktree.path, 'top.sh'), CLAUDE_PROJECT_DIR: worktree.path };
+  const server = execa(given.env.CLAUDE_CODE_SHELL_PREFIX, ['printenv api-key'], { env });
+  expect((await server.finally(stop)).stdout).toBe('given');
+});
