@@ -15,7 +15,18 @@ export function forSandbox(environment: Variables, platform: NodeJS.Platform = p
   return { ...withoutToolProxies(environment), ...(isReplaced && { PATH: `${MACOS_PROGRAMS}:${path}` }) };
 }
 
-/** The variables that keep temporary files in `directory`. zsh ignores `TMPDIR` for its here-documents. */
+/**
+ * The variables that keep temporary files in `directory`. They include those of tools that fail if they cannot write to
+ * the home directory. What these write is run or trusted later, so it must not reach the user's directories.
+ */
 export function temporaryVariables(directory: string): Variables {
-  return { TMPDIR: directory, TMPPREFIX: join(directory, 'zsh') };
+  return {
+    TMPDIR: directory,
+    // zsh ignores `TMPDIR` for its here-documents.
+    TMPPREFIX: join(directory, 'zsh'),
+    // The wrapper of `node` with which nyc follows child processes, by default up to version 14.
+    SPAWN_WRAP_SHIM_ROOT: directory,
+    CCACHE_DIR: join(directory, 'ccache'),
+    GOLANGCI_LINT_CACHE: join(directory, 'golangci-lint'),
+  };
 }

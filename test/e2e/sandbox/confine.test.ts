@@ -60,6 +60,14 @@ describe('files', () => {
     expect(stdout.trim().split('\n')).toEqual([allowed[0], ...temporary, allowed[3]]);
   });
 
+  test('tools that need to write to the home directory get the temporary one, whatever the task names', async () => {
+    const { environment, home, policy, run } = makeMachine();
+    const names = ['SPAWN_WRAP_SHIM_ROOT', 'CCACHE_DIR', 'GOLANGCI_LINT_CACHE'];
+    const script = names.map((name) => `mkdir -p "$${name}/a" && [[ $${name} == "$TMPDIR"* ]] && echo ${name}`);
+    const { stdout } = await run(script.join('\n'), policy(), { environment: { ...environment, CCACHE_DIR: home } });
+    expect(stdout.trim().split('\n')).toEqual(names);
+  });
+
   test('credentials, the state directory and the user directory are unreadable', async () => {
     const { checkout, run } = makeMachine();
     const secrets = `~/.ssh/id_ed25519 ~/.local/state/raft-manager/note ${checkout}/.raft-manager/swarm/token`;

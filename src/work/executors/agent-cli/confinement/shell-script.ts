@@ -1,5 +1,6 @@
 /** The script that a client without a usable sandbox starts in place of its shell under `sandbox: auto`. */
 import { READ_ONLY_VARIABLES, shellWord } from '#base/values/shell-word.ts';
+import { temporaryVariables } from '../../../sandbox/variables.ts';
 import { WORK_VARIABLE } from '../../port.ts';
 import type { Launch, ShellRules } from '../client.ts';
 
@@ -9,7 +10,8 @@ const COMMAND = 'RAFT_MANAGER_SHELL_COMMAND';
 /** Variables that the sandbox sets, extends or withholds. */
 const SANDBOX_VARIABLES: readonly string[] = [
   ...['HTTP', 'HTTPS', 'ALL', 'NO', 'FTP', 'GRPC'].flatMap((one) => [`${one}_PROXY`, `${one.toLowerCase()}_proxy`]),
-  ...['TMPDIR', 'TMPPREFIX', 'GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS', 'RAFT_MANAGER_TOKEN', 'SSH_AUTH_SOCK'],
+  ...Object.keys(temporaryVariables('')),
+  ...['GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS', 'RAFT_MANAGER_TOKEN', 'SSH_AUTH_SOCK'],
 ];
 
 /** Variables that are given to the sandbox once, and not with each command. */
