@@ -10,7 +10,7 @@ import type { GeminiSettings } from './settings.ts';
  * processes, which end with the sandbox anyway. A command with other surroundings matches no allowed one, so it is
  * confined.
  */
-const UNWRAP = `case $GEMINI_CLI_IN_SHELL$command in "$command") case $command in 'shopt -u '*) ;; *) outside "$@" ;; esac ;; esac
+export const UNWRAP = `case $GEMINI_CLI_IN_SHELL$command in "$command") case $command in 'shopt -u '*) ;; *) outside "$@" ;; esac ;; esac
 before='
 (
   trap '\\''jobs -p > "$_bgpids_file"'\\'' EXIT

@@ -20,6 +20,7 @@ import { clientPolicy } from '#work/executors/agent-cli/confinement/client-polic
 import { LoginCopy } from '#work/executors/agent-cli/confinement/login-copy.ts';
 import { receiverOf, shellScript } from '#work/executors/agent-cli/confinement/shell-script.ts';
 import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
+import { UNWRAP } from '#work/executors/agent-cli/gemini/shell.ts';
 import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { mayRead, mayWrite, type SandboxPolicy, sandboxPolicy } from '#work/sandbox/policy.ts';
 import { writeFiles } from '../../../../support/executors/agent-cli/files.ts';
@@ -32,9 +33,14 @@ const session = { kind: 'new', id: 'one', turns: 0, spent: NO_USAGE } as const;
 
 describe('the shell script', () => {
   /** The stand-in for the sandbox sets `WHERE`. */
-  function run(command: string): string {
+  function run(command: string, unwrap = ''): string {
     const folder = ownFolder();
-    const rules = { shell: 'bash', exact: ['printenv WHERE *', 'true; printenv WHERE'], prefixes: ['printenv WHERE'] };
+    const rules = {
+      shell: 'bash',
+      unwrap,
+      exact: ['printenv WHERE *', 'true; printenv WHERE'],
+      prefixes: ['printenv WHERE'],
+    };
     const launch = { program: '/bin/sh', args: ['-c', receiverOf(rules)], environment: { WHERE: 'inside' } };
     writeFileSync(join(folder, 'bash'), shellScript(rules, launch, folder), { mode: 0o700 });
     // UID is read-only in bash.
@@ -58,6 +64,15 @@ describe('the shell script', () => {
     'A=b printenv WHERE',
     'true; printenv WHERE # more',
   ])('confines %j', (command) => expect(run(command)).toBe('inside\n'));
+
+  const ofModel = (command: string): string =>
+    `shopt -u extglob; _bgpids_file=/dev/null\n(\n  trap 'jobs -p > "$_bgpids_file"' EXIT\n${command}\n)\n__code=$?\nexit $__code`;
+
+  test.each([
+    { why: 'a hook runs outside', command: 'printenv WHERE | cat', says: '' },
+    { why: 'so does an allowed command', command: ofModel('printenv WHERE'), says: '' },
+    { why: 'another is confined', command: ofModel('printenv WHERE | cat'), says: 'inside\n' },
+  ])('for Gemini CLI, $why', ({ command, says }) => expect(run(command, UNWRAP)).toBe(says));
 
   test('passes the directory and the variables, without itself in PATH', () => {
     expect(run('pwd; printenv ODD; printenv PATH')).toBe(`/usr\na'b\nEND\n$c\n${PATH}\n`);
