@@ -53,7 +53,7 @@ test.each([
   { why: 'it is relative to a subdirectory', verify: 'echo units; false', files: { 'app/b': 'import "../units"' } },
 ])('a path is not blamed if $why', async ({ files, verify }) => {
   const outcome = await withSibling(files)({ verify });
-  expect(outcome).toMatchObject({ failure: { reason: expect.stringMatching(/exit code 1$/) } });
+  expect(outcome).toMatchObject({ failure: { whole: { reason: expect.stringMatching(/exit code 1$/) } } });
 });
 
 test.each([
