@@ -27,6 +27,7 @@ import { useLevel8 } from './level-8.ts';
 import { useLevel9 } from './level-9.ts';
 import { useLevel10 } from './level-10.ts';
 import { useLevel11 } from './level-11.ts';
+import { useLevel12 } from './level-12.ts';
 import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
@@ -91,6 +92,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     await useLevel10(swarm, state);
     hashes.push(await hashOf(swarm));
     await useLevel11(swarm, state);
+    hashes.push(await hashOf(swarm));
+    await useLevel12(swarm, state);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));

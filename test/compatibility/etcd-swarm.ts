@@ -22,6 +22,7 @@ import { useLevel8 } from './level-8.ts';
 import { useLevel9 } from './level-9.ts';
 import { useLevel10 } from './level-10.ts';
 import { useLevel11 } from './level-11.ts';
+import { useLevel12 } from './level-12.ts';
 import type { Release } from './release.ts';
 import { type Answered, answerTo } from './session.ts';
 
@@ -58,6 +59,7 @@ export async function recordEtcdSwarm(release: Release, folder: string): Promise
       await useLevel9(swarm, join(folder, 'state'));
       await useLevel10(swarm, join(folder, 'state'));
       await useLevel11(swarm, join(folder, 'state'));
+      await useLevel12(swarm, join(folder, 'state'));
       await work(swarm);
       await hideAddresses(swarm);
       const runs = await swarm.query({ kind: 'runs' });

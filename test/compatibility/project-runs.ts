@@ -98,7 +98,7 @@ async function runPlans(
   try {
     for (const name of ['begun', 'verifying'])
       await eventually(`the file ${name}`, async () => existsSync(join(folder, name)));
-    await start('separate', '--verify-every', '1h').ended;
+    await start('separate', '--verify-every', '1h', '--agent-file', 'coder.md').ended;
     const facts = await withSwarm(release, join(place.cwd, '.raft-manager'), factsOf);
     await release.run(['backup', join(folder, 'swarm.backup')], place);
     // Tests must not dial the recorded ports.

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { recordBacklogRuns } from './backlog-runs.ts';
 import { recordBusySwarm } from './busy-swarm.ts';
 import { recordCrashedSwarm } from './crashed-swarm.ts';
 import { recordEtcdSwarm } from './etcd-swarm.ts';
@@ -28,6 +29,7 @@ const SUBJECTS = {
   'etcd-swarm': recordEtcdSwarm,
   'project-runs': recordProjectRuns,
   'unattended-runs': recordUnattendedRuns,
+  'backlog-runs': recordBacklogRuns,
   surface: recordSurface,
 };
 

@@ -16,6 +16,7 @@ export const RELEASES: readonly string[] = [
   '077b648a',
   '747eaaad',
   '30b80064',
+  '8e3e4ab7',
 ];
 
 /** The newest recording, whose stories with processes run in the gate. Those of the others run with `--full`. */

@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
+import { holdBacklogSession, unpackBacklogRuns } from './backlog-session.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { CommandTree } from './command-tree.ts';
 import { placeIn } from './driver.ts';
@@ -26,6 +27,8 @@ export interface SurfaceFacts {
   readonly resumedRun?: readonly Answered[];
   /** The commands on the recording `unattended-runs`. Absent before log level 7. */
   readonly unattendedRuns?: readonly Answered[];
+  /** The commands on the recording `backlog-runs`. Absent before log level 12. */
+  readonly backlogRuns?: readonly Answered[];
   /** The table of stored formats in docs/internals/storage.md: versions by name. Absent in a release without that table. */
   readonly formats?: Readonly<Record<string, number>>;
 }
@@ -47,6 +50,7 @@ export async function recordSurface(release: Release, folder: string): Promise<S
     session: await inTemporaryFolder((to) => recordSession(release, to)),
     resumedRun: await inTemporaryFolder((to) => recordResumedRun(release, to)),
     unattendedRuns: await inTemporaryFolder((to) => recordUnattendedSession(release, to)),
+    backlogRuns: await inTemporaryFolder((to) => recordBacklogSession(release, to)),
     formats: formatsIn(readFileSync(join(release.folder, 'docs/internals/storage.md'), 'utf8')),
   };
 }
@@ -97,6 +101,11 @@ function recordUnattendedSession(release: Release, folder: string): Promise<read
   const { ids } = unpack<UnattendedRunsFacts>(release.name, 'unattended-runs', folder);
   const start = (args: readonly string[], cwd: string) => release.start(args, { ...placeOfRun(folder), cwd });
   return holdUnattendedSession(folder, { ids, start });
+}
+
+function recordBacklogSession(release: Release, folder: string): Promise<readonly Answered[]> {
+  const { ids } = unpackBacklogRuns(release.name, folder);
+  return holdBacklogSession(folder, { ids, start: (args) => release.start(args, placeOfRun(folder)) });
 }
 
 async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {

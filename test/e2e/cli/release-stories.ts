@@ -7,6 +7,8 @@ import { connectSwarm, crdt, type Swarm } from '#index.ts';
 import { forgetRemoval, noteRemoval } from '#swarm/data-dir/identity.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { takeOverProject } from '#swarm/hosting/take-over.ts';
+import { INSTRUCTIONS } from '../../compatibility/backlog-runs.ts';
+import { holdBacklogSession, unpackBacklogRuns } from '../../compatibility/backlog-session.ts';
 import type { BusySwarmFacts } from '../../compatibility/busy-swarm.ts';
 import { git } from '../../compatibility/git-repository.ts';
 import type { ProjectRunsFacts } from '../../compatibility/project-runs.ts';
@@ -35,6 +37,11 @@ export function testReleases(releases: readonly string[]): void {
   having('unattended-runs')(
     'the goal and the pull request of %s are shown, and its shared run lands without its lost member',
     finishUnattendedRuns,
+    SESSION_MS,
+  );
+  having('backlog-runs')(
+    'the saved state of %s is restored, its second pass is resumed, and an item is reverted',
+    continueBacklogRuns,
     SESSION_MS,
   );
 }
@@ -226,6 +233,18 @@ async function finishUnattendedRuns(release: string): Promise<void> {
   const files = ['connect', 'last', 'left', 'library', 'right'];
   expect(files.map((name) => git(cwd, 'show', `main:${name}.txt`).trim())).toEqual(files);
   expect(git(cwd, 'status', '--porcelain')).toBe('');
+}
+
+async function continueBacklogRuns(release: string): Promise<void> {
+  const project = openProject({ RAFT_MANAGER_DIR: undefined });
+  project.env.HOME = project.folder;
+  const { ids } = unpackBacklogRuns(release, project.folder);
+  const { backlogRuns = [] } = readFacts<SurfaceFacts>(release, 'surface');
+  const cwd = join(project.folder, 'repository');
+  const answers = await holdBacklogSession(project.folder, { ids, start: (args) => startOrCall(project, args, cwd) });
+  expect(missingAnswers(backlogRuns, answers)).toEqual([]);
+  expect(git(cwd, 'show', 'main:CLAUDE.md')).toBe(INSTRUCTIONS.own);
+  expect(git(cwd, 'ls-tree', '--name-only', 'main').match(/.*\.txt/g)).toEqual(['1.txt']);
 }
 
 /** Runs a client command inside this process, which is cheaper. */
