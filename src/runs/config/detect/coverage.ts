@@ -26,7 +26,7 @@ export type Language = keyof typeof LANGUAGES;
 
 /** Subdirectories whose projects are not the repository's own code. */
 export const AUXILIARY =
-  /^(?:[._].*|docs?|website|examples?|samples?|fixtures|testdata|vendor|third[-_]party|node_modules)$/i;
+  /^(?:[._].*|docs?|website|bench(?:marks?)?|examples?|samples?|fixtures|testdata|vendor|third[-_]party|node_modules)$/i;
 
 /** Matches lock files. A directory with one is not a member of the project around it. */
 const LOCK_FILE = /(?:^|\/)(?:package-lock\.json|pnpm-lock\.yaml|go\.sum|(?:yarn|bun|uv|poetry|Cargo)\.lock)$/;

@@ -56,6 +56,11 @@ const pip = (...installs: readonly string[]): string =>
 
 const CASES: readonly Case[] = [
   {
+    why: 'benchmarks do not stand in for a project whose commands are not detected',
+    files: { 'package.json': pkg(), 'bun.lockb': '', 'bench/package.json': pkg() },
+    commands: [null, null],
+  },
+  {
     why: 'the builds of a workspace without a script at its root',
     files: { ...WORKSPACE, 'pnpm-lock.yaml': '', 'packages/b/package.json': '{"scripts": {"build": "tsc"}}' },
     variants: ['build-first', 'legacy-peers'],
