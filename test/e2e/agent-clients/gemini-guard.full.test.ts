@@ -22,7 +22,9 @@ test.each(['auto', 'strict'])(
       GEMINI.write('generated.txt', 'x'),
       GEMINI.write('a.txt', 'a'),
     ];
-    const { requests } = await inTask(turns, { keys: { sandbox, verify: 'test -f a.txt && test ! -f generated.txt' } });
+    const { requests } = await inTask(turns, {
+      keys: { sandbox, verify: 'test ! -f generated.txt && { test -f a.txt || grep -q MARK guard.sh; }' },
+    });
     // Both marks are in one request only if the second round has resumed the session.
     expect(requests.at(-1)).toMatch(/MARK-replaced:settings.*MARK-guard:project/);
   },

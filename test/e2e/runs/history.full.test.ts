@@ -48,7 +48,7 @@ test('a landed run keeps its history, is followed up, and is counted once until 
   ]);
   const opened = openProject({ ANTHROPIC_API_KEY: 'sk-test', ANTHROPIC_BASE_URL: api.url });
   const project: Project = { ...opened, run: (args) => opened.run(args, { cwd: repository.top }) };
-  const verify = 'test -f roses.txt || { echo no roses; exit 1; }';
+  const verify = 'test ! -f draft.txt -o -f roses.txt || { echo no roses; exit 1; }';
   const tasks = [{ id: 'prune', prompt: 'Prune the roses.' }];
   const plan = project.write('plan.json', JSON.stringify({ workspace: 'worktree', verify, into: 'main', tasks }));
   await ok(project, ['run', plan, '--agents', '1', '--executor', 'claude']);

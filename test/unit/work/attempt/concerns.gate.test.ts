@@ -20,7 +20,7 @@ test.each([
   { level: 7, concerns: ['slow', 'racy'] },
   { level: 6, concerns: undefined },
 ])('at level $level, a dependent task gets these concerns of all rounds: $concerns', async ({ concerns, level }) => {
-  const swarm = new WorktreeSwarm({ level, verify: 'grep -q 3 a.txt' });
+  const swarm = new WorktreeSwarm({ level, verify: '! grep -q 2 a.txt' });
   const answers = [
     'CONCERN: slow\nQUESTION: Go on?',
     endingOf({ text: '', structured: { status: 'done', concerns: ['racy'] } }, {}),

@@ -33,7 +33,7 @@ test('a task of the default run hands over nothing that the pre-commit hook has 
 });
 
 test('a branch that was pushed after the snapshot counts, also against older work in the worktree', async () => {
-  const { die, dieAtOnce, does, inTurn, seen, swarm } = relay({ verify: 'ls c' });
+  const { die, dieAtOnce, does, inTurn, seen, swarm } = relay({ verify: 'test ! -e b -o -e c' });
   const { one } = await swarm.work({
     one: inTurn(does('echo 1 >b', die), does('echo 2 >b'), dieAtOnce, does(`${STATUS}; cat b; echo 1 >c`)),
   });

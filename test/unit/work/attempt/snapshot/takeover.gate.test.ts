@@ -57,7 +57,7 @@ test("a second pass continues with its edits, which never become the author's", 
     level: 11,
     secondPass: true,
     executors,
-    verify: 'ls c',
+    verify: 'test ! -e b -o -e c',
   });
   const { one } = await swarm.work({
     one: inTurn(
