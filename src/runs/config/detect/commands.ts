@@ -8,12 +8,13 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { cargo } from './cargo.ts';
 import type { DetectedSetting } from './choice.ts';
-import { AUXILIARY, findOtherTests, findUntestedParts, type TestedProject } from './coverage.ts';
+import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';
 import type { DetectedStep, Detection, Detections, Ecosystem, PackageRoot, Variant } from './ecosystem.ts';
 import { go } from './go.ts';
 import { make } from './make.ts';
 import { maven } from './maven.ts';
 import { node } from './node.ts';
+import { findOtherTests } from './other-tests.ts';
 import { python } from './python.ts';
 import { GitTree } from './tree.ts';
 

@@ -1,7 +1,6 @@
 /** Finds the parts of a repository that the detected tests leave out. */
 import { posix } from 'node:path';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
-import { make, wordsOfTestTarget } from './make.ts';
 import type { GitTree } from './tree.ts';
 
 /** The names of each language's source files and manifests, whether or not its commands can be detected. */
@@ -75,53 +74,11 @@ export function findUntestedParts(tree: GitTree, start: string, projects: readon
     );
 }
 
-/** Tools with their own tests: the files that define them, how they do, and the words with which a recipe calls the tool. */
-const TEST_DEFINITIONS: readonly (readonly [tool: string, file: RegExp, tests: RegExp, call: RegExp])[] = [
-  [
-    'CMake',
-    /^CMakeLists\.txt$/,
-    /\b(?:add_test|enable_testing|\w+_discover_tests)\s*\(|\(CTest\)/i,
-    /^c(?:make|test)/i,
-  ],
-  ['Meson', /^meson\.build$/, /\btest\s*\(/, /^(?:meson|ninja)/i],
-  ['Bazel', /^BUILD(?:\.bazel)?$/, /_test\s*\(/, /^bazel/i],
-  ['Gradle', /^build\.gradle(?:\.kts)?$/, /\btest/, /^gradle/i],
-  ['Zig', /^build\.zig$/, /\baddTest\(/, /^zig/i],
-  ['SwiftPM', /^Package\.swift$/, /\.testTarget\(/, /^(?:swift|xcodebuild)/i],
-  ['Cabal', /\.cabal$/, /^test-suite\b/im, /^(?:cabal|stack)/i],
-];
-
-/** The most files of one tool that are read. */
-const MAX_DEFINITIONS = 200;
-
-/**
- * Describes the tests that another tool defines beside a Makefile among `projects`, whose test target does not call that tool.
- * `findUntestedParts` cannot see them, because a Makefile may test any language.
- */
-export async function findOtherTests(tree: GitTree, projects: readonly TestedProject[]): Promise<readonly string[]> {
-  const found: string[] = [];
-  for (const { directory } of projects.filter(({ language }) => language === undefined)) {
-    const makefile = make.manifests.find((name) => tree.has(directory, name)) ?? '';
-    const words = [...wordsOfTestTarget(await tree.read(directory, makefile))];
-    const ownFiles = tree.below(directory).filter(isOwnCode);
-    for (const [tool, file, tests, call] of TEST_DEFINITIONS) {
-      if (words.some((word) => call.test(word))) continue;
-      const named = ownFiles.filter((path) => file.test(posix.basename(path))).slice(0, MAX_DEFINITIONS);
-      const paths = named.map((path) => posix.join(directory, path));
-      await tree.load(paths);
-      const texts = await Promise.all(paths.map((path) => tree.read('.', path)));
-      const first = paths[texts.findIndex((text) => tests.test(text.replace(/^[ \t]*(?:#|\/\/).*/gm, '')))];
-      if (first !== undefined) found.push(`${tool}'s tests (${first}; the Makefile's target does not call ${tool})`);
-    }
-  }
-  return found;
-}
-
 /**
  * Whether a file is outside all `AUXILIARY` directories. Directories below `src` do not count as such, because they are
  * packages, such as `com/example`.
  */
-function isOwnCode(path: string): boolean {
+export function isOwnCode(path: string): boolean {
   const directories = path.split('/').slice(0, -1);
   return (directories.find((name) => name === 'src' || AUXILIARY.test(name)) ?? 'src') === 'src';
 }
