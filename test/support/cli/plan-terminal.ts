@@ -6,7 +6,7 @@ import { write } from '../worktree/repository.ts';
 import { plannedProject } from './planned-project.ts';
 
 /** First adds a misspelled key, and then corrects it. */
-const EDITOR = `if grep -q '^histroy' "$1"; then sed -i 's/^histroy/history/' "$1"; else echo 'histroy: linear' >> "$1"; fi`;
+const EDITOR = `if grep -q '^histroy' "$1"; then fixed=$(sed 's/^histroy/history/' "$1"); printf '%s\\n' "$fixed" > "$1"; else echo 'histroy: linear' >> "$1"; fi`;
 
 export type Planned = ReturnType<typeof plannedProject>;
 

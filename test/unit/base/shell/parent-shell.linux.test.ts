@@ -68,8 +68,9 @@ describe('the parent shell', () => {
     reportSessions((pid, change) => reports.push([pid, change]));
     onTestFinished(() => reportSessions(() => undefined));
     const { heard, onOutput } = hearing('ready');
-    // Bash blocks SIGTERM while it forks, so a new child could miss the signal and outlast the timeout.
-    const running = bash('echo $PPID $$ ready; exec sleep 1000', { onOutput });
+    // Bash can lose a SIGTERM that arrives while it starts a program, so the program itself reports that it runs.
+    const program = `'${process.execPath}' -e 'console.log(process.argv[1]); setTimeout(() => 0, 1e6)'`;
+    const running = bash(`exec ${program} "$PPID $$ ready"`, { onOutput });
     await heard;
     await endSession(reports[0]?.[0] ?? Number.NaN, 60_000);
     const { end, stdout } = await running;
