@@ -87,6 +87,9 @@ export class SignatureBuilder {
 /** The path of a checkout of the merge queue. */
 const CHECKOUT = new RegExp(String.raw`(?<![^\s'"(=])[^\s'"(=]*/${MERGE_DIRECTORY_PATTERN}`, 'g');
 
+/** Matches positions in a file, and ports. */
+const POSITIONS = /(?<=\S):\d+\b|\(\d+,\d+\)|\bline \d+|^\d+:\d+/g;
+
 /** What varies between two runs with the same failure. Other numbers stay: `case 1` and `case 2` are different tests. */
 const VARIABLE: readonly (readonly [RegExp, string])[] = [
   [CHECKOUT, '<checkout>'],
@@ -97,8 +100,8 @@ const VARIABLE: readonly (readonly [RegExp, string])[] = [
   [/[([]?\b\d+(?:\.\d+)? ?(?:[mn\u00b5]?s|sec(?:onds?)?|min)\b[)\]]?|\[ *\d+%\]/g, ''],
   // Ordinal numbers of tests.
   [/^(not ok) \d+|^\d+\)|\[\d+\/\d+\]/g, '$1'],
-  // Positions, ports, and ids of processes and threads.
-  [/(?<=\S):\d+\b|\(\d+,\d+\)|\bline \d+|^\d+:\d+/g, ''],
+  [POSITIONS, ''],
+  // Ids of processes and threads.
   [/\b(pid|process|port)[ =:]+\d+|(?<=\w)\[\d+\]:|(?<=') \(\d+\)/gi, '$1'],
   // Addresses, hashes and UUIDs.
   [/\b0x[\da-f]{6,}\b|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b|\b[\da-f]{12,}\b/gi, '<id>'],
@@ -110,6 +113,17 @@ const VARIABLE: readonly (readonly [RegExp, string])[] = [
   [/\s+/g, ' '],
 ];
 
-function normalize(line: string): string {
-  return VARIABLE.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), line).trim();
+/** The lines of a signature for a reader: each with its positions, if `output` still has that line. */
+export function withPositions(lines: Iterable<string>, output: string): readonly string[] {
+  const rules = VARIABLE.filter(([pattern]) => pattern !== POSITIONS);
+  const printed = new Map<string, string>();
+  new OutputLineReader(({ text }) => {
+    const line = normalize(text.trimStart());
+    if (!printed.has(line)) printed.set(line, normalize(text.trimStart(), rules));
+  }).end(output);
+  return [...lines].map((line) => printed.get(line) ?? line);
+}
+
+function normalize(line: string, rules = VARIABLE): string {
+  return rules.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), line).trim();
 }

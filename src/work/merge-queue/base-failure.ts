@@ -1,7 +1,7 @@
 /** Explains to the user why `setup` or `verify` fails on a commit without any new work. */
 
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { hasHeldPort } from '#base/errors/reasons.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
@@ -9,6 +9,7 @@ import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { listText, shortened } from '#base/values/text.ts';
 import type { Failure, FailureSignature } from '#consensus/tasks/queue/merge-policy.ts';
+import { withPositions } from '../checks/failure-signature.ts';
 import { isSecretPath } from '../checks/held/user-secrets.ts';
 import { shapeOf } from '../checks/test-names.ts';
 import { clientFiles } from '../clients/catalog.ts';
@@ -49,14 +50,16 @@ export async function explainBaseFailure(
   const files = filesClause((await findLackingFiles(clean, failure.output).catch(ifSwarmError)) ?? []);
   const room = MAX_LINE_CHARS - withVariableAdvice(failure, environments).reason.length;
   const remedy = files.length <= room ? files : '';
-  const failures = failuresClause(tests?.names?.failed ?? [], whole.signature);
+  const failures = failuresClause(tests?.names?.failed ?? [], whole.signature, failure.output);
   const shown = room - remedy.length < MIN_FAILURES_CHARS ? '' : shortened(failures, room - remedy.length);
   return withVariableAdvice({ ...failure, reason: reason + shown + remedy, whole: { ...whole, reason } }, environments);
 }
 
-function failuresClause(failed: readonly string[], { kind, lines }: FailureSignature): string {
+function failuresClause(failed: readonly string[], { kind, lines }: FailureSignature, output: string): string {
   if (failed.length > 0) return `; failing tests: ${namesText([...new Set(failed.map(shapeOf))].sort())}`;
-  const all = [...lines.keys()].map(plain).filter((line) => /\p{L}/u.test(line));
+  const all = withPositions(lines.keys(), output)
+    .map(plain)
+    .filter((line) => /\p{L}/u.test(line));
   const own = all.filter((line) => !/^(?:npm|make\S*:) /.test(line));
   // If only npm has spoken, it has failed itself, and has begun with the cause.
   const last = own.length > 0 ? own.slice(-MAX_LISTED) : all.filter((line) => !/^npm (?:warn|notice)/i.test(line));
@@ -97,7 +100,7 @@ async function findLackingFiles({ path: clean, place }: Worktree, output: string
     .filter((path, at, all) => path !== '' && !(path.endsWith('/') && all[at + 1]?.startsWith(path)))
     .filter((path) => isRelevant(path) && !existsSync(join(clean, path)));
   const rank = (path: string): number =>
-    (output.includes(path) ? 0 : 2) + (isSecretPath(path) ? 0 : 2) + (path.endsWith('/') ? 1 : 0);
+    (output.includes(basename(path)) ? 0 : 2) + (isSecretPath(path) ? 0 : 2) + (path.endsWith('/') ? 1 : 0);
   return paths
     .map((path) => ({ path, rank: rank(path) }))
     .sort((left, right) => left.rank - right.rank)

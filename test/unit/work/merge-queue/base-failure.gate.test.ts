@@ -45,6 +45,12 @@ test.each([
     says: '; output: error: no database for pid',
   },
   {
+    why: 'positions stay, and a file that is named without its directory comes first',
+    script: printing('test/all.c:1:10: fatal error: local.h: not found (at line 10)'),
+    ignored: ['test/a.out', 'test/local.h'],
+    says: '; output: test/all.c:1:10: fatal error: local.h: not found (at line 10); a clean checkout lacks your ignored test/local.h, test/a.out: if needed, list them in .worktreeinclude or create them in setup',
+  },
+  {
     why: 'or else the last lines',
     script: printing('a', 'b', 'c', 'd', 'npm error path'),
     says: '; output: b | c | d',
