@@ -164,7 +164,7 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
     case 'error':
       return [refusal.reason, `to try again: ${retry}`];
     case 'files-in-the-way':
-      return [refusal.reason, `commit, stash or move these files, then run: ${retry}`];
+      return [refusal.reason, `commit, stash (with -u) or move these files, then run: ${retry}`];
     case 'target-busy':
       return [refusal.reason, `finish or abort it, then run: ${retry}`];
     case 'other-login':

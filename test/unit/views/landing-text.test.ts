@@ -200,7 +200,7 @@ test.each<{ why: string; refusal: Refusal; text: readonly [reason: string, ...ad
   {
     why: 'the checkout has changes',
     refusal: { kind: 'files-in-the-way', reason: 'R' },
-    text: ['R', `commit, stash or move these files, then run: ${LAND}`],
+    text: ['R', `commit, stash (with -u) or move these files, then run: ${LAND}`],
   },
   {
     why: 'a rebase is in progress',

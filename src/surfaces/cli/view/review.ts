@@ -115,6 +115,7 @@ export function listedLines(task: ReviewedTask, changes: TaskChanges | undefined
     const parent = choice === 'approve' || choice === 'retry' ? 'review' : 'task';
     return `raft-manager ${parent} ${choice} ${task.id}${ARGUMENTS[choice] ?? ''}${remark}`;
   });
+  if (task.code === 'BASE_FAILING') commands.unshift('raft-manager runs resume  # after you have fixed the base');
   // This output often ends up in a log.
   const shown = changes && isHeldBack(task) ? { ...changes, text: undefined } : changes;
   return [

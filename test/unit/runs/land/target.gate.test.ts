@@ -71,7 +71,7 @@ test.each([
   write(top, { 'a.txt': 'mine\n', 'base.txt': 'unrelated\n', '.git/info/exclude': exclude });
   const { into, lines } = await run.host();
   expect([into, read(top, 'a.txt'), run.history()]).toEqual([null, 'mine\n', []]);
-  expect(lines.at(-1)).toBe('commit, stash or move these files, then run: raft-manager land r1');
+  expect(lines.at(-1)).toBe('commit, stash (with -u) or move these files, then run: raft-manager land r1');
 
   run.git('clean', '--force', '-x');
   await run.land();
