@@ -146,6 +146,7 @@ async function findFailure(
   if (haveChecksPassed(subject, task)) return undefined;
   const outcome = await tryChecks(subject, options, context);
   if (outcome.kind === 'failed') return outcome.failure;
+  options.onPhase('passed');
   await leavePass(subject, { commit, task }, outcome);
   return undefined;
 }

@@ -1,13 +1,17 @@
 /** Tries the `setup` and `verify` of a task outside a run, as a run checks its base. */
 
-import { invariant, SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, invariant, SwarmError } from '#base/errors/errors.ts';
 import { networkErrorIn } from '#base/shell/network-errors.ts';
 import { OutputTail } from '#base/shell/output.ts';
+import { asPath, listText } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { gitIn, type RunPlace } from '#work/git/place.ts';
 import { firstLine } from '#work/merge-queue/output.ts';
 import type { CheckPhase, PassedCheck } from '#work/merge-queue/port.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
+import { uncommittedWork } from '#work/worktree/files/provenance.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 import type { RunContext } from '../record/context.ts';
 import { verifyOnce } from './verify-commit.ts';
@@ -57,8 +61,8 @@ export async function tryChecks(
     onPhase(areShown ? `running ${next}` : `${next}: ${quoted}`);
   };
   const onWait = (reason: string | undefined): unknown => reason !== undefined && onPhase(reason);
-  const outcome = await withDisposablePlace({ commit: base, repository, root, signal, warn }, (place) =>
-    verifyOnce(base, {
+  const outcome = await withDisposablePlace({ commit: base, repository, root, signal, warn }, async (place) => {
+    const checked = await verifyOnce(base, {
       place,
       task: { ...task, worktree: { ...withSomeVerify(worktree), run: place.run } },
       environment,
@@ -71,8 +75,10 @@ export async function tryChecks(
       onSetupOutput: (text) => setupOutput.add(text),
       onTurn: onWait,
       onWait,
-    }),
-  ).catch((error: unknown) => {
+    });
+    if (checked.kind === 'passed') await warnOfOutput(place, warn).catch(ifSwarmError);
+    return checked;
+  }).catch((error: unknown) => {
     if (!(error instanceof SwarmError)) throw error;
     const advice =
       networkErrorIn(setupOutput.text) === undefined ? '' : '; check the network, and your proxy and registry settings';
@@ -81,4 +87,19 @@ export async function tryChecks(
   signal.throwIfAborted();
   if (outcome.kind === 'passed') return outcome;
   return { kind: 'failed', failure: { phase, reason: outcome.failure.reason, output: outcome.failure.output } };
+}
+
+/** Names the files that `verify` has left in the checkout of `place`, and that a task would commit as its agent's. */
+async function warnOfOutput(place: RunPlace, warn: RunContext['warn']): Promise<void> {
+  const checkout = await openCheckout(place);
+  try {
+    const { stdout } = await gitIn(checkout, ['ls-files', '-z', '--others', '--exclude-standard']);
+    const unignored = new Set(stdout.split('\0'));
+    const files = (await uncommittedWork(checkout)).filter((path) => unignored.has(path));
+    if (files.length === 0) return;
+    const risk = 'An agent that runs your tests may commit them; add them to .gitignore, and commit that';
+    warn(`verify creates files that git does not ignore: ${listText(files.map(asPath), 3)}. ${risk}`);
+  } finally {
+    checkout.release();
+  }
 }

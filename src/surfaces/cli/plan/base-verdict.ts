@@ -5,10 +5,11 @@ import { durationText } from '#base/values/duration.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import { type BaseVerdict, MAX_TRIAL_WAIT_MS } from '#runs/planning/base-trial.ts';
+import { ownCommand } from '../own-package.ts';
 
 const WAIT = durationText(MAX_TRIAL_WAIT_MS);
 
-export const WAITING_LINE: string = `waiting up to ${WAIT} for setup and verify ...`;
+export const WAITING_LINE: string = `waiting up to ${WAIT} for the checks of your last commit ...`;
 
 /** The lines are not wrapped, because they have commands to copy. There are none for commands that work. */
 export function verdictLines(verdict: BaseVerdict): readonly string[] {
@@ -20,15 +21,15 @@ function rawLines(verdict: BaseVerdict): readonly string[] {
     case 'usable':
       return [];
     case 'unfinished':
-      return [`setup and verify have not finished within ${WAIT}; the run tries them again while its agents work`];
+      return [`the checks have not finished within ${WAIT}; the run tries them again while its agents work`];
     case 'replaced':
       return [
         `the detected ${verdict.failure.phase} fails on your last commit; using ${flagsOf(verdict.choices)}, which passes`,
       ];
     case 'failed':
       return [
-        `warning: your last commit fails its checks: ${verdict.failure.reason}`,
-        `  Nothing lands until they pass. Unless the goal repairs them, correct the cause, or set ${verdict.failure.phase} in the plan.`,
+        `warning: your last commit, the base of the run, fails its checks: ${verdict.failure.reason}`,
+        `  No work lands while the checks fail. Unless the goal repairs them, correct the cause or set ${verdict.failure.phase} in the plan; a run that has stopped then continues with: ${ownCommand()} runs resume`,
         ...(verdict.unfinished === undefined
           ? []
           : [`  ${flagsOf(verdict.unfinished)} may pass, but has not finished within ${WAIT}.`]),

@@ -53,7 +53,9 @@ export class PlanOutput {
     const saved = this.#save(withName(text, names), { overwrite });
     recordUnedited(saved, context);
     if (choosesName(flags) && names.after !== DEFAULT_PLAN_FILE)
-      warn(`${DEFAULT_PLAN_FILE} is kept; the new plan is in ${names.after}`);
+      warn(
+        `${DEFAULT_PLAN_FILE} is kept, because it is edited, tracked or still to be run; the new plan is in ${names.after}`,
+      );
     adviseIgnoring(saved.file, context);
     return saved;
   }

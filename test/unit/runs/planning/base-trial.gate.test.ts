@@ -124,6 +124,12 @@ test('commands that have passed are not tried again, and their plan says why the
   expect(calls().slice(earlier)).toEqual(['npm ci', 'npm test']);
 });
 
+test('the files of verify that an agent would commit are named', async () => {
+  const { bench, start } = await planned({ 'test.sh': 'touch dist a.out' }, { setup: 'touch lock' });
+  await (await start()).finish({});
+  expect(bench.warnings).toEqual([expect.stringMatching(/^verify creates files that git does not ignore: a\.out\. /)]);
+});
+
 test('a failure names the ignored file, and is gone after its remedy', async () => {
   const { bench, start } = await planned({ 'test.sh': 'test -e .env' });
   write(bench.repository.top, { '.env': 'A=1' });
