@@ -13,11 +13,18 @@ export function hasFailureOutput(task: Parameters<typeof hasFailedVerification>[
   return hasFailedVerification(task) || (task.state === 'parked' && task.code === 'BASE_FAILING');
 }
 
-/** The order for display. An approval cannot merge work that fails `verify`, so an answer comes first. */
+/** What the user should know about the choices for such a task. */
+export function choiceNotes(task: Pick<TaskJson, 'code' | 'state'>): Partial<Record<Choice, string>> {
+  if (hasFailedVerification(task)) return { approve: APPROVAL_EFFECT };
+  return hasFailureOutput(task) ? { retry: 'after you have fixed the base', answer: 'to have the agent fix it' } : {};
+}
+
+/** The order for display. An approval cannot merge work that fails `verify`, so an answer or a retry comes first. */
 export function inSuggestedOrder(
   task: Pick<TaskJson, 'code' | 'state'>,
   choices: readonly Choice[],
 ): readonly Choice[] {
-  if (!hasFailedVerification(task) || !choices.includes('answer')) return choices;
-  return ['answer', ...choices.filter((choice) => choice !== 'answer')];
+  const first = hasFailedVerification(task) ? 'answer' : 'retry';
+  if (!hasFailureOutput(task) || !choices.includes(first)) return choices;
+  return [first, ...choices.filter((choice) => choice !== first)];
 }

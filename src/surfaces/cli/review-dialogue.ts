@@ -5,7 +5,7 @@ import { type Choice, choicesOf, type Decision } from '#consensus/tasks/task/dec
 import { grantableCommands } from '#consensus/tasks/task/denial.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
-import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '#views/failed-verification.ts';
+import { choiceNotes, inSuggestedOrder } from '#views/failed-verification.ts';
 import { askKey, askText, type KeyOption } from './prompt.ts';
 import { CHECK_EFFECTS } from './view/goal.ts';
 
@@ -71,7 +71,7 @@ async function askForDecision(
   // Enter selects the first action, so that one must not decide anything.
   const actions: readonly Action[] = ['view', ...inSuggestedOrder(task, choicesOf(task)), 'skip', 'quit'];
   const hints: Partial<Record<Action, string>> = {
-    ...(hasFailedVerification(task) && { approve: APPROVAL_EFFECT }),
+    ...choiceNotes(task),
     ...(task.role === 'tester' && CHECK_EFFECTS),
   };
   const options = actions.map((action) => ({ ...ACTIONS[action], ...present({ hint: hints[action] }) }));

@@ -54,7 +54,7 @@ export class PlanOutput {
     recordUnedited(saved, context);
     if (choosesName(flags) && names.after !== DEFAULT_PLAN_FILE)
       warn(
-        `${DEFAULT_PLAN_FILE} is kept, because it is edited, tracked or still to be run; the new plan is in ${names.after}`,
+        `${DEFAULT_PLAN_FILE} is kept, because you wrote, edited or committed it, or it has not been run to its end; the new plan is in ${names.after}`,
       );
     adviseIgnoring(saved.file, context);
     return saved;

@@ -12,7 +12,7 @@ import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { isDenialNotice, isStop } from '#definitions/agents/final-message.ts';
 import { causeLines, isInCause } from '#views/cause-text.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
-import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '#views/failed-verification.ts';
+import { choiceNotes, inSuggestedOrder } from '#views/failed-verification.ts';
 import { taskSections } from '#views/report.ts';
 import type { TaskChanges } from '#work/worktree/diff/task-diff.ts';
 import type { ShownWork } from '#work/worktree/diff/task-work.ts';
@@ -111,11 +111,11 @@ const ARGUMENTS: Partial<Record<Choice, string>> = { answer: ' TEXT', grant: ' [
 /** A task with its changes and the commands that decide on it, for output without a terminal. */
 export function listedLines(task: ReviewedTask, changes: TaskChanges | undefined, failure?: string): readonly string[] {
   const commands = inSuggestedOrder(task, choicesOf(task)).map((choice) => {
-    const remark = choice === 'approve' && hasFailedVerification(task) ? `  # ${APPROVAL_EFFECT}` : '';
+    const note = choiceNotes(task)[choice];
+    const remark = note === undefined ? '' : `  # ${note}`;
     const parent = choice === 'approve' || choice === 'retry' ? 'review' : 'task';
     return `raft-manager ${parent} ${choice} ${task.id}${ARGUMENTS[choice] ?? ''}${remark}`;
   });
-  if (task.code === 'BASE_FAILING') commands.unshift('raft-manager runs resume  # after you have fixed the base');
   // This output often ends up in a log.
   const shown = changes && isHeldBack(task) ? { ...changes, text: undefined } : changes;
   return [

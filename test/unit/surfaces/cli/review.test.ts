@@ -165,6 +165,11 @@ describe('a task that fails verify', () => {
     expect(recordLines(WAITING)).not.toContain('verify failed');
   });
 
+  test('is offered a retry first if the base fails', () => {
+    const steps = listedLines({ ...failing, code: 'BASE_FAILING' }, undefined).slice(-4);
+    expect(steps[0]).toBe('  raft-manager review retry pack  # after you have fixed the base');
+  });
+
   test('is offered an answer first', async () => {
     expect(listedLines(failing, undefined).slice(-4, -2)).toEqual([
       '  raft-manager task answer pack TEXT',
