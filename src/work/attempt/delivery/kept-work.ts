@@ -8,11 +8,14 @@ import type { ActiveAttempt } from '../open-attempt.ts';
 /** Records the commit that has failed as the base does. Undefined: the latest rejection has another cause. */
 export async function recordKeptWork({ lease, task, worktree }: ActiveAttempt, commit: string | undefined) {
   const kept = commit === undefined ? undefined : { commit, prompt: promptHash(task), upTo: lease.commentsUpTo };
-  await changeRecord(worktree.record, { kept });
+  await changeRecord(worktree.record, { failedAsBase: kept });
 }
 
 /** The recorded commit, unless a user has changed the prompt or sent a message since. */
-export function keptCommit({ task }: ActiveAttempt, { kept }: Pick<WorktreeRecord, 'kept'>): string | undefined {
+export function keptCommit(
+  { task }: ActiveAttempt,
+  { failedAsBase: kept }: Pick<WorktreeRecord, 'failedAsBase'>,
+): string | undefined {
   return kept?.prompt === promptHash(task) && !hasMessageAfter(task.notes, kept.upTo) ? kept.commit : undefined;
 }
 

@@ -73,7 +73,7 @@ const recordSchema = z.object({
   /** The files that the merge queue last rejected with TESTS_LOST. See `recordLostTests`. */
   lostTests: z.object({ tree: commitId, reason: z.string(), output: z.string() }).optional(),
   /** The commit that the merge queue last rejected, if it failed as the base does. See `recordKeptWork`. */
-  kept: z.object({ commit: commitId, prompt: z.string(), upTo: z.number() }).optional(),
+  failedAsBase: z.object({ commit: commitId, prompt: z.string(), upTo: z.number() }).optional(),
   /** True once the agent has been told about a TESTS_LOST rejection. */
   wasAskedAboutLoss: z.boolean().optional(),
   /** The state of the task's commit message between rounds. See `commitTask`. */
