@@ -2,11 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasCode, ifBadInput, SwarmError } from '#base/errors/errors.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
 import { whenAborted } from '#base/time/abortable-wait.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { listText } from '#base/values/text.ts';
 import { hasItems } from '#consensus/tasks/goal/goal.ts';
@@ -15,19 +16,12 @@ import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import {
-  EXECUTOR_NAMES,
-  type ExecutorName,
-  isCustomExecutor,
-  isExecutorName,
-  isPlainProgram,
-} from '#definitions/agents/executor-name.ts';
-import { loadAgentFile } from '#definitions/agents/load.ts';
+import { type ExecutorName, isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { checkSpecOf } from '#definitions/task-file/checks.ts';
 import { withoutFirstUse } from '#definitions/task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
-import { effectiveAgent, lostCriteria } from '#definitions/task-file/run-goal.ts';
+import { lostCriteria } from '#definitions/task-file/run-goal.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import {
   PLANNING_RULES,
@@ -43,28 +37,26 @@ import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '#wo
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
 import { runtimeVersions } from '#work/attempt/goal/runtimes.ts';
 import { whyTesterCannotExecute } from '#work/attempt/goal/tester-ability.ts';
-import { loadRoleAgent, readingWarnings } from '#work/attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '#work/attempt/reviewer/consultation.ts';
 import { lastVerifyTime } from '#work/checks/verify-time.ts';
 import { findNamedAgents, searchFor } from '#work/executors/agent-files/named-agents.ts';
 import { loadCoders } from '#work/executors/agent-files/role-trust.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
-import { checkExecutor, createExecutor, userSetupOf } from '#work/executors/registry.ts';
-import { agentNotices } from '#work/executors/trust/file-trust.ts';
+import { userSetupOf } from '#work/executors/registry.ts';
 import { checkBranchName } from '#work/git/branches.ts';
 import type { Worktree } from '#work/git/place.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
 import { checkDirectory, enterDirectory } from '#work/worktree/files/directory.ts';
 import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
-import { detectClient } from '../config/detect/client.ts';
 import { detectCommands } from '../config/detect/commands.ts';
-import { executorOf, noClient } from '../config/executor-choice.ts';
+import { executorOf } from '../config/executor-choice.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
 import { areaErrors, goalSchema, readGoalAnswer } from './answer.ts';
+import { chooseClient, choosePlanner, type PlannerSource, plannerNotices, REQUESTED } from './choose-planner.ts';
 import { removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
@@ -79,8 +71,6 @@ import { checkedText, type Objective, readObjective, withReplies, withRevision }
 import { taskLimits, withAllowedLimits } from './task-limits.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
-
-const REQUESTED = { reason: 'chosen by the user', source: 'request' } as const;
 
 type Context = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project' | 'warn'>;
 
@@ -168,16 +158,30 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   const client = await chooseClient(planning, current);
   const agent = await choosePlanner(planning, { client, current, directory, edited, repository });
   const start = current ?? (await newDraft(planning, { ...objective, agent, client, directory, repository }));
+  // Read first, so that the planner's prompt does not depend on how fast a trial of `onSettings` is.
+  const verifyMs = await lastVerifyTime({ repository }, { directory, verify: verifyOf(start) });
   if (current === undefined) {
     await planning.onSettings?.({ ...start, text: withTasks(start.text, [SAMPLE], planning.model).text });
     for (const note of [...notes, ...(await plannerNotices(agent))]) warn(note);
   }
   const draft = await withPlanningCheckout({ commit: base, repository, root, signal, warn }, (checkout) =>
-    consult(planning, { agent, checkout, client, directory, objective, start: withRevision(start, revise?.text) }),
+    consult(planning, {
+      agent,
+      checkout,
+      client,
+      directory,
+      objective,
+      verifyMs,
+      start: withRevision(start, revise?.text),
+    }),
   );
   const text = await withRoles(draft.text, planning, { agent, client, current, repository });
   signal.throwIfAborted();
   return readPlan({ ...draft, text }, out, planning);
+}
+
+function verifyOf({ choices }: PlanDraft): string | undefined {
+  return choices?.find(({ what }) => what === 'verify')?.value ?? undefined;
 }
 
 /**
@@ -212,80 +216,6 @@ async function withRoles(
     ...(reason !== undefined && { tester: false }),
     ...(hasItems(runGoal) && history === undefined && { history: 'items' }),
   });
-}
-
-/** The executor of the tasks. One that the user names must work before the planner is paid for. */
-export async function chooseClient(
-  { environment, executor, projectKeys }: Pick<Planning, 'environment' | 'executor' | 'projectKeys'>,
-  current?: GoalPlan,
-): Promise<DetectedSetting> {
-  if (executor === undefined)
-    return (
-      current?.choices.find(({ what }) => what === 'client') ??
-      projectChoice('client', projectKeys) ??
-      detectClient(environment)
-    );
-  await openExecutor(executor, environment);
-  return { what: 'client', value: executor, ...REQUESTED };
-}
-
-async function openExecutor(name: string, environment: Context['environment']): Promise<ConsultedAgent['executor']> {
-  if (!isExecutorName(name) || name === 'command') {
-    const known = EXECUTOR_NAMES.filter((one) => one !== 'command').join(', ');
-    throw new SwarmError(
-      'BAD_INPUT',
-      `executor ${JSON.stringify(name)} cannot run prompts; expected ${known}, "exec: COMMAND" or "acp: COMMAND"`,
-    );
-  }
-  const executor = await createExecutor(name);
-  await checkExecutor(executor, environment);
-  return executor;
-}
-
-interface PlannerSource {
-  readonly client: DetectedSetting;
-  readonly current?: GoalPlan | undefined;
-  /** The content of `current`. */
-  readonly edited?: TaskFile | undefined;
-  readonly directory?: string | undefined;
-  readonly repository: string;
-}
-
-/**
- * Chooses the agent file, executor and model of the read-only planner.
- *
- * @throws SwarmError BAD_INPUT if its executor is not available; HOOK_DENIED.
- */
-export async function choosePlanner(
-  { environment, model, planner, projectKeys }: Pick<Planning, 'environment' | 'model' | 'planner' | 'projectKeys'>,
-  { client, current, directory = '', edited, repository }: PlannerSource,
-): Promise<ConsultedAgent> {
-  // `planner: false` turns off only the planning during a run.
-  const choice = effectiveAgent(projectKeys.planner, edited?.topLevel.planner, true) ?? {};
-  const name = planner ?? current?.planner ?? choice.executor ?? executorOf(client);
-  if (name === undefined) throw noClient(client);
-  const executor = await openExecutor(name, environment);
-  const definition = await loadRoleAgent(
-    { ...choice, name: 'planner', executor: name },
-    { directory, environment, repository },
-  );
-  // Another client would reject the name of the model.
-  const chosenModel = name === (choice.executor ?? projectKeys.executor ?? client.value) ? choice.model : undefined;
-  return {
-    definition,
-    executor,
-    model: name === client.value ? (model ?? chosenModel ?? keysForExecutor(projectKeys, name).model) : chosenModel,
-  };
-}
-
-/**
- * Notices about the parts of its agent file that the planner cannot use. Its definition no longer has those keys, so
- * the file is read again.
- */
-async function plannerNotices({ definition, executor }: ConsultedAgent): Promise<readonly string[]> {
-  const use = { executor: executor.name, role: 'planner', hasWorktree: true } as const;
-  const file = await loadAgentFile(definition.source.path).catch(ifBadInput);
-  return [...readingWarnings('planner', definition), ...agentNotices(file ?? definition, use)];
 }
 
 interface NewPlan extends Pick<GoalPlan, 'goal' | 'specification'>, Pick<Consulted, 'agent' | 'client' | 'directory'> {
@@ -334,13 +264,14 @@ interface Consulted {
   readonly client: DetectedSetting;
   readonly directory: string | undefined;
   readonly objective: Objective;
+  readonly verifyMs: Millis | undefined;
   /** The plan to fill or revise. */
   readonly start: PlanDraft;
 }
 
 async function consult(
   planning: Planning,
-  { agent, checkout, client, directory, objective, start }: Consulted,
+  { agent, checkout, client, directory, objective, start, verifyMs }: Consulted,
 ): Promise<PlanDraft> {
   const cwd = enterDirectory(checkout, directory);
   const { environment, onEvent, out, revise, signal, timeoutMs = PLANNER_TIMEOUT_MS, warn } = planning;
@@ -373,7 +304,7 @@ async function consult(
     agents: offer.listed,
     agentCount: agents,
     checks: checkSpecOf(settings.defaults),
-    verifyMs: await lastVerifyTime(checkout.place, { directory, verify }),
+    verifyMs,
     checkout: checkout.path,
     directory,
     setup,
