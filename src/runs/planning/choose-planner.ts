@@ -1,3 +1,5 @@
+/** Chooses the client of a plan's tasks, and the agent that plans. */
+
 import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import { EXECUTOR_NAMES, isExecutorName } from '#definitions/agents/executor-name.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';

@@ -276,7 +276,7 @@ describe('a claimed task in a worktree', () => {
 
 describe('a work function', () => {
   const usage = { ...NO_USAGE, turns: 1 };
-  const VERIFY = 'grep -q good a.txt || { echo "a.txt is wrong"; exit 1; }';
+  const VERIFY = '! grep -q bad a.txt || { echo "a.txt is wrong"; exit 1; }';
 
   /** Gets it right once it is told what is wrong. */
   function fixesItsWork({ followUp, worktree }: Assignment) {
