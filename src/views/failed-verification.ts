@@ -2,7 +2,7 @@
 import type { Choice } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 
-export const APPROVAL_EFFECT = 'only verifies again; a failure goes back to the agent';
+const APPROVAL_EFFECT = 'only verifies again; a failure goes back to the agent';
 
 export function hasFailedVerification({ code, state }: Pick<TaskJson, 'code'> & { readonly state: string }): boolean {
   return state === 'parked' && code === 'VERIFY_FAILED';
