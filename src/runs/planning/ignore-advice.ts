@@ -6,7 +6,7 @@ import { ifSwarmError, isSystemError, orElse } from '#base/errors/errors.ts';
 import { isWithin, realPathOf } from '#base/shell/files.ts';
 import { git } from '#base/shell/git.ts';
 import { plain } from '#base/shell/plain-text.ts';
-import { foldersAround, workingTreesAround } from '#base/state/state-layout.ts';
+import { foldersAround, PLAN_FILE_NAME, workingTreesAround } from '#base/state/state-layout.ts';
 import { readIfThere, writeNew } from '#swarm/data-dir/files.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { MARK_NAME } from '#swarm/data-dir/state-mark.ts';
@@ -80,9 +80,7 @@ function isIgnored(path: string, directory: string, { ignoreFiles, missingSettin
 /** The widest pattern for the name of a plan and those of later ones that hides no tracked file. Undefined if the plan is tracked. */
 function findPattern(plan: string): string | undefined {
   const name = basename(plan);
-  const wider = /^plan(-\d+)?\.yaml$/.test(name)
-    ? ['plan*.yaml', ...(name === 'plan.yaml' ? [] : ['plan-[0-9]*.yaml'])]
-    : [];
+  const wider = PLAN_FILE_NAME.test(name) ? ['plan*.yaml', ...(name === 'plan.yaml' ? [] : ['plan-[0-9]*.yaml'])] : [];
   return [...wider, escaped(name)].find(
     (one) => git(['ls-files', '--', `:(glob)${one}`], { cwd: dirname(plan) }) === '',
   );
