@@ -2,7 +2,8 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { listText } from '#base/values/text.ts';
-import { type GoalJson, isGoalOpen, ROLES } from '#consensus/tasks/goal/goal.ts';
+import { type GoalJson, ROLES } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { allCompleted } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { StateCounts, TaskJson } from '#consensus/tasks/task/task.ts';
@@ -16,11 +17,8 @@ const MAX_NAMED = 3;
  * of defects that was abandoned.
  */
 export function isWorkDone({ goal }: Pick<RunJson, 'goal'>, tasks: readonly TaskJson[]): boolean {
-  const lacksItem =
-    goal?.status !== 'accepted' && goal?.items?.some(({ state }) => state === 'open' || state === 'unmet');
   return (
-    !isGoalOpen(goal) &&
-    !lacksItem &&
+    goalStanding(goal).isReached &&
     allCompleted(tasks.filter(({ abandoned, role }) => role === undefined && abandoned !== true))
   );
 }

@@ -2,7 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { hasPassedCheck } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { notLandedText } from '#views/landing-text.ts';
@@ -79,6 +79,6 @@ async function landWithAgent(ended: NamedRun, options: LandOptions): Promise<Lan
   // The target now contains the result, which remains to be recorded.
   const { into, setup } = run.result;
   const landed = await withStore(ended, (store) => landOnce(context, store, { ...options, by: 'user', into }));
-  const isGoalUnchecked = hasPassedCheck(record.goal);
+  const isGoalUnchecked = goalStanding(record.goal).checkedCommit !== undefined;
   return { ...landed, reconciled: { run: run.id, into, isGoalUnchecked, ...present({ setup }) } };
 }

@@ -2,7 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { hasEnded, RUN_LEVEL, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
@@ -225,11 +225,12 @@ export class DelegatedRuns {
 
 function checkGoalSettled(run: RunJson): void {
   const { goal, id, state } = run;
-  if (!isGoalOpen(goal)) return;
+  const standing = goalStanding(goal);
+  if (standing.mayLand) return;
   const command = `"${thenFollow(landCommand(id), run)}"${hasEnded(state) ? '' : ' after the run has ended'}`;
   throw new SwarmError(
     'GOAL_UNMET',
-    `the goal of run ${id} is ${goal?.status}; only the user may land it, with ${command}`,
+    `the goal of run ${id} is ${standing.is}; only the user may land it, with ${command}`,
   );
 }
 

@@ -1,5 +1,5 @@
 /** Warns a user who lands work whose goal is in doubt. */
-import { hasPassedCheck, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { goalDoubt } from '#views/landing-text.ts';
 import { Catalog } from '../read/catalog.ts';
@@ -12,9 +12,9 @@ export async function goalWarnings(context: ReadContext, run: RunJson): Promise<
   // A revert or the follow-up of a task has no goal of its own, and that of an item has only a part.
   const continued = goal === undefined || goal.items !== undefined ? await continuedRuns(context, run) : [];
   for (const { run: earlier } of continued.length === 0 ? [] : await new Catalog(context).runs()) {
-    if (continued.includes(earlier.id) && isGoalOpen(earlier.goal))
+    if (continued.includes(earlier.id) && !goalStanding(earlier.goal).mayLand)
       return [`warning: this includes run ${earlier.id}, where ${goalDoubt(earlier.goal)}`];
   }
-  const isOutdated = hasPassedCheck(goal) && goal?.check?.commit !== queue?.head;
-  return isOutdated || isGoalOpen(goal) ? [`warning: ${goalDoubt(goal)}`] : [];
+  const { checkedCommit = queue?.head, mayLand } = goalStanding(goal);
+  return mayLand && checkedCommit === queue?.head ? [] : [`warning: ${goalDoubt(goal)}`];
 }

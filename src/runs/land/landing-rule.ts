@@ -1,6 +1,6 @@
 /** The rules for what may land. They use no git, so that the simulator can run them. */
 
-import { hasPassedCheck, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { Blocker, LandingActor, Refusal } from '#views/landing-outcome.ts';
 import type { RunEnding } from './landing-outcome.ts';
@@ -35,7 +35,7 @@ export function isLandingDue(
 ): boolean {
   if (state !== 'finished' || result?.pullRequest != null) return false;
   if (wantsPullRequest) return result?.into == null;
-  return into !== null && (result?.into ?? into) === into && !isGoalOpen(goal);
+  return into !== null && (result?.into ?? into) === into && goalStanding(goal).mayLand;
 }
 
 /** Where the result of a closed run goes. Only a pull request receives the work of a run that has tasks left. */
@@ -70,7 +70,7 @@ export function proposalRefusal(by: LandingActor, fence: number, run: RunJson): 
 function automaticRefusal(run: RunJson): Refusal | undefined {
   const { goal, queue, state } = run;
   if (state === 'cancelled') return { kind: 'cancelled' };
-  if (isGoalOpen(goal)) return { kind: 'goal-open', goal };
+  if (!goalStanding(goal).mayLand) return { kind: 'goal-open', goal };
   return hasEnded(state) ? uncheckedRefusal(run, queue?.head) : undefined;
 }
 
@@ -79,7 +79,7 @@ function automaticRefusal(run: RunJson): Refusal | undefined {
  * commit that was checked, and for one that a user has already landed in another clone.
  */
 function uncheckedRefusal({ goal, queue, result }: RunJson, commit: string | undefined): Refusal | undefined {
-  const checked = hasPassedCheck(goal) ? goal?.check?.commit : undefined;
+  const checked = goalStanding(goal).checkedCommit;
   if (checked === undefined || commit === checked || (result?.into != null && commit === queue?.head)) return undefined;
   return { kind: 'goal-outdated', checked };
 }

@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { hasPassedCheck, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { resultComments } from '#prompts/passages.ts';
 import { newClusterId } from '#swarm/data-dir/roster.ts';
@@ -150,7 +150,7 @@ async function baseOnForge(
 export function keepsTarget(context: Pick<RunContext, 'project'>, run: RunJson): boolean {
   const { goal, into, result, state } = run;
   if (result?.into != null) return result.into === into;
-  return state === 'finished' && !isGoalOpen(goal) && withheldTarget(context, run) === undefined;
+  return state === 'finished' && goalStanding(goal).mayLand && withheldTarget(context, run) === undefined;
 }
 
 /**
@@ -159,8 +159,9 @@ export function keepsTarget(context: Pick<RunContext, 'project'>, run: RunJson):
  */
 export function withheldTarget({ project }: Pick<RunContext, 'project'>, run: RunJson): string | undefined {
   const { follow, goal, into, result, state } = run;
-  const hasCheckedWork = hasPassedCheck(goal) && !isResultEmpty(run);
-  if (state !== 'finished' || result?.into != null || !(hasCheckedWork || isGoalOpen(goal))) return undefined;
+  const { checkedCommit, mayLand } = goalStanding(goal);
+  const hasCheckedWork = checkedCommit !== undefined && !isResultEmpty(run);
+  if (state !== 'finished' || result?.into != null || (mayLand && !hasCheckedWork)) return undefined;
   const isFollowed = follow !== undefined && follow.state !== 'closed';
   return isFollowed || settingsOf(project, run).worktrees?.pullRequest !== undefined ? undefined : (into ?? undefined);
 }

@@ -1,8 +1,8 @@
 /** Finds the runs that continue the open items of a backlog. Each may be in a log of its own. */
 
 import { withFollowUp } from '#consensus/tasks/goal/collect-items.ts';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { isDelivered, isResultEmpty } from '#views/run-result.ts';
 import { readOrigins } from './later-reverts.ts';
@@ -17,7 +17,8 @@ export function listFollowUps(run: RunJson, runs: readonly RunJson[]): readonly 
   if (run.goal?.items === undefined) return [];
   const key = findBacklogKey(run);
   const isGivenUp = (other: RunJson): boolean =>
-    !isDelivered(other) && (other.state === 'cancelled' || (other.state === 'finished' && isGoalOpen(other.goal)));
+    !isDelivered(other) &&
+    (other.state === 'cancelled' || (other.state === 'finished' && !goalStanding(other.goal).mayLand));
   return runs
     .filter(
       (other) =>

@@ -2,7 +2,7 @@
 
 import { present } from '#base/values/present.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
-import { hasPassedCheck } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hasOpenTasks } from '#consensus/tasks/task/task.ts';
 import { isFollowable } from '#runs/read/following.ts';
@@ -62,7 +62,7 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
     // The cards show the outages of tasks, whose start and end do not refresh this list.
     ...present({ reason: state === 'running' && hasOpenTasks(counts) ? undefined : run.reason }),
     goal: excerptOf(goal),
-    ...(currentGoalStatus(run.goal) === 'unmet' && hasPassedCheck(run.goal) && { hasOnlyOpenItems: true }),
+    ...(goalStanding(run.goal).is === 'partly-met' && !run.goal?.isOutdated && { hasOnlyOpenItems: true }),
     ...present({ goalStatus: currentGoalStatus(run.goal), follow: run.follow, reverted: revertedText(run) }),
     title: excerptOf(title ?? run.goal?.title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,

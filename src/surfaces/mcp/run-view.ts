@@ -4,7 +4,7 @@ import { withoutMarkers } from '#base/values/markers.ts';
 import { present } from '#base/values/present.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { asData, clip, shortened } from '#base/values/text.ts';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
@@ -159,7 +159,8 @@ function headOf(run: RunJson): string {
     revertedText(run) ?? [],
   ];
   const reason = run.reason === undefined ? '' : ` (${asData(run.reason)})`;
-  const status = run.goal?.isInRepair ? 'in repair' : isGoalOpen(run.goal) && run.goal?.status;
+  const standing = goalStanding(run.goal);
+  const status = run.goal?.isInRepair ? 'in repair' : !standing.mayLand && standing.is;
   const open = status ? `, with its goal ${status}` : '';
   return `run ${run.id} is ${run.state}${reason}${open}: ${parts.flat().join('; ')}`;
 }
@@ -201,7 +202,7 @@ function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: 
   const { budget, paused, state } = run;
   const wait = `Call run_status with run "${run.id}" and after ${cursor} to wait for the next event.`;
   const review = reviewStep(run, pending);
-  const report = isGoalOpen(run.goal) ? OPEN_GOAL : 'Report the results';
+  const report = goalStanding(run.goal).mayLand ? 'Report the results' : OPEN_GOAL;
   if (run.result?.setup !== undefined)
     return `${report}, and tell the user: ${asData(setupLines(run.result).join('\n'))}`;
   if (state === 'cancelled') return 'Report that the run was cancelled.';
@@ -229,7 +230,7 @@ function afterFinish(run: RunJson): string {
   const isDelivered = branch === null || result?.pullRequest != null;
   if (run.reverted !== undefined)
     return `Report the results, and this: ${revertedText(run) ?? `it was delivered with run ${run.reverted.run}`}.`;
-  if (isGoalOpen(run.goal)) {
+  if (!goalStanding(run.goal).mayLand) {
     const land = thenFollow(landCommand(id), run);
     return `${OPEN_GOAL}.${isDelivered ? '' : ` Only the user may land ${branch}, with "${land}".`}`;
   }

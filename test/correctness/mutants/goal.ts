@@ -5,8 +5,8 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
     id: 'open-goal-lands',
     bug: 'a host may land a result whose goal is unmet',
     file: 'consensus/tasks/queue/merge-decision.ts',
-    find: '!hasEnded(run.phase) && isGoalOpen(',
-    replace: 'hasEnded(run.phase) && isGoalOpen(',
+    find: '!hasEnded(run.phase) && !goalStanding(',
+    replace: 'hasEnded(run.phase) && !goalStanding(',
     killedBy: 'correctness/simulation/merge-queue/goal.gate.test.ts',
   },
   {

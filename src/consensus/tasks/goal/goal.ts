@@ -172,16 +172,6 @@ export function verdictWord({ outcome, status }: Pick<GoalJson['criteria'][numbe
   return outcome?.is ?? status;
 }
 
-/** Whether the check of the present result has passed: the goal is met, or unmet only because of open items. */
-export function hasPassedCheck(goal: Pick<GoalJson, 'criteria' | 'status'> | undefined): boolean {
-  return goal?.status === 'met' || (goal?.status === 'unmet' && goal.criteria.every(isPassing));
-}
-
-/** Whether the goal keeps the result from landing unasked. */
-export function isGoalOpen(goal: Pick<GoalJson, 'criteria' | 'status'> | undefined): boolean {
-  return (goal?.status === 'unmet' || goal?.status === 'unchecked') && !hasPassedCheck(goal);
-}
-
 /** Whether a goal lists separate wishes. */
 export function hasItems(goal: Partial<Pick<RunGoal, 'criteria'>> | undefined): boolean {
   return goal?.criteria?.some(({ item }) => item !== undefined) === true;

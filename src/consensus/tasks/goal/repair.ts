@@ -17,10 +17,10 @@ import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { CORRECTION_LEVEL, isCorrectionOfDefectsDue } from './correction.ts';
-import { isGoalOpen } from './goal.ts';
 import { dismiss, refer } from './referral.ts';
 import { findOutweighingCure, measureRepair, type RepairEffect } from './repair-effect.ts';
 import { hasArea, isCheck, latestCheck, roundOf } from './round.ts';
+import { goalStanding } from './standing.ts';
 import { verdictOf } from './verdict.ts';
 
 type Repairing = QueueRecord & Required<Pick<QueueRecord, 'fallback'>>;
@@ -78,7 +78,7 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   // Dropping a check is a request not to land.
   const isDropped = latestCheck(tasks)?.phase.state === 'cancelled';
   const { fallback: _ended, ...ended } = queue;
-  const hasPassed = stopped === undefined && !isGoalOpen(goalOfRun(state, run));
+  const hasPassed = stopped === undefined && goalStanding(goalOfRun(state, run)).mayLand;
   const { level } = state;
   const effect = hasPassed && level >= CORRECTION_LEVEL ? measureRepair(tasks, { isOfRepair, level }) : NO_EFFECT;
   const [damage] = effect.damage;

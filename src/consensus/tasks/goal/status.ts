@@ -7,17 +7,10 @@ import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { collectItems, isAnswerAfter } from './collect-items.ts';
-import {
-  type GoalCheck,
-  type GoalJson,
-  hasItems,
-  isGoalOpen,
-  isPassing,
-  LANDING_SOURCE,
-  type RunGoal,
-} from './goal.ts';
+import { type GoalCheck, type GoalJson, hasItems, isPassing, LANDING_SOURCE, type RunGoal } from './goal.ts';
 import { checkRounds, isCheck, latestCheck, representativeOf } from './round.ts';
 import { isExcerpt } from './specification.ts';
+import { goalStanding } from './standing.ts';
 import { latestReportedRound, unbuiltParts, verdictOf } from './verdict.ts';
 
 /** The most rounds in a row without new work. A target that moves during each of them could keep a run going forever. */
@@ -113,7 +106,7 @@ export type DueCheck = { readonly kind: 'add' } | { readonly kind: 'repeat'; rea
 
 /** Undefined while other tasks are left, and if the goal is settled or waits for a user. */
 export function dueCheck(goal: GoalJson | undefined, tasks: readonly TaskJson[]): DueCheck | undefined {
-  if (!isGoalOpen(goal)) return undefined;
+  if (goalStanding(goal).mayLand) return undefined;
   const checks = checkRounds(tasks).map(representativeOf);
   const latest = checks.at(-1);
   if (!isFinal(tasks.filter((task) => task !== latest))) return undefined;

@@ -7,7 +7,7 @@ import { clip } from '#base/values/text.ts';
 import type { CommandOf } from '../commands/command.ts';
 import type { RequestId, Rewrite } from '../commands/queue-command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
-import { isGoalOpen } from '../goal/goal.ts';
+import { goalStanding } from '../goal/standing.ts';
 import { accept, addNote, type Change, putQueue, putTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { goalOfRun, hasEnded, tasksOfRun } from '../run/run.ts';
@@ -199,7 +199,7 @@ export function decideLanding(change: Change, command: CommandOf<'decide-landing
   if (refusal !== undefined) return refusal;
   const run = change.state.runs.get(held.name);
   // Only a user lands a run that has ended.
-  if (run !== undefined && !hasEnded(run.phase) && isGoalOpen(goalOfRun(change.state, run))) {
+  if (run !== undefined && !hasEnded(run.phase) && !goalStanding(goalOfRun(change.state, run)).mayLand) {
     return refuse('WRONG_STATE', `the goal of run ${run.id} was not shown to work in ${to}`);
   }
   putQueue(change, { ...held, landing: { into, to } }, {});

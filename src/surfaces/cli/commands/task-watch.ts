@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { taskAfter } from '#runs/inspect/progress.ts';
 import { readDelay } from '#runs/inspect/timing/delays.ts';
@@ -63,7 +63,7 @@ async function watchTask(name: string, options: RunChoice): Promise<void> {
 /** A check also completes when its unmet criteria become tasks. */
 async function hasPassed(task: TaskJson, project: Project): Promise<boolean> {
   if (!isCompletedUnmet(task) || task.runId == null) return task.state === 'completed';
-  return !isGoalOpen((await project.run(task.runId)).record.goal);
+  return goalStanding((await project.run(task.runId)).record.goal).mayLand;
 }
 
 /** Follows a run until it stops. Sets exit code 1 unless all of its tasks have completed and its goal is not open. */

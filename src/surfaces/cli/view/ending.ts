@@ -2,7 +2,7 @@
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { counted, firstItems } from '#base/values/text.ts';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -200,7 +200,8 @@ function deliveryStep(run: RunJson, command: string): Step | undefined {
   }
   // A run with reverted tasks is not offered for landing, because a later run has its result with the reverts.
   if (!awaitsLanding(run) || run.reverted !== undefined) return undefined;
-  if (isGoalOpen(goal)) return { text: `run ${id} did not land: ${goalHeadline(goal)}`, args: `runs show ${id}` };
+  if (!goalStanding(goal).mayLand)
+    return { text: `run ${id} did not land: ${goalHeadline(goal)}`, args: `runs show ${id}` };
   const outcome = result?.error == null ? 'is ready to land' : `did not land: ${result.error}`;
   return { text: `run ${id} ${outcome}`, args: thenFollow(`land ${id}`, run, command) };
 }

@@ -1,7 +1,8 @@
 /** The goal of a run and the decisions on its check, for a terminal. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { type GoalJson, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -20,8 +21,9 @@ export function goalLines(
   { columns, paint = noColours }: TableOptions = {},
 ): readonly string[] {
   const [title, headline] = [goalTitle(goal), goalHeadline(goal, tasks)];
-  const isFlawless = goal?.status === 'met' && !goal.isOutdated && reproducedFaults(tasks) === '';
-  const style = isGoalOpen(goal) ? 'red' : isFlawless ? 'green' : 'yellow';
+  const standing = goalStanding(goal);
+  const isFlawless = standing.is === 'met' && !goal?.isOutdated && reproducedFaults(tasks) === '';
+  const style = !standing.mayLand ? 'red' : isFlawless ? 'green' : 'yellow';
   const lines = [
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),

@@ -7,7 +7,7 @@ import { durationText, elapsed } from '#base/values/duration.ts';
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import { hasEnded, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
 import { isNothing } from '#consensus/tasks/task/usage.ts';
@@ -111,9 +111,10 @@ function resultAndGoal(run: RunJson): string {
   const result = deliveryText(run);
   if (goal?.isInRepair) return 'goal in repair';
   if (goal === undefined || state === 'running' || (goal.status === 'off' && goal.items === undefined)) return result;
+  const standing = goalStanding(goal);
   const verdict =
-    goal.items === undefined || isGoalOpen(goal)
-      ? `goal ${goal.status}`
+    goal.items === undefined || !standing.mayLand
+      ? `goal ${standing.is}`
       : `${countItems(goal.items)}${goal.items.some(isClaimed) ? ' (claimed)' : ''}`;
   return `${verdict}${result === '-' ? '' : `, ${result}`}`;
 }
@@ -261,7 +262,7 @@ function deliverySteps(run: RunJson, { command, hasWork }: StepContext): readonl
   if (follow !== undefined || isFollowable(run)) return [['follow', `runs follow ${id}`]];
   if (result?.pullRequest != null) return [];
   return hasWork && reverted === undefined
-    ? [[isGoalOpen(goal) ? 'land anyway' : 'land', thenFollow(`land ${id}`, run, command)]]
+    ? [[goalStanding(goal).mayLand ? 'land' : 'land anyway', thenFollow(`land ${id}`, run, command)]]
     : [];
 }
 
