@@ -1,11 +1,10 @@
 /** Validates the revert of a task or an item, and decides which run makes it. Nothing is changed, and no process is started. */
 
-import { invariant, SwarmError } from '#base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { listMergedCommits } from '#consensus/tasks/task/division.ts';
 import { isPrompt, PROMPT_WORK, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
@@ -23,6 +22,7 @@ import type { Run } from '../project/run.ts';
 import type { RunContext } from '../record/context.ts';
 import { checkOutsideRun } from '../record/own-work.ts';
 import { settingsOf } from '../record/settings.ts';
+import { describeMergedCommit } from '../result/merged-commit.ts';
 import { fetchRunResult } from '../result/shared-result.ts';
 import type { RevertTarget } from './revert-target.ts';
 import { selectWork } from './revert-target.ts';
@@ -96,17 +96,8 @@ export async function planRevert(project: Project, name: string, runName?: strin
 /** The commits of a target with what identifies them in git. */
 async function describeCommits(run: Run, { commits }: RevertTarget): Promise<readonly CommitToRevert[]> {
   const described: CommitToRevert[] = [];
-  for (const { commit, task } of commits) {
-    const { worktree } = (await run.spec(task.id)) ?? {};
-    invariant(worktree !== undefined, 'a merged task has a worktree');
-    const all = listMergedCommits(task);
-    described.push({
-      taskId: bareId(task.id),
-      commit,
-      part: { number: all.indexOf(commit) + 1, count: all.length },
-      worktree,
-    });
-  }
+  for (const { commit, task } of commits)
+    described.push(describeMergedCommit(commit, { task, spec: await run.spec(task.id) }));
   return described;
 }
 
