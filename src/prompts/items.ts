@@ -65,6 +65,27 @@ ${OUTCOME_FIELDS} Leave "of" and "reason" out to keep those of a claim that you 
   ];
 }
 
+/** Tells a tester which items its check leaves out, and what follows for the rest. Empty if there are none. */
+export function exemptItemParagraphs(items: readonly ItemJson[]): readonly string[] {
+  const paragraph = (text: string, some: readonly ItemJson[]): readonly string[] =>
+    some.length === 0 ? [] : [`${text}\n${asData(some.map(({ id, title }) => ({ id, title })))}`];
+  const skipped = items.filter(({ delivery }) => delivery !== undefined && delivery !== 'landed');
+  return [
+    ...paragraph(
+      'These items have landed already, and belong to the base. Give no verdict on them. If the change breaks one, that is a regression.',
+      items.filter(({ delivery }) => delivery === 'landed'),
+    ),
+    ...paragraph(
+      'The result lands without these items. Give no verdict on them: that they are missing is no finding and no unbuilt part. Judge a criterion that is no item only for the other items, and find it met if it asks nothing of them. If another item fails because it needs one of these, begin its evidence with "Needs" and that id.',
+      skipped,
+    ),
+    ...paragraph(
+      'Work on these was merged and then taken out. Look for it in the diff. If the result still has a change that serves only one of them, report "the removal of ID" as an unbuilt part.',
+      skipped.filter(({ takenOutBy }) => takenOutBy !== undefined),
+    ),
+  ];
+}
+
 /** Tells the planner of a running run what to do about open items. */
 export const REPAIR_ITEMS =
-  'Some criteria are items: separate wishes, whose requirements are in the goal. An open item waits for the user, so plan nothing for it, nor for one that the user has reverted. If another item needs the user too, plan only the removal of its changes, and tell that coder to report it as open.';
+  'Some criteria are items: separate wishes, whose requirements are in the goal. An open item waits for the user, so plan nothing for it, nor for one that the user has reverted. If another item needs the user too, plan only the removal of its changes, and tell that coder to report it as open. Name in each prompt the ids of the items that its task is for, and no others.';

@@ -4,7 +4,8 @@ import { asPath, shortened } from '#base/values/text.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { bySeverity, isOpenFinding, isTriedAgain, needsRepair } from '#consensus/tasks/findings/finding.ts';
 import { collectItems, readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
-import { verdictWord } from '#consensus/tasks/goal/goal.ts';
+import { type GoalJson, verdictWord } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
@@ -56,14 +57,9 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const check = verdictOf(roundOf(subject, tasks), goal);
   const work = tasks.filter(({ spec }) => spec.role === undefined);
   const items = collectItems(goal, tasks.map(toJson));
-  const criteria = verdictsIn(goal, check).map((verdict) => {
-    const { evidence, id, status, text } = verdict;
-    if (items.some((item) => item.id === id && item.state === 'reverted'))
-      return `${id} (reverted by the user): ${text}`;
-    if (status !== 'unchecked')
-      return `${id} (${verdictWord(verdict)}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`;
-    return `${id}${items.some((item) => item.id === id && item.state === 'open') ? ' (open)' : ''}: ${text}`;
-  });
+  const criteria = verdictsIn(goal, check).map((verdict) =>
+    describeCriterion(verdict, { item: items.find(({ id }) => id === verdict.id), subject }),
+  );
   const messages = tasks.filter((task) => task === subject || isCheck(task)).flatMap(({ notes }) => notes);
   const base = subject.spec.worktree?.base;
   const purpose = purposeOf(subject);
@@ -109,6 +105,20 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ...specialistParagraphs(agents),
     ...runtimeParagraphs(runtimes),
   ].join('\n\n');
+}
+
+/** A criterion with its verdict, or with what keeps the planner from working on its item. */
+function describeCriterion(
+  verdict: GoalJson['criteria'][number],
+  { item, subject }: { readonly item: ItemJson | undefined; readonly subject: TaskRecord },
+): string {
+  const { evidence, id, status, text } = verdict;
+  if (item?.state === 'reverted') return `${id} (reverted by the user): ${text}`;
+  if (item?.delivery === 'landed') return `${id} (landed): ${text}`;
+  if (item?.delivery !== undefined && (isCheck(subject) || item.state !== 'pending'))
+    return `${id} (skipped, so plan nothing that builds it): ${text}`;
+  if (status === 'unchecked') return `${id}${item?.state === 'open' ? ' (open)' : ''}: ${text}`;
+  return `${id} (${verdictWord(verdict)}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`;
 }
 
 /** The defects to repair and the repairs that must not be undone, or for a failed task the open findings that bear on it. */

@@ -15,7 +15,7 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { messagesTo, resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { ANSWERS_FIELD, FINDINGS_FIELD, findingsBlock } from './findings.ts';
-import { testerItemParagraphs } from './items.ts';
+import { exemptItemParagraphs, testerItemParagraphs } from './items.ts';
 import {
   ASSUMPTIONS_NOTICE,
   baseText,
@@ -86,6 +86,7 @@ export function testerMessage(brief: TesterBrief): string {
       `${baseText(base)} \`git diff\` against it shows the change. To compare behavior, extract the base under $TMPDIR with \`git archive\`.`,
     goalText && asBlock('goal', goalText),
     asBlock('criteria', brief.criteria.map(({ id, text }) => `- ${id}: ${text}`).join('\n')),
+    ...exemptItemParagraphs(brief.items),
     ...teamParagraphs(brief),
     goal.assumptions.length > 0 &&
       `${ASSUMPTIONS_NOTICE}\n${asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`)}`,
@@ -142,7 +143,7 @@ function droppedWork(tasks: readonly TaskRecord[]): readonly string[] {
   const marked = markReverted(tasks.map(toJson));
   const dropped = tasks
     .filter(({ abandoned, phase }, at) => (phase.state === 'cancelled' && !abandoned) || marked[at]?.revertedBy)
-    .filter(({ spec }) => (spec.role ?? spec.worktree?.reverts) === undefined);
+    .filter(({ spec }) => (spec.role ?? spec.worktree?.reverts ?? spec.worktree?.takesOut) === undefined);
   const items = marked.flatMap(({ revertedItems = [] }) => revertedItems.map(({ id }) => `The work on ${id}`));
   const all = [...dropped.map(({ spec }) => `${spec.title}\n${spec.prompt ?? ''}`.trim()), ...items];
   if (all.length === 0) return [];

@@ -43,8 +43,8 @@ export type Tally = Readonly<Record<'merged' | 'reverted' | 'total', number>>;
 
 /** What a landing has done with the merged work. */
 export type Delivery = Readonly<
-  /** `setup` is the script that the user should run, because dependency files have changed. */
-  | { kind: 'landed'; into: string; setup?: string }
+  /** `setup` is the script that the user should run, because dependency files have changed. `part`: the commit that has landed, if tasks are left. */
+  | { kind: 'landed'; into: string; setup?: string; part?: string }
   | { kind: 'proposed'; url: string; change: 'opened' | 'updated' | 'found' }
   | { kind: 'blocked'; step: DeliveryStep; refusal: Refusal }
   | { kind: 'mismatched'; step: DeliveryStep; mismatch: Mismatch; merge: string; agent?: AgentFailure }

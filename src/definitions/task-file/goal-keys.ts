@@ -168,4 +168,11 @@ export const GOAL = {
     default: '`true` if there are `criteria`',
     description: 'Whether an agent revises the plan after unmet `criteria` or a failed task, before you are asked.',
   },
+  unfinished: {
+    type: types.choice(['wait', 'skip']),
+    default: '`wait`',
+    description:
+      'What an unfinished item of a backlog does to the others. With `wait`, none lands. With `skip`, the finished ones land, and one that stays unmet is taken out.',
+    page: 'reference/items.md',
+  },
 } satisfies Keys;

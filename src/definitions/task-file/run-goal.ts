@@ -1,6 +1,6 @@
 /** Combines the keys of `goal-keys.ts` into the goal of a run. */
 import { present } from '#base/values/present.ts';
-import type { AgentChoice, RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { type AgentChoice, hasItems, type RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { isContainedIn } from '#consensus/tasks/goal/specification.ts';
 import type { Fields } from './fields.ts';
 import type { GOAL } from './goal-keys.ts';
@@ -34,7 +34,10 @@ export function effectiveAgent(...layers: readonly (AgentChoice | boolean | unde
  */
 export function runGoalOf(
   file: Fields<keyof typeof GOAL | 'goal'>,
-  { project, tester }: Fields<'tester'> & { readonly project?: Fields<'planner' | 'tester'> | undefined },
+  {
+    project,
+    tester,
+  }: Fields<'tester'> & { readonly project?: Fields<'planner' | 'tester' | 'unfinished'> | undefined },
 ): RunGoal | undefined {
   const { assumptions = [], criteria = [], goal: text, specification, title } = file;
   if (criteria.length + assumptions.length === 0 && (title ?? specification) === undefined) return undefined;
@@ -47,5 +50,6 @@ export function runGoalOf(
     criteria,
     assumptions,
     ...(criteria.length > 0 && present(agents)),
+    ...((file.unfinished ?? project?.unfinished) === 'skip' && hasItems({ criteria }) && { unfinished: 'skip' }),
   };
 }

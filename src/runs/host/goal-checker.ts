@@ -1,9 +1,11 @@
 /** The part of a run's host that has the goal checked. The log does the rest: see `tasks/goal/`. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { dueCheck, listDueRemovals } from '#consensus/tasks/goal/due-steps.ts';
 import { checkRounds } from '#consensus/tasks/goal/round.ts';
-import { dueCheck } from '#consensus/tasks/goal/status.ts';
+import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
@@ -12,9 +14,10 @@ import type { RunStore } from '../read/run-store.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
 import { asTester, planRound } from './check-task.ts';
 import type { Workplace } from './port.ts';
+import { planRemoval } from './removal-task.ts';
 
 /** The log of one run, and the clone in which its check is planned. `client` is scoped to the run. */
-export interface CheckAccess extends Pick<Workplace, 'planCheck'> {
+export interface CheckAccess extends Pick<Workplace, 'findReverted' | 'planCheck'> {
   readonly client: TaskClient;
   readonly store: RunStore;
 }
@@ -33,6 +36,19 @@ async function planOf(store: RunStore, saved: readonly TaskSpec[]): Promise<read
   return specs;
 }
 
+/** The task that takes the unmet items out of the result, if the log would otherwise refuse to close the run. */
+export async function planDueRemoval(
+  { findReverted, planCheck, store }: CheckAccess,
+  { goal, settings, tasks: planned }: PlannedRun,
+): Promise<TaskSpec | undefined> {
+  if (goal?.unfinished === undefined) return undefined;
+  const [tasks, run] = [await store.tasks(), await store.run()];
+  const items = listDueRemovals(run, tasks);
+  if (items.length === 0) return undefined;
+  const model = await planCheck(unusedId('take-out', tasks), { planned: await planOf(store, planned), run, settings });
+  return planRemoval(model, { findReverted, items, others: run.goal?.items ?? [], store });
+}
+
 /** Adds or repeats the check, if the log would otherwise refuse to close the run. */
 export async function startDueCheck(
   { client, planCheck, store }: CheckAccess,
@@ -41,11 +57,11 @@ export async function startDueCheck(
   if (goal?.tester === undefined) return;
   const tasks = await store.tasks();
   const run = await store.run();
-  const due = dueCheck(run.goal, tasks);
+  const due = dueCheck(run, tasks);
   if (due === undefined) return;
   const addRound = async (): Promise<unknown> => {
     const check = await planCheck(unusedId('check', tasks), { planned: await planOf(store, planned), run, settings });
-    const testers = planRound(check, run.plannedGoal, tasks);
+    const testers = planRound(check, run.plannedGoal && narrowGoal(run.plannedGoal, tasks), tasks);
     return client.execute({ kind: 'submit', key: `goal/${testers[0]?.id}`, tasks: testers }, LONG_TIMEOUT);
   };
   const sent = due.kind === 'repeat' ? client.execute({ kind: 'retry', taskId: due.taskId }, LONG_TIMEOUT) : addRound();

@@ -7,6 +7,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
+import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import type { RunEnding } from '../land/landing-outcome.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';
@@ -39,6 +40,8 @@ export interface Workplace {
   updateResult(signal: AbortSignal, tasks?: readonly TaskJson[]): Promise<TaskSpec | undefined>;
   /** Builds the task that checks the goal. */
   planCheck(id: string, run: CheckedRun): Promise<TaskSpec>;
+  /** The commits to revert for `merged`, newest first. Undefined if one is gone, or has also brought commits of the user. */
+  findReverted(merged: readonly CommitToRevert[]): Promise<readonly string[] | undefined>;
   /** Stores the plan as the log now has it, and warns the user of a shared run if no member could stand in. */
   announce(): Promise<void>;
   /** Takes the workers off their tasks, lands the result, and cleans up. `ending` is called once the workers have let go. */

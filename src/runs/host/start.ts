@@ -136,7 +136,7 @@ export async function queueTasks(client: TaskClient, run: PlannedRun, options: Q
     warn(`${task.id} was updated from the task file`);
   }
   if (run.duty !== undefined) return;
-  if (review === undefined) return retryFailed(client, options);
+  if (review === undefined) return retryFailed(client, run, options);
   await sendDecisions(client, review, LONG_TIMEOUT);
 }
 
@@ -192,11 +192,12 @@ export async function shareBases(
 }
 
 /** Retries the tasks that wait for a person and can be retried. Retrying a task also unblocks its dependents. */
-async function retryFailed(client: TaskClient, { runId, warn }: QueueOptions): Promise<void> {
+async function retryFailed(client: TaskClient, { goal }: PlannedRun, { runId, warn }: QueueOptions): Promise<void> {
   const tasks = await client.query({ kind: 'tasks' }, LONG_TIMEOUT);
   for (const task of tasks) {
     // The goal check is not retried while other tasks are unfinished, because it is repeated after those tasks anyway.
-    if (task.role === 'tester' && !isFinal(tasks.filter((other) => other !== task))) continue;
+    // A run that skips unfinished items must not depend on them for that.
+    if (task.role === 'tester' && !goal?.unfinished && !isFinal(tasks.filter((other) => other !== task))) continue;
     const mayRetry = waitsForPerson(task, 'run') && choicesOf(task).includes('retry');
     if (!mayRetry) continue;
     await client.execute({ kind: 'retry', taskId: task.id }, LONG_TIMEOUT);

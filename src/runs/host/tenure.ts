@@ -16,7 +16,7 @@ import { withLevelFallbacks } from '../record/level-fallback.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { fencedClient } from './fenced-client.ts';
-import { type CheckAccess, renewCheck, startDueCheck } from './goal-checker.ts';
+import { type CheckAccess, planDueRemoval, renewCheck, startDueCheck } from './goal-checker.ts';
 import type { Alarm, AlarmEffect } from './machine/state.ts';
 import { RunMonitor } from './monitor.ts';
 import { OutageWatch } from './outage-watch.ts';
@@ -240,11 +240,13 @@ export class Tenure implements TenureSteps {
   }
 
   /**
-   * Adds the task that the run needs before it closes, if any. A conflict with the target and the check of the goal
-   * need an agent, so they are handled while the run still takes tasks.
+   * Adds the task that the run needs before it closes, if any. Unmet items, a conflict with the target and the check of
+   * the goal need an agent, so they are handled while the run still takes tasks.
    */
   async #prepareLanding(settled: AbortSignal): Promise<void> {
-    const task = await this.#workplace.updateResult(AbortSignal.any([this.#stopping.signal, settled]));
+    const task =
+      (await planDueRemoval(this.#checkAccess, this.#run)) ??
+      (await this.#workplace.updateResult(AbortSignal.any([this.#stopping.signal, settled])));
     return task === undefined ? startDueCheck(this.#checkAccess, this.#run) : this.#addLandingTask(task);
   }
 
@@ -263,7 +265,11 @@ export class Tenure implements TenureSteps {
   }
 
   get #checkAccess(): CheckAccess {
-    return { ...this.#log, planCheck: (id, run) => this.#workplace.planCheck(id, run) };
+    return {
+      ...this.#log,
+      findReverted: (merged) => this.#workplace.findReverted(merged),
+      planCheck: (id, run) => this.#workplace.planCheck(id, run),
+    };
   }
 
   get #pushOptions(): PushOptions {

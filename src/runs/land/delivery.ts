@@ -2,6 +2,8 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { hasWorkToLand } from '#consensus/tasks/goal/scope.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { AgentFailure, Blocker, Delivery, LandingOutcome } from '#views/landing-outcome.ts';
@@ -68,18 +70,25 @@ interface ClosedRun {
 }
 
 async function deliver(options: StepOptions, closed: ClosedRun): Promise<Noted<Delivery>> {
-  const { ending, preparation, tasks } = closed;
+  const { ending, tasks } = closed;
   const { into, pullRequest } = options.worktrees;
   const hasMerged = tasks.some(({ merged }) => merged);
-  const destination = destinationOf({ ending, hasMerged, into, isAborted: options.signal.aborted, pullRequest });
-  if (destination === 'branch' && into !== undefined) return deliverToBranch(options, into, preparation);
+  const { goal } = await options.store.run();
+  const hasFinishedPart = goal?.unfinished !== undefined && hasWorkToLand(tasks) && goalStanding(goal).mayLand;
+  const isAborted = options.signal.aborted;
+  const destination = destinationOf({ ending, hasFinishedPart, hasMerged, into, isAborted, pullRequest });
+  if (destination === 'branch' && into !== undefined) return deliverToBranch(options, into, closed);
   const proposal = destination === 'pull-request' ? await propose(options, { ending, hasMerged }) : undefined;
   if (proposal !== undefined) return proposal;
   const notices = await syncBranches(options);
   return { notices, value: hasMerged ? await undelivered(options, closed) : { kind: 'empty' } };
 }
 
-async function deliverToBranch(options: StepOptions, into: string, { tried }: Preparation): Promise<Noted<Delivery>> {
+async function deliverToBranch(
+  options: StepOptions,
+  into: string,
+  { ending, preparation: { tried } }: ClosedRun,
+): Promise<Noted<Delivery>> {
   const { by, port, run, store, worktrees } = options;
   const previousTip = await port.tipOf(worktrees, into);
   const notices: string[] = [];
@@ -93,7 +102,8 @@ async function deliverToBranch(options: StepOptions, into: string, { tried }: Pr
   if (blocker !== undefined) return { notices, value: await failedAt('branch', blocker, options) };
   if (previousTip === undefined) notices.push(`created branch ${into}`);
   const setup = await setupAfter(options, { into, previousTip }).catch(ifSwarmError);
-  return { notices, value: { kind: 'landed', into, ...present({ setup }) } };
+  const part = ending === 'complete' ? undefined : (await store.queue())?.head;
+  return { notices, value: { kind: 'landed', into, ...present({ part, setup }) } };
 }
 
 /** The `setup` script that the user should run, if the landing has changed dependency files. */

@@ -54,16 +54,18 @@ export function isInterrupted(outcome: LandingOutcome): boolean {
   return outcome.kind === 'blocked' && outcome.refusal.kind === 'interrupted';
 }
 
-/** Whether a branch has the result. */
+/** Whether a branch has the whole result. */
 export function hasLanded(outcome: LandingOutcome): outcome is Extract<LandingOutcome, { into: string }> {
-  return outcome.kind === 'landed' || outcome.kind === 'already-landed';
+  return (outcome.kind === 'landed' && outcome.part === undefined) || outcome.kind === 'already-landed';
 }
 
 /** The `result` that the run stores for an outcome. Undefined if no delivery was attempted, and nothing new was found. */
 export function recordOf(outcome: LandingOutcome): RunResult | undefined {
   switch (outcome.kind) {
-    case 'landed':
-      return { into: outcome.into, ...present({ setup: outcome.setup }) };
+    case 'landed': {
+      const { into, part: commit, setup } = outcome;
+      return { ...(commit === undefined ? { into } : { part: { into, commit } }), ...present({ setup }) };
+    }
     case 'already-landed':
       return outcome.isRecorded ? undefined : { into: outcome.into };
     case 'proposed':

@@ -26,6 +26,8 @@ interface Situation {
   readonly pullRequest: object | undefined;
   readonly hasMerged: boolean;
   readonly isAborted: boolean;
+  /** Whether the run skips unfinished items, and has finished ones that may land. */
+  readonly hasFinishedPart?: boolean;
 }
 
 /** Whether a machine that returns to a run, which another host has finished, is to deliver the result from its clone. */
@@ -38,11 +40,12 @@ export function isLandingDue(
   return into !== null && (result?.into ?? into) === into && goalStanding(goal).mayLand;
 }
 
-/** Where the result of a closed run goes. Only a pull request receives the work of a run that has tasks left. */
+/** Where the result of a closed run goes. While tasks are left, a branch receives only the finished part of a backlog. */
 export function destinationOf(situation: Situation): 'branch' | 'pull-request' | 'none' {
-  const { ending, hasMerged, into, isAborted, pullRequest } = situation;
-  if (pullRequest === undefined) return ending === 'complete' && hasMerged && into !== undefined ? 'branch' : 'none';
-  return ending === 'complete' || (ending === 'incomplete' && !isAborted) ? 'pull-request' : 'none';
+  const { ending, hasFinishedPart, hasMerged, into, isAborted, pullRequest } = situation;
+  const isDue = ending === 'complete' || (ending === 'incomplete' && !isAborted);
+  if (pullRequest !== undefined) return isDue ? 'pull-request' : 'none';
+  return isDue && into !== undefined && (ending === 'complete' ? hasMerged : hasFinishedPart) ? 'branch' : 'none';
 }
 
 /** Lands the result on a local branch if `by` may do that. Returns why the branch was not moved, or undefined on success. */

@@ -1,6 +1,7 @@
 /** The part of a host that prepares the result of its run for landing, and lands it. */
 
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { hasWorkToLand, isAtRest } from '#consensus/tasks/goal/scope.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isMismatch, type LandingOutcome } from '#views/landing-outcome.ts';
@@ -80,11 +81,12 @@ async function updateBeforeClosing(
   return { ...found, agent: undefined, task };
 }
 
-/** Whether all tasks are done, and the target may have commits that the result lacks. */
+/** Whether the run is at rest, and the target may have commits that the result lacks. */
 async function needsUpdate(options: StepOptions, tasks: readonly TaskJson[]): Promise<boolean> {
   const { by, run, signal, store, worktrees } = options;
   const { into, pullRequest } = worktrees;
-  if (signal.aborted || !isFinal(tasks) || !tasks.some(({ merged }) => merged)) return false;
+  if (signal.aborted || !tasks.some(({ merged }) => merged)) return false;
+  if (!isFinal(tasks) && !(hasWorkToLand(tasks) && isAtRest(await store.run(), tasks))) return false;
   // A repair of defects is checked by itself first, so that it can still be removed, and is not blamed for new commits.
   if ((await store.queue())?.fallback !== undefined) return false;
   if (pullRequest !== undefined) return pullRequest.branch !== undefined;

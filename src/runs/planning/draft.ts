@@ -186,7 +186,8 @@ function verifyOf({ choices }: PlanDraft): string | undefined {
 
 /**
  * Returns the text of a plan with the keys that depend on its criteria, and warns of lost criteria. The first draft with
- * criteria records the requested planner, turns off a tester that could run nothing, and gives a backlog its `history`.
+ * criteria records the requested planner, turns off a tester that could run nothing, and gives a backlog its `history`
+ * and `unfinished`.
  */
 async function withRoles(
   text: string,
@@ -215,6 +216,7 @@ async function withRoles(
     ...(isRequested && runGoal.planner && topLevel.planner === undefined && { planner: choice }),
     ...(reason !== undefined && { tester: false }),
     ...(hasItems(runGoal) && history === undefined && { history: 'items' }),
+    ...(hasItems(runGoal) && (topLevel.unfinished ?? projectKeys.unfinished) !== 'wait' && { unfinished: 'skip' }),
   });
 }
 

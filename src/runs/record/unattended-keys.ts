@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CRITERIA } from '#base/limits/tasks.ts';
 import { ACP_LEVEL, goalAt, hasCoverage, namesAcpAgent } from '#consensus/tasks/commands/level.ts';
 import { areasOf } from '#consensus/tasks/goal/areas.ts';
-import { AREA_LEVEL, COVERAGE_LEVEL, hasItems, type RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { AREA_LEVEL, COVERAGE_LEVEL, hasItems, type RunGoal, SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { ITEM_LEVEL } from '#consensus/tasks/goal/item.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
@@ -112,6 +112,12 @@ export async function supportedGoal(
       from: ITEM_LEVEL,
       isUsed: hasItems(goal),
       effect: 'items are plain criteria, and none can stay open',
+    },
+    {
+      key: 'unfinished: skip',
+      from: SKIP_LEVEL,
+      isUsed: goal.unfinished !== undefined,
+      effect: 'an unfinished item keeps the others from landing',
     },
   ].filter(({ isUsed }) => isUsed);
   if (used.length === 0) return goal;

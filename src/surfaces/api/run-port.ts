@@ -55,6 +55,7 @@ export interface RunPlanOptions
       | 'tasks'
       | 'timeout'
       | 'title'
+      | 'unfinished'
     > {
   /** The start of the run's id, if the plan is an object. Default: `plan`. */
   readonly name?: string;

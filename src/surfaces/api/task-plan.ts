@@ -100,6 +100,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly tester?: boolean | AgentChoice;
   /** The agent that revises a plan with `criteria` if they are unmet or a task fails. Default: `true`. */
   readonly planner?: boolean | AgentChoice;
+  /** With `skip`, the finished items of a backlog land without the others. Default: `wait`. */
+  readonly unfinished?: 'wait' | 'skip';
   readonly tasks: readonly PlanTask[];
   readonly retries?: number;
   /** The branch to merge the result into when all tasks are completed. */

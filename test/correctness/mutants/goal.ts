@@ -13,8 +13,8 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
     id: 'verdict-outlives-its-commit',
     bug: 'a verdict also counts for a later result',
     file: 'consensus/tasks/goal/status.ts',
-    find: 'check?.commit === head ?',
-    replace: 'head !== undefined ?',
+    find: 'check?.commit === (landedCommit ?? head) &&',
+    replace: 'head !== undefined &&',
     killedBy: 'unit/consensus/tasks/goal/status.test.ts',
   },
   {

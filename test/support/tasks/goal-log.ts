@@ -1,6 +1,6 @@
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import { dueCheck } from '#consensus/tasks/goal/due-steps.ts';
 import { DEFECT_LEVEL } from '#consensus/tasks/goal/goal.ts';
-import { dueCheck } from '#consensus/tasks/goal/status.ts';
 import { leaseOf } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -43,7 +43,7 @@ export class GoalLog extends MergeLog {
   }
 
   get due() {
-    return dueCheck(this.goal, [...this.machine.tasks.values()].map(toJson));
+    return dueCheck(this.run('r'), [...this.machine.tasks.values()].map(toJson));
   }
 
   /** The state of each task, by bare id. */

@@ -1,6 +1,6 @@
 import { Packr } from 'msgpackr/pack';
 import type { FullId } from '#base/values/ids.ts';
-import type { RunResult } from '../run/run-result.ts';
+import type { LandedPart, RunResult } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
 import type { ItemDivision, MergedPart, PlannedPart } from '../task/division.ts';
@@ -109,6 +109,7 @@ const taskSpec = record<command.TaskSpec>(
         batch: positive,
         reverts: text,
         revertsAlso: texts,
+        takesOut: texts,
         directory: text,
         maxFileBytes: positive,
         testChanges: oneOf('allow'),
@@ -178,7 +179,11 @@ const runPlan = record<command.RunPlan>(
     sharing,
   },
 );
-const runResult = record<RunResult>({}, { into: text, pullRequest: text, error: text, setup: text, machine: text });
+const part = record<LandedPart>({ into: text, commit: text });
+const runResult = record<RunResult>(
+  {},
+  { into: text, pullRequest: text, error: text, setup: text, machine: text, part },
+);
 
 const queueFence = { queue: text, fence: positive };
 const requestId = { taskId: text, index: positive };

@@ -34,7 +34,7 @@ export const runGoal = record<goal.RunGoal>(
     criteria: list(record<goal.PlannedCriterion>({ id: text, text }, { coveredBy: texts, area: text, item })),
     assumptions: texts,
   },
-  { text, specification: text, title: text, tester: agentChoice, planner: agentChoice },
+  { text, specification: text, title: text, tester: agentChoice, planner: agentChoice, unfinished: oneOf('skip') },
 );
 
 export const taskRole = record<goal.TaskRole>(

@@ -88,6 +88,7 @@ export const runGoal = z.strictObject({
   assumptions: z.array(statement).max(MAX_CRITERIA),
   tester: agentChoice.exactOptional(),
   planner: agentChoice.exactOptional(),
+  unfinished: z.literal('skip').exactOptional(),
 });
 
 const findingReport = z

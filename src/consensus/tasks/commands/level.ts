@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { FINDING_LEVEL, ONE_REPAIR_LEVEL } from '../findings/finding.ts';
+import { FINDING_LEVEL } from '../findings/finding.ts';
 import { areasOf } from '../goal/areas.ts';
 import {
   type AgentChoice,
@@ -11,6 +11,7 @@ import {
   type GoalCheck,
   hasItems,
   type RunGoal,
+  SKIP_LEVEL,
 } from '../goal/goal.ts';
 import { ITEM_LEVEL } from '../goal/item.ts';
 import { SEVERITY_LEVEL } from '../goal/severity.ts';
@@ -112,11 +113,11 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 12 are released, and therefore closed. The first change
- * that needs it opens level 13: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes
- * depend on `state.level`, as `session.ts` does.
+ * The highest level that this release understands. Levels up to 12 are released, and therefore closed. Level 13 is
+ * open: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
+ * `session.ts` does.
  */
-export const LATEST_LEVEL = ONE_REPAIR_LEVEL;
+export const LATEST_LEVEL = SKIP_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
@@ -128,6 +129,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (usesSkipping(command)) return SKIP_LEVEL;
   if (usesItems(command) || usesParts(command)) return ITEM_LEVEL;
   if (usesLevel11Fields(command)) return FINDING_LEVEL;
   if (usesLevel10Fields(command)) return AREA_LEVEL;
@@ -143,6 +145,11 @@ export function levelOf(command: TaskCommand): number {
 export function hasWorktreeKey(command: TaskCommand, key: keyof WorktreeSpec): boolean {
   if (command.kind === 'submit') return command.tasks.some(({ worktree }) => worktree?.[key] !== undefined);
   return command.kind === 'revise' && command.task.worktree?.[key] !== undefined;
+}
+
+function usesSkipping(command: TaskCommand): boolean {
+  if (command.kind === 'start-run') return command.plan.goal?.unfinished !== undefined;
+  return command.kind === 'land-run' ? 'part' in command.result : hasWorktreeKey(command, 'takesOut');
 }
 
 function usesItems(command: TaskCommand): boolean {
@@ -219,7 +226,9 @@ export function hasCoverage(goal: RunGoal | undefined): boolean {
 }
 
 /** The goal as all members at `level` understand it. */
-export function goalAt(level: number, whole: RunGoal): RunGoal {
+export function goalAt(level: number, given: RunGoal): RunGoal {
+  if (level >= SKIP_LEVEL) return given;
+  const { unfinished: _unfinished, ...whole } = given;
   if (level >= ITEM_LEVEL) return whole;
   const goal = { ...whole, criteria: whole.criteria.map(({ item: _item, ...criterion }) => criterion) };
   if (level >= AREA_LEVEL) return goal;

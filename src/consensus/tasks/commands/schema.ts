@@ -10,6 +10,7 @@ import {
   MAX_ENV_CHARS,
   MAX_ENV_VARIABLES,
   MAX_GOAL_CHARS,
+  MAX_ITEMS,
   MAX_LEASE_MS,
   MAX_LIVE_TASKS,
   MAX_MERGE_BATCH,
@@ -125,6 +126,7 @@ const taskSpec = z
         batch: z.int().positive().max(MAX_MERGE_BATCH).exactOptional(),
         reverts: commitId.exactOptional(),
         revertsAlso: z.array(commitId).max(MAX_REWRITES).exactOptional(),
+        takesOut: z.array(line).min(1).max(MAX_ITEMS).exactOptional(),
         commitPerItem: z.literal(true).exactOptional(),
         testChanges: z.literal('allow').exactOptional(),
         checkChanges: z.literal('allow').exactOptional(),
@@ -174,6 +176,7 @@ const runPlan = z.strictObject({
   settings: z.string().max(MAX_RUN_SETTINGS_CHARS),
 });
 const runResult = z.strictObject({
+  part: z.strictObject({ into: line, commit: commitId }).exactOptional(),
   into: line.exactOptional(),
   machine: line.exactOptional(),
   pullRequest: line.exactOptional(),

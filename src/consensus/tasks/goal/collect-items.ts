@@ -7,10 +7,12 @@ import { isRevert, markReverted, revertedAmong } from '../task/reverts.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import type { RevertedTask } from '../task/worktree.ts';
-import type { CriterionVerdict, PlannedCriterion, RunGoal } from './goal.ts';
+import type { Criterion, CriterionVerdict, PlannedCriterion, RunGoal } from './goal.ts';
 import { isPassing, LANDING_SOURCE } from './goal.ts';
 import type { ItemCommit, ItemJson, ItemOutcome } from './item.ts';
-import { formatAnswerSource, isItemAnswer, needsNoWork } from './item.ts';
+import { formatAnswerSource, isItemAnswer, listWords, needsNoWork } from './item.ts';
+import { findDelivery, findGivingUp } from './item-delivery.ts';
+import { checkRounds } from './round.ts';
 
 /** The verdicts of a goal check, and the log index at which it began. */
 export interface ItemVerdicts {
@@ -20,26 +22,78 @@ export interface ItemVerdicts {
 
 type Outcome = Pick<ItemJson, 'evidence' | 'of' | 'reason' | 'state'>;
 
+/** The tasks of a run with their reverts marked, and those among them that do its work. */
+type RunTasks = Readonly<Record<'all' | 'work', readonly TaskJson[]>>;
+
 /** The items of `goal`, in its order. Without `verdicts`, they have the claims of the planner and the coders. */
-export function collectItems(goal: RunGoal, all: readonly TaskJson[], verdicts?: ItemVerdicts): readonly ItemJson[] {
-  const work = markReverted(all).filter(({ abandoned, role }) => role === undefined && !abandoned);
-  const items = goal.criteria.flatMap((criterion): ItemJson | readonly [] => {
-    const { id, item, text: title } = criterion;
-    if (item === undefined) return [];
-    const answer = findAnswerTask(criterion, work);
-    const since = answer === undefined ? work : work.slice(work.indexOf(answer));
-    const own = answer === undefined ? coveringTasks(criterion, work) : [answer];
-    const repairs = findRepairs(id, all);
-    const tasks = work.filter((task) => own.includes(task) || repairs.has(bareId(task.id)));
-    const isJudged = verdicts !== undefined && (answer === undefined || !isAnswerAfter(answer, verdicts.startedAt));
-    const verdict = isJudged ? verdicts.criteria.find((one) => one.id === id && one.text === title) : undefined;
-    const claim = findClaim(id, since) ?? (answer === undefined ? item.outcome : undefined);
-    const outcome = verdict === undefined ? claimedOutcome(claim, { tasks, work }) : judgedOutcome(verdict);
-    const commits = listCommits(id, { state: outcome.state, tasks, work });
-    const ids = tasks.map((one) => bareId(one.id));
-    return { id, title, ...present({ source: item.source }), ...outcome, tasks: ids, ...present({ commits }) };
-  });
+export function collectItems(goal: RunGoal, tasks: readonly TaskJson[], verdicts?: ItemVerdicts): readonly ItemJson[] {
+  const all = markReverted(tasks);
+  const work = all.filter(({ abandoned, role }) => role === undefined && !abandoned);
+  const items = goal.criteria.flatMap((one) => (one.item ? describeItem(one, { all, goal, verdicts, work }) : []));
   return withRevertedItems(items, revertedAmong(work) ?? []);
+}
+
+function describeItem(
+  criterion: PlannedCriterion,
+  { all, goal, verdicts, work }: RunTasks & { readonly goal: RunGoal; readonly verdicts: ItemVerdicts | undefined },
+): ItemJson {
+  const { id, item, text: title } = criterion;
+  const answers = listAnswerTasks(criterion, work);
+  const answer = answers.at(-1);
+  const since = answer === undefined ? work : work.slice(work.indexOf(answer));
+  const covering = coveringTasks(criterion, work);
+  const repairs = findRepairs(id, { all, goal });
+  const withRepairs = (own: readonly TaskJson[]): readonly TaskJson[] =>
+    work.filter((task) => own.includes(task) || repairs.has(bareId(task.id)));
+  const tasks = withRepairs(answer === undefined ? covering : [answer]);
+  const isJudged = verdicts !== undefined && (answer === undefined || !isAnswerAfter(answer, verdicts.startedAt));
+  const verdict = isJudged ? verdicts.criteria.find((one) => one.id === id && one.text === title) : undefined;
+  const claimed = claimedOutcome(findClaim(id, since) ?? (answer === undefined ? item?.outcome : undefined), {
+    tasks,
+    work,
+  });
+  const outcome = verdict === undefined ? claimed : judgedOutcome(verdict);
+  const named = { id, title, ...present({ source: item?.source }) };
+  const ids = tasks.map((one) => bareId(one.id));
+  if (goal.unfinished === undefined) {
+    const commits = listCommits(id, { state: outcome.state, tasks, work });
+    return { ...named, ...outcome, tasks: ids, ...present({ commits }) };
+  }
+  // The log and the tester must find the same delivery, so it does not depend on `verdicts`.
+  const latest = findLatestVerdict(criterion, { all, tasks });
+  const { state } = latest === undefined ? claimed : judgedOutcome(latest);
+  // An answer replaces the tasks of an open item, but must not hide the work on an unmet one.
+  const authors = findGivingUp(id, all) === undefined ? tasks : withRepairs([...covering, ...answers]);
+  const commits = listCommits(id, { state: authors === tasks ? state : 'unmet', tasks: authors, work });
+  const history = { id, tasks, commits: commits ?? [], claimed: claimed.state, verdict: latest };
+  const { isGivenUp, ...delivery } = findDelivery(history, goal, all);
+  const shown =
+    delivery.delivery === undefined ? outcome : exemptOutcome({ ...delivery, isGivenUp }, { claimed, latest });
+  return { ...named, ...shown, tasks: ids, ...present({ commits }), ...delivery };
+}
+
+/** The outcome of an item that the next check leaves out. */
+function exemptOutcome(
+  { delivery, isGivenUp }: Pick<ItemJson, 'delivery'> & { readonly isGivenUp: boolean },
+  { claimed, latest }: { readonly claimed: Outcome; readonly latest: CriterionVerdict | undefined },
+): Outcome {
+  if (delivery === 'landed') return latest === undefined ? claimed : judgedOutcome(latest);
+  if (!isGivenUp) return claimed;
+  const evidence = latest === undefined || isPassing(latest) ? undefined : latest.evidence;
+  return { state: 'unmet', ...present({ reason: claimed.state === 'unmet' ? claimed.reason : undefined, evidence }) };
+}
+
+/** The latest verdict on a criterion, unless one of its `tasks` has been completed since that check began. */
+export function findLatestVerdict(
+  { id, text }: Criterion,
+  { all, tasks }: Record<'all' | 'tasks', readonly TaskJson[]>,
+): CriterionVerdict | undefined {
+  const verdictBy = ({ abandoned, result }: TaskJson): CriterionVerdict | undefined =>
+    abandoned ? undefined : result?.check?.criteria.find((one) => one.id === id && one.text === text);
+  const tester = all.findLast(verdictBy);
+  const isLater = ({ finishedIndex, state }: TaskJson): boolean =>
+    state === 'completed' && (finishedIndex ?? 0) > (tester?.fence ?? 0);
+  return tester === undefined || tasks.some(isLater) ? undefined : verdictBy(tester);
 }
 
 /** The parts of the run's `work` that name an item, and the undivided commits of its `tasks`. Undefined if there are none. */
@@ -64,34 +118,48 @@ export function isAnswerAfter(task: TaskJson, startedAt: number): boolean {
   return isItemAnswer(task) && task.state !== 'cancelled' && (task.finishedIndex ?? Infinity) > startedAt;
 }
 
-/** The latest task with an answer to the item, or to the one that it repeats or waits for. */
-function findAnswerTask({ id, item }: PlannedCriterion, work: readonly TaskJson[]): TaskJson | undefined {
+/** The tasks with an answer to the item, or to the one that it repeats or waits for. */
+function listAnswerTasks({ id, item }: PlannedCriterion, work: readonly TaskJson[]): readonly TaskJson[] {
   const sources = [id, item?.outcome?.of ?? []].flat().map(formatAnswerSource);
-  return work.findLast(({ source, state }) => sources.includes(source ?? '') && state !== 'cancelled');
+  return work.filter(({ source, state }) => sources.includes(source ?? '') && state !== 'cancelled');
 }
 
 /** Like any criterion without `coveredBy`, an item concerns every task, unless the planner has found that it needs none. */
 function coveringTasks({ coveredBy, item }: PlannedCriterion, work: readonly TaskJson[]): readonly TaskJson[] {
   if (coveredBy !== undefined) return work.filter(({ id }) => coveredBy.includes(bareId(id)));
   if (item?.outcome !== undefined) return [];
-  return work.filter((task) => !isRevert(task) && !isItemAnswer(task) && task.source !== LANDING_SOURCE);
+  return work.filter(
+    (task) => !isRevert(task) && !task.takesOut && !isItemAnswer(task) && task.source !== LANDING_SOURCE,
+  );
 }
 
-/** The ids of the tasks that the planner has added or changed after a tester found the item unmet. */
-function findRepairs(id: string, tasks: readonly TaskJson[]): ReadonlySet<string> {
-  const repairs = new Set<string>();
-  let isUnmet = false;
-  for (const { result } of tasks) {
-    const verdict = result?.check?.criteria.find((one) => one.id === id);
-    if (verdict !== undefined) isUnmet = !isPassing(verdict);
-    if (isUnmet) for (const task of result?.proposed ?? []) repairs.add(task.id);
-  }
-  return repairs;
+/** The ids of the tasks that the planner has added or changed for an item that was not met. */
+function findRepairs(
+  id: string,
+  { all, goal }: Pick<RunTasks, 'all'> & { readonly goal: RunGoal },
+): ReadonlySet<string> {
+  const rounds = checkRounds(all);
+  const repairs = all.flatMap(({ result, submittedIndex }) => {
+    if (result?.proposed === undefined) return [];
+    const proposed = result.proposed.map((task) => ({ ...task, words: listWords(`${task.title} ${task.prompt}`) }));
+    const naming = proposed.filter(({ words }) => words.includes(id));
+    const round = rounds.findLast(([first]) => first.submittedIndex < submittedIndex);
+    // Before any check, the planner may have moved the item out of a task that has failed.
+    if (round === undefined) return goal.unfinished === undefined ? [] : naming;
+    const verdict = round.flatMap((tester) => tester.result?.check?.criteria ?? []).find((one) => one.id === id);
+    const wasGivenUp = round.some(({ givenUp }) => givenUp?.items.includes(id) && givenUp.index < submittedIndex);
+    if (verdict === undefined || isPassing(verdict) || wasGivenUp) return [];
+    const general = proposed.filter(({ words }) => !goal.criteria.some((one) => one.item && words.includes(one.id)));
+    return naming.length > 0 ? naming : general;
+  });
+  return new Set(repairs.map((task) => task.id));
 }
 
 /** The last claim that an item is not simply done. One task's share of it being done says nothing about another's. */
 function findClaim(id: string, tasks: readonly TaskJson[]): ItemOutcome | undefined {
-  const claims = tasks.flatMap(({ result, state }) => (state === 'completed' && result?.items) || []);
+  const claims = tasks.flatMap(
+    ({ result, state, takesOut }) => (state === 'completed' && !takesOut && result?.items) || [],
+  );
   return claims.findLast((claim) => claim.id === id && claim.is !== 'done');
 }
 
@@ -130,9 +198,11 @@ export function withRevertedItems(
   });
   return marked.map((item) => {
     if (item.state !== 'duplicate') return item;
-    const { state = 'unmet' } = findOriginal(item, marked) ?? {};
+    const { delivery, state = 'unmet' } = findOriginal(item, marked) ?? {};
     if (state === 'done' || state === 'no-change') return item;
-    return { ...item, state, reason: `It is a duplicate of ${item.of}, which is ${state}.` };
+    const isSkipped = item.commits === undefined && delivery !== undefined && delivery !== 'landed';
+    const reason = `It is a duplicate of ${item.of}, which is ${state}.`;
+    return { ...item, state, reason, ...(isSkipped && { delivery: 'skipped' }) };
   });
 }
 

@@ -1,4 +1,5 @@
 /** What commands do in addition in a run with a goal. Each step is one log entry, so a crash cannot split it. */
+
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf } from '../commands/command.ts';
@@ -9,12 +10,14 @@ import * as runs from '../run/run-lifecycle.ts';
 import { finishTask } from '../task/lease.ts';
 import * as tasks from '../task/lifecycle.ts';
 import type { TaskRecord } from '../task/task.ts';
+import { toJson } from '../task/task-json.ts';
 import { shareOf } from './areas.ts';
 import type { RunGoal } from './goal.ts';
 import { proposalErrors, subjectOf } from './proposal.ts';
 import { dismiss, endReferral, referIfDue } from './referral.ts';
 import { startRepairIfDue } from './repair.ts';
 import { hasArea, isCheck, roundOf } from './round.ts';
+import { narrowGoal } from './scope.ts';
 import { countNotMet } from './status.ts';
 
 export function complete(change: Change, command: CommandOf<'complete'>): TaskResult<'complete'> {
@@ -27,7 +30,7 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   const { fence, result, taskId } = command;
   const { proposed = [] } = result ?? {};
   const all = tasksOfRun(state, held.record.runId ?? '');
-  const share = shareOf(held.record, roundOf(held.record, all), goal);
+  const share = shareOf(held.record, roundOf(held.record, all), narrowGoal(goal, all.map(toJson)));
   const [error] = isCheck(held.record)
     ? [countNotMet(share, result?.check) === 0 ? undefined : 'not every criterion was reported as met']
     : proposalErrors(proposed, { planner: held.record, tasks: all });

@@ -12,6 +12,9 @@ export const COVERAGE_LEVEL = 9;
 /** First level at which a criterion has an `area`, and several testers check one result. */
 export const AREA_LEVEL = 10;
 
+/** First level at which a goal has `unfinished`, with the tasks and the results that follow from it. */
+export const SKIP_LEVEL = 13;
+
 /** Something observable that is true when the goal is reached. */
 export interface Criterion {
   /** Unique in its run, with the characters of a task id. */
@@ -59,6 +62,8 @@ export interface RunGoal {
   readonly tester?: AgentChoice;
   /** Absent: unmet criteria and failed tasks go directly to the user. */
   readonly planner?: AgentChoice;
+  /** Present if the finished items of a backlog land without the others. From `SKIP_LEVEL`. */
+  readonly unfinished?: 'skip';
 }
 
 export const ROLES = ['tester', 'planner'] as const;
@@ -135,7 +140,7 @@ export interface GoalJson {
   readonly title: string | null;
   /**
    * - `met`: the tester found every criterion met in the present result. `check` may still have defects.
-   * - `unmet`: it found one unmet or blocked in the present result, or an item open.
+   * - `unmet`: it found one unmet or blocked in the present result, or an item is open or skipped.
    * - `unchecked`: the present result has no verdict. `criteria` may have those of an earlier one.
    * - `accepted`: a user has accepted the result although it is unmet or unchecked.
    * - `off`: there are no criteria, or the tester is turned off.
@@ -144,9 +149,13 @@ export interface GoalJson {
   /** The criteria with the verdicts of `check`, then its unbuilt parts. The evidence of an `unchecked` criterion is empty. */
   readonly criteria: readonly (Omit<CriterionVerdict, 'status'> & {
     readonly status: CriterionVerdict['status'] | 'unchecked';
+    /** Present if the check leaves it out, because its work has landed or is skipped. Any verdict is an earlier one. */
+    readonly isExempt?: true;
   })[];
   /** The criteria that are items, with their outcomes. Absent if the goal is no backlog. */
   readonly items?: readonly ItemJson[];
+  /** Present if its finished items land without the others. */
+  readonly unfinished?: 'skip';
   readonly assumptions: readonly string[];
   /** The latest check that gave verdicts, with the bare id of one of its testers; null if none has. That of an abandoned repair does not count. */
   readonly check: (Omit<GoalCheck, 'criteria'> & { readonly task: string }) | null;
@@ -162,9 +171,13 @@ export interface GoalJson {
   readonly lacksSpecification?: true;
 }
 
-/** Whether a verdict leaves nothing for the run to do: its criterion is met, or is an item that needs the user. */
-export function isPassing({ outcome, status }: Pick<GoalJson['criteria'][number], 'outcome' | 'status'>): boolean {
-  return status === 'met' || outcome?.is === 'open';
+/** Whether a verdict leaves nothing for the run to do: its criterion is met or exempt, or is an item that needs the user. */
+export function isPassing({
+  isExempt,
+  outcome,
+  status,
+}: Pick<GoalJson['criteria'][number], 'isExempt' | 'outcome' | 'status'>): boolean {
+  return status === 'met' || outcome?.is === 'open' || isExempt === true;
 }
 
 /** A verdict in one word: the outcome of an item that has one, or else the status. */
@@ -199,4 +212,8 @@ export interface GoalMarks {
   readonly abandoned?: true;
   /** The user who has accepted the result although this goal check did not approve it. Only a check has one. */
   readonly acceptedBy?: string;
+  /** The items that this goal check found unmet or blocked, and the log index at which the run gave up on them. */
+  readonly givenUp?: { readonly index: number; readonly items: readonly string[] };
+  /** It was completed when a part of its run landed, and so belongs to that part. */
+  readonly isLanded?: true;
 }

@@ -57,6 +57,15 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly tasks: readonly string[];
   /** Its commits in the result, oldest first. One that another item has too is shared. Absent if there are none. */
   readonly commits?: readonly ItemCommit[];
+  /**
+   * Present only with `unfinished: skip`, if the item is no part of what the run is to check and land next.
+   * - `landed`: it has landed while other tasks were left.
+   * - `skipped`: the result has none of its work, and lands without it.
+   * - `to-take-out`: it stays unmet, and its work has yet to leave the result.
+   */
+  readonly delivery?: 'landed' | 'skipped' | 'to-take-out';
+  /** The bare id of the latest task that has taken its work out of the result. `commits` still has that work. */
+  readonly takenOutBy?: string;
   /** Present if a follow-up has taken the item over: the id of its run, to which the other fields belong. */
   readonly run?: string;
 }

@@ -22,7 +22,7 @@ export function subjectOf({ planner, tasks }: Situation): TaskRecord | undefined
 
 /** Whether the planner may replace the work of a task. */
 export function isReplaceable({ attempts, id, phase, spec }: TaskRecord, planner: TaskRecord): boolean {
-  if (!isPrompt(spec) || spec.role !== undefined || spec.worktree?.reverts !== undefined) return false;
+  if (!isPrompt(spec) || (spec.role ?? spec.worktree?.reverts ?? spec.worktree?.takesOut) !== undefined) return false;
   return bareId(id) === planner.spec.role?.subject || (attempts === 0 && !isFinished(phase.state));
 }
 

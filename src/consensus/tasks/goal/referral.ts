@@ -8,8 +8,8 @@ import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';
 import { addNote, type Change, putQueue, putTask } from '../machine/change.ts';
 import { taskExhaustion } from '../machine/controls.ts';
-import { isFinal } from '../run/completion.ts';
-import { runExhaustion, tasksOfRun } from '../run/run.ts';
+import { restFactsOf, runExhaustion, tasksOfRun } from '../run/run.ts';
+import type { RunRecord } from '../run/run-record.ts';
 import { dependentsOf } from '../task/decision.ts';
 import { queueTask, updateDependents } from '../task/dependencies.ts';
 import { endLease, finishTask } from '../task/lease.ts';
@@ -19,6 +19,7 @@ import { newRecord } from '../task/submission.ts';
 import { isPrompt, leaseOf, type TaskRecord, withoutSecondPass } from '../task/task.ts';
 import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
+import { collectItems } from './collect-items.ts';
 import { isCorrectionDue, isCorrectionOfDefectsDue } from './correction.ts';
 import {
   type AgentChoice,
@@ -30,6 +31,7 @@ import {
 } from './goal.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
 import { checkRounds, isCheck, roundOf } from './round.ts';
+import { isAtRest, narrowGoal } from './scope.ts';
 import { countNotMet, roundsIn, verdictsIn } from './status.ts';
 import { unresolvedTasks, withRequiredReview, withUnresolvedReview } from './unresolved-review.ts';
 import { reportOf, unbuiltParts, verdictOf } from './verdict.ts';
@@ -49,8 +51,9 @@ export function referIfDue(change: Change, record: TaskRecord, failure?: Command
   const tasks = tasksOfRun(state, run.id);
   const referral = { planner: goal.planner, reason, state: phase.state };
   const subject = withUnresolvedReview(change, record);
-  if (isCheck(record)) referCheckIfDue(change, record, { goal, referral, tasks });
-  else if (failure && needsOtherPlan(subject, failure)) refer(change, subject, referral);
+  if (isCheck(record)) referCheckIfDue(change, record, { goal, referral, run });
+  else if (failure && needsOtherPlan(subject, { ...failure, canLeaveOut: canLeaveOutItem(subject, { goal, tasks }) }))
+    refer(change, subject, referral);
 }
 
 /**
@@ -98,23 +101,54 @@ function referCheckIfDue(
   change: Change,
   check: TaskRecord,
   {
-    goal,
+    goal: whole,
     referral,
-    tasks,
-  }: { readonly goal: RunGoal; readonly referral: Referral; readonly tasks: readonly TaskRecord[] },
+    run: record,
+  }: { readonly goal: RunGoal; readonly referral: Referral; readonly run: RunRecord },
 ): void {
   const { level, queues } = change.state;
-  const verdicts = verdictsIn(goal, verdictOf(roundOf(check, tasks), goal));
+  const all = tasksOfRun(change.state, record.id);
+  const round = roundOf(check, all);
+  const goal = withoutStuckItems(narrowGoal(whole, all.map(toJson)), all);
+  const verdicts = verdictsIn(goal, verdictOf(round, goal));
   if (!verdicts.some((verdict) => verdict.status === 'unmet' && !isPassing(verdict))) return;
-  // Unfinished or newly merged tasks may meet the unmet criteria, and the check is repeated after them.
-  const others = tasks.filter(({ id }) => id !== check.id).map(toJson);
+  // Other work changes the result, and the check is repeated after it.
+  const others = all.filter((task) => task !== check).map(toJson);
   const startedAt = check.last?.fence ?? 0;
-  if (!isFinal(others) || others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt)) return;
+  if (!isAtRest(restFactsOf(change.state, record), others)) return;
+  if (others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt)) return;
+  const tasks = all.filter((task) => round.includes(task) || isOfLatestPart(task, record));
   const run = { goal, level, tasks };
   // A repair of defects that breaks a criterion is abandoned, unless it is corrected.
   if (queues.get(check.runId ?? '')?.fallback !== undefined) {
     if (isCorrectionOfDefectsDue(check, run)) refer(change, check, { ...referral, isCorrection: true });
   } else if (isCorrectionDue(check, run) || hasRoundLeft(check, goal, tasks)) refer(change, check, referral);
+}
+
+/** Whether a task counts for the limits on the planner's rounds. Each part of a backlog has its own. */
+export function isOfLatestPart({ submittedIndex }: TaskRecord, { closedIndex = 0 }: RunRecord): boolean {
+  return submittedIndex > closedIndex;
+}
+
+/** With `unfinished: skip`, `goal` without the items for which the planner can do nothing: the user has decided, or has to. */
+function withoutStuckItems(goal: RunGoal, tasks: readonly TaskRecord[]): RunGoal {
+  if (goal.unfinished === undefined) return goal;
+  const left = new Set(
+    tasks.filter(({ abandoned, phase }) => phase.state !== 'completed' && !abandoned).map(({ id }) => bareId(id)),
+  );
+  const stuck = collectItems(goal, tasks.map(toJson)).filter(
+    (item) => item.state === 'reverted' || item.tasks.some((id) => left.has(id)),
+  );
+  return { ...goal, criteria: goal.criteria.filter(({ id }) => !stuck.some((item) => item.id === id)) };
+}
+
+/** Whether the planner may have one item of a task left out, so that its others are delivered. */
+export function canLeaveOutItem(
+  { id }: TaskRecord,
+  { goal, tasks }: { readonly goal: RunGoal; readonly tasks: readonly TaskRecord[] },
+): boolean {
+  if (goal.unfinished === undefined) return false;
+  return collectItems(goal, tasks.map(toJson)).filter((item) => item.tasks.includes(bareId(id))).length > 1;
 }
 
 /** Whether fewer criteria are open than before, and a round is left. A user's new message allows an extra round. */
@@ -130,14 +164,17 @@ function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskReco
 
 /**
  * Whether a task's failure calls for the planner. A question, a denied command, a hold other than an unresolved review,
- * or a failure of the base or of `setup` is not the plan's fault.
+ * or a failure of the base or of `setup` is not the plan's fault. Neither is a refused commit, unless one item may be its cause.
  */
-function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): boolean {
+function needsOtherPlan(
+  record: TaskRecord,
+  { canLeaveOut, code, next }: CommandOf<'fail'> & { readonly canLeaveOut: boolean },
+): boolean {
   const { merge, referral, replannedFor, spec } = record;
-  if ((merge ?? referral ?? spec.role ?? spec.worktree?.reverts) !== undefined) return false;
+  if ((merge ?? referral ?? spec.role ?? spec.worktree?.reverts ?? spec.worktree?.takesOut) !== undefined) return false;
   if (replannedFor === 'task' || replannedFor === 'defects') return false;
   if (!isPrompt(spec) || spec.worktree === undefined || spec.source === LANDING_SOURCE) return false;
-  if (code === 'BLOCKED') return true;
+  if (code === 'BLOCKED' || (code === 'COMMIT_REFUSED' && canLeaveOut)) return true;
   if (spec.retries === 0 || ['MISSING_VARIABLE', 'SANDBOX_UNAVAILABLE', 'SETUP_FAILED'].includes(code ?? ''))
     return false;
   return next === 'retry' || code === 'VERIFY_FAILED' || record.unresolvedReview !== undefined;

@@ -9,17 +9,18 @@ import { clip, counted, oneLine } from '#base/values/text.ts';
 import { type Finding, ONE_REPAIR_LEVEL } from '../findings/finding.ts';
 import { type Change, keepNetChanges, putQueue, putTask } from '../machine/change.ts';
 import { isInQueue, type QueueRecord } from '../queue/queue-record.ts';
-import { canProgress, isActive, isFinal } from '../run/completion.ts';
-import { goalOfRun, hasEnded, runExhaustion, tasksOfRun } from '../run/run.ts';
+import { canProgress, isActive } from '../run/completion.ts';
+import { goalOfRun, hasEnded, restFactsOf, runExhaustion, tasksOfRun } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { finishTask } from '../task/lease.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { CORRECTION_LEVEL, isCorrectionOfDefectsDue } from './correction.ts';
-import { dismiss, refer } from './referral.ts';
+import { dismiss, isOfLatestPart, refer } from './referral.ts';
 import { findOutweighingCure, measureRepair, type RepairEffect } from './repair-effect.ts';
 import { hasArea, isCheck, latestCheck, roundOf } from './round.ts';
+import { isAtRest } from './scope.ts';
 import { goalStanding } from './standing.ts';
 import { verdictOf } from './verdict.ts';
 
@@ -27,18 +28,19 @@ type Repairing = QueueRecord & Required<Pick<QueueRecord, 'fallback'>>;
 
 const NO_EFFECT: RepairEffect = { cured: [], damage: [] };
 
-/** Sends the defects that the round of `check` has found to the planner, once in a run. The round has just passed. */
+/** Sends the defects that the round of `check` has found to the planner, once in a run, or in each part of a backlog. The round has just passed. */
 export function startRepairIfDue(change: Change, check: TaskRecord): void {
   const { state } = change;
   const [run, queue] = [state.runs.get(check.runId ?? ''), state.queues.get(check.runId ?? '')];
   if (run?.plan.goal?.planner === undefined || runExhaustion(state, run) !== undefined) return;
   const tasks = tasksOfRun(state, run.id);
   const { commit, defects = [] } = verdictOf(roundOf(check, tasks), run.plan.goal) ?? {};
-  const isFirst = !tasks.some(({ replannedFor }) => replannedFor === 'defects');
+  const isFirst = !tasks.some((task) => task.replannedFor === 'defects' && isOfLatestPart(task, run));
   if (defects.length === 0) return;
   if (!isFirst && !isCorrectionOfDefectsDue(check, { goal: run.plan.goal, level: state.level, tasks })) return;
   // Other work changes the result, and the check is repeated after it.
-  if (queue === undefined || queue.head !== commit || !isFinal(tasks.map(toJson))) return;
+  if (queue === undefined || queue.head !== commit || !isAtRest(restFactsOf(state, run), tasks.map(toJson))) return;
+  if (queue.fallback !== undefined && run.plan.goal.unfinished !== undefined) return;
   const { fallback = { head: queue.head, verified: queue.verified, index: change.index } } = queue;
   putQueue(change, { ...queue, fallback });
   const reason = `every criterion is met, with ${counted(defects.length, 'defect')}`;
@@ -72,7 +74,8 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
     (replannedFor === 'defects' && changedIndex >= queue.fallback.index) ||
     (spec.role !== undefined && submittedIndex > queue.fallback.index);
   // A task of the user may build on the repair. The first check is unfinished only while it waits for its planner.
-  if (!isFinal(tasks.filter((task) => !isOfRepair(task) && !isCheck(task)).map(toJson))) return;
+  const others = tasks.filter((task) => !isOfRepair(task) && !isCheck(task));
+  if (!isAtRest(restFactsOf(state, run), others.map(toJson))) return;
   const repair = tasks.filter(isOfRepair);
   const stopped = repair.find(({ phase }) => phase.state !== 'completed' && phase.state !== 'blocked');
   // Dropping a check is a request not to land.

@@ -1,6 +1,7 @@
 /** The standing of a goal: whether the result of its run may land, and why not. */
 
 import { type GoalJson, isPassing } from './goal.ts';
+import type { ItemJson } from './item.ts';
 
 /** What follows from the verdicts on a goal. The landing, the exit code and the views decide by it. */
 export type GoalStanding = Verdict & {
@@ -23,9 +24,18 @@ export function goalStanding(goal: GoalJson | undefined): GoalStanding {
   return { ...verdict, isReached: verdict.is === 'accepted' || (verdict.mayLand && !lacksItem) };
 }
 
-function verdictOn({ check, criteria, status }: GoalJson): Verdict {
+function verdictOn(goal: GoalJson): Verdict {
+  const { check, criteria, status } = goal;
+  if (status !== 'accepted' && hasUnfinishedWork(goal)) return { is: 'unmet', mayLand: false };
   if (status === 'off' || status === 'accepted') return { is: status, mayLand: true };
   if (status === 'unchecked' || (status === 'unmet' && !criteria.every(isPassing)))
     return { is: status, mayLand: false };
   return { is: status === 'met' ? 'met' : 'partly-met', mayLand: true, checkedCommit: check?.commit };
+}
+
+/** Whether the result has work on an item that must not land with `unfinished: skip`. Without a tester, the claims decide. */
+function hasUnfinishedWork({ items = [], status, unfinished }: GoalJson): boolean {
+  const isClaimedUnfinished = ({ delivery, state }: ItemJson): boolean =>
+    status === 'off' && delivery === undefined && (state === 'unmet' || state === 'pending');
+  return unfinished !== undefined && items.some((item) => item.delivery === 'to-take-out' || isClaimedUnfinished(item));
 }

@@ -1,20 +1,24 @@
-/** How far the goal of a run was shown to work, and whether it needs a check. Derived from the run's tasks. */
+/** How far the goal of a run was shown to work. Derived from the run's tasks. */
 
 import { present } from '#base/values/present.ts';
-import { isFinal } from '../run/completion.ts';
-import { waitsForPerson } from '../task/decision.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
-import { collectItems, isAnswerAfter } from './collect-items.ts';
-import { type GoalCheck, type GoalJson, hasItems, isPassing, LANDING_SOURCE, type RunGoal } from './goal.ts';
-import { checkRounds, isCheck, latestCheck, representativeOf } from './round.ts';
+import { collectItems, findLatestVerdict, isAnswerAfter } from './collect-items.ts';
+import {
+  type Criterion,
+  type GoalCheck,
+  type GoalJson,
+  hasItems,
+  isPassing,
+  LANDING_SOURCE,
+  type RunGoal,
+} from './goal.ts';
+import type { ItemJson } from './item.ts';
+import { isCheck, latestCheck, representativeOf } from './round.ts';
+import { hasWorkToLand, listExemptCriteria } from './scope.ts';
 import { isExcerpt } from './specification.ts';
-import { goalStanding } from './standing.ts';
 import { latestReportedRound, unbuiltParts, verdictOf } from './verdict.ts';
-
-/** The most rounds in a row without new work. A target that moves during each of them could keep a run going forever. */
-const MAX_REPEATED_CHECKS = 4;
 
 /** Each criterion with its verdict in `check`, then the unbuilt parts. A criterion that was edited since has none. */
 export function verdictsIn(goal: RunGoal, check: GoalCheck | undefined): GoalJson['criteria'] {
@@ -42,29 +46,35 @@ export function roundsIn(tasks: readonly TaskRecord[]): number {
 export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: string | undefined): GoalJson {
   const round = latestReportedRound(tasks, goal);
   const check = round && verdictOf(round, goal);
-  const criteria = verdictsIn(goal, check);
-  const acceptedBy = whoAccepted(tasks);
-  const backlog = describeBacklog(goal, { check, round, tasks });
-  const seen = check?.commit === head ? statusOf(criteria, backlog) : 'unchecked';
+  const { criteria, isJudged, items, landedCommit } = describeBacklog(goal, { check, round, tasks });
   // Removing the unmet criteria from the task file must not make a dropped check land.
-  const found = criteria.every(isPassing) && latestCheck(tasks)?.phase.state === 'cancelled' ? 'unchecked' : seen;
+  const isDropped = criteria.every(isPassing) && latestCheck(tasks)?.phase.state === 'cancelled';
+  const found = statusOf(criteria, { isJudged: check?.commit === (landedCommit ?? head) && isJudged && !isDropped });
   const isOff = goal.tester === undefined || goal.criteria.length === 0;
+  const acceptedBy = isOff ? undefined : whoAccepted(tasks);
   const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
   return {
     text: goal.text ?? null,
     title: goal.title ?? null,
     status,
     criteria,
-    ...present({ items: backlog.items }),
+    ...present({ items, unfinished: goal.unfinished }),
     assumptions: goal.assumptions,
     check: round && check ? { task: bareId(representativeOf(round).id), ...withoutVerdicts(check) } : null,
     rounds: roundsIn(tasks),
-    acceptedBy: isOff ? null : (acceptedBy ?? null),
+    acceptedBy: acceptedBy ?? null,
     ...(goal.specification === undefined && isExcerpt(goal.text) && { lacksSpecification: true }),
   };
 }
 
-/** The items of a goal, if any, and whether the check has seen every answer to one. An answer may have changed no file. */
+interface Backlog extends Pick<GoalJson, 'criteria' | 'items'> {
+  /** Whether the check has seen every answer to an item. An answer may have changed no file. */
+  readonly isJudged: boolean;
+  /** The checked commit, if all merged work has landed with it. Only the target's commits can have changed the result since. */
+  readonly landedCommit?: string | undefined;
+}
+
+/** The criteria of a goal with their verdicts, and its items if it has any. */
 function describeBacklog(
   goal: RunGoal,
   {
@@ -76,12 +86,33 @@ function describeBacklog(
     readonly round: readonly TaskRecord[] | undefined;
     readonly tasks: readonly TaskRecord[];
   },
-): Pick<GoalJson, 'items'> & { readonly isJudged: boolean } {
-  if (!hasItems(goal)) return { isJudged: true };
+): Backlog {
+  const verdicts = verdictsIn(goal, check);
+  if (!hasItems(goal)) return { criteria: verdicts, isJudged: true };
   const all = tasks.map(toJson);
   const startedAt = Math.min(...round.map(({ last }) => last?.fence ?? 0));
   const items = collectItems(goal, all, check && { criteria: check.criteria, startedAt });
-  return { items, isJudged: !all.some((task) => isAnswerAfter(task, startedAt)) };
+  const exempt = listExemptCriteria(goal, { items, tasks: all });
+  const criteria = verdicts.map((one) => (exempt.has(one.id) ? exemptVerdict(one, { all, items }) : one));
+  // With `unfinished: skip`, an answer that waits is skipped like any other task.
+  const answers = goal.unfinished === undefined ? all : all.filter(({ state }) => state === 'completed');
+  const isJudged = !answers.some((task) => isAnswerAfter(task, startedAt));
+  return {
+    criteria,
+    items,
+    isJudged,
+    landedCommit: round[0]?.isLanded && !hasWorkToLand(all) ? check?.commit : undefined,
+  };
+}
+
+/** A criterion that the check leaves out, with the verdict that its item has kept. */
+function exemptVerdict(
+  { id, text }: Criterion,
+  { all, items }: { readonly all: readonly TaskJson[]; readonly items: readonly ItemJson[] },
+): GoalJson['criteria'][number] {
+  const hasVerdict = items.some((item) => item.id === id && item.evidence !== undefined && item.state !== 'reverted');
+  const kept = hasVerdict ? findLatestVerdict({ id, text }, { all, tasks: [] }) : undefined;
+  return { ...(kept ?? { id, text, status: 'unchecked', evidence: '' }), isExempt: true };
 }
 
 function withoutVerdicts({ criteria: _criteria, ...check }: GoalCheck): Omit<GoalCheck, 'criteria'> {
@@ -89,7 +120,7 @@ function withoutVerdicts({ criteria: _criteria, ...check }: GoalCheck): Omit<Goa
 }
 
 function statusOf(criteria: GoalJson['criteria'], { isJudged }: { readonly isJudged: boolean }): GoalJson['status'] {
-  if (!isJudged || criteria.some(({ status }) => status === 'unchecked')) return 'unchecked';
+  if (!isJudged || criteria.some(({ isExempt, status }) => status === 'unchecked' && !isExempt)) return 'unchecked';
   return criteria.every(({ status }) => status === 'met') ? 'met' : 'unmet';
 }
 
@@ -99,27 +130,4 @@ function whoAccepted(tasks: readonly TaskRecord[]): string | undefined {
   const isLaterWork = ({ changedIndex = 0, last, spec }: TaskRecord): boolean =>
     changedIndex > acceptedAt && last?.work?.merged === true && spec.source !== LANDING_SOURCE;
   return tasks.some(isLaterWork) ? undefined : acceptedBy;
-}
-
-/** What the host must do before it may close the run. */
-export type DueCheck = { readonly kind: 'add' } | { readonly kind: 'repeat'; readonly taskId: string };
-
-/** Undefined while other tasks are left, and if the goal is settled or waits for a user. */
-export function dueCheck(goal: GoalJson | undefined, tasks: readonly TaskJson[]): DueCheck | undefined {
-  if (goalStanding(goal).mayLand) return undefined;
-  const checks = checkRounds(tasks).map(representativeOf);
-  const latest = checks.at(-1);
-  if (!isFinal(tasks.filter((task) => task !== latest))) return undefined;
-  const workedAt = tasks
-    .filter(({ role, state }) => role === undefined && state === 'completed')
-    // Only the user's own work revives a dropped check.
-    .filter(({ source }) => latest?.state !== 'cancelled' || source !== LANDING_SOURCE)
-    .reduce((last, { changedIndex = 0 }) => Math.max(last, changedIndex), 0);
-  const since = checks.filter(({ changedIndex = 0 }) => changedIndex > workedAt);
-  if (latest === undefined) return { kind: 'add' };
-  if (latest.state === 'completed') return since.length < MAX_REPEATED_CHECKS ? { kind: 'add' } : undefined;
-  if (latest.state === 'cancelled') return since.includes(latest) ? undefined : { kind: 'add' };
-  return waitsForPerson(latest, 'run') && (latest.fence ?? workedAt) < workedAt
-    ? { kind: 'repeat', taskId: latest.id }
-    : undefined;
 }

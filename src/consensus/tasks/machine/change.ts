@@ -173,6 +173,17 @@ export function addNote(
   change.events.push({ type: 'note', taskId: record.id, agent, text });
 }
 
+const HASHED_MARKS = [
+  'abandoned',
+  'acceptedBy',
+  'declinedBy',
+  'failedOn',
+  'referral',
+  'replannedFor',
+  'givenUp',
+  'isLanded',
+] as const;
+
 /** Hashes small fields always, large ones only when replaced: unchanged parts are shared between records. */
 function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: TaskRecord): void {
   hash.value(after.id);
@@ -194,7 +205,7 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.unresolvedReview !== after.unresolvedReview) hash.value({ unresolvedReview: after.unresolvedReview });
   if (before?.findingReports !== after.findingReports) hash.value({ findingReports: after.findingReports });
   if (before?.capacity !== after.capacity) hash.value({ capacity: after.capacity });
-  for (const mark of ['abandoned', 'acceptedBy', 'declinedBy', 'failedOn', 'referral', 'replannedFor'] as const) {
+  for (const mark of HASHED_MARKS) {
     if (before?.[mark] !== after[mark]) hash.value({ [mark]: after[mark] });
   }
   foldWork(hash, before, after);

@@ -6,6 +6,7 @@ import type { AccountHold, CommandOf, Envelope, TaskCommand } from '../commands/
 import { isKnownAt, raiseLevel } from '../commands/level.ts';
 import type { TaskResult } from '../commands/result.ts';
 import { approve, cancel, complete, fail, revise, startRun } from '../goal/commands.ts';
+import { settleBacklogs } from '../goal/give-up.ts';
 import { endFinishedRepairs } from '../goal/repair.ts';
 import { advanceRounds } from '../goal/round-progress.ts';
 import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
@@ -400,6 +401,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   const result = 'ok' in resolved ? resolved : (whyStale(change.state, resolved) ?? handle(change, resolved));
   advanceRounds(change, command);
   endFinishedRepairs(change);
+  settleBacklogs(change);
   grantCapacity(change);
   updateRepairTurns(change);
   endIdleDelays(change);

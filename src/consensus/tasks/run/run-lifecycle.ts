@@ -6,7 +6,7 @@ import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence } from '../commands/command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
-import { dueCheck } from '../goal/status.ts';
+import { dueCheck, listDueRemovals } from '../goal/due-steps.ts';
 import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, unknownRun } from '../machine/change.ts';
 import { limitsAfter } from '../machine/controls.ts';
 import { endHolds } from '../machine/holds.ts';
@@ -21,8 +21,9 @@ import { qualifiedId, renameTask } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
 import { canProgress, isActive, isFinal } from './completion.ts';
-import { goalOfRun, hasEnded, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
+import { goalOfRun, hasEnded, restFactsOf, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
+import type { LandedPart } from './run-result.ts';
 
 /** Creates a run, or resumes the one with this key under a new fence. Accounts on hold are tried again. */
 export function startRun(change: Change, command: CommandOf<'start-run'>): TaskResult<'start-run'> {
@@ -102,11 +103,15 @@ export function closeRun(change: Change, command: CommandOf<'close-run'>): TaskR
   if (mayStart || tasks.some(({ state }) => isActive(state))) {
     return refuse('WRONG_STATE', `run ${run.id} has tasks that can progress`);
   }
-  if (dueCheck(goalOfRun(change.state, run), tasks) !== undefined) {
+  const facts = { ...restFactsOf(change.state, run), goal: goalOfRun(change.state, run) };
+  if (listDueRemovals(facts, tasks).length > 0) {
+    return refuse('WRONG_STATE', `the unmet items of run ${run.id} must be taken out first`);
+  }
+  if (dueCheck(facts, tasks) !== undefined) {
     return refuse('WRONG_STATE', `the goal of run ${run.id} must be checked first`);
   }
   const phase = isFinal(tasks) ? 'landing' : 'stopped';
-  enter(change, run, phase);
+  enter(change, facts.goal?.unfinished === undefined ? run : { ...run, closedIndex: change.index }, phase);
   return accept({ runId: run.id, phase });
 }
 
@@ -190,8 +195,19 @@ export function landRun(change: Change, { hostFence, result, runId }: CommandOf<
   if (run === undefined) return unknownRun(runId);
   // A user may have landed the cancelled run meanwhile, and the failure of its host must not replace that.
   if (hostFence !== undefined && run.phase === 'cancelled' && result.error !== undefined) return accept({ runId });
-  putRun(change, { ...run, result }, 'landed');
+  putRun(change, { ...run, result, ...present({ landedPart: result.part }) }, 'landed');
+  if (result.part !== undefined) markLanded(change, runId, result.part);
   return accept({ runId });
+}
+
+/** Marks the tasks of a part that has landed. If the result has changed since, they are judged again with the rest. */
+function markLanded(change: Change, runId: string, { commit }: LandedPart): void {
+  if (change.state.queues.get(runId)?.head !== commit) return;
+  for (const record of tasksOfRun(change.state, runId)) {
+    if (record.phase.state !== 'completed' || record.isLanded) continue;
+    putTask(change, { ...record, isLanded: true });
+    change.events.push({ type: 'phase', taskId: record.id, phase: null });
+  }
 }
 
 export function followRun(change: Change, { follow, runId }: CommandOf<'follow-run'>): TaskResult<'follow-run'> {

@@ -3,7 +3,7 @@
 import type { RunPlan } from '../commands/command.ts';
 import type { Usage } from '../task/usage.ts';
 import type { FollowRecord } from './follow.ts';
-import type { RunResult } from './run-result.ts';
+import type { LandedPart, RunResult } from './run-result.ts';
 
 /**
  * - `running`: a host runs its workers. Tasks are granted only in this phase.
@@ -47,6 +47,10 @@ export interface RunRecord {
   /** Why its host waits, or has stopped it. */
   readonly reason?: string;
   readonly result?: RunResult;
+  /** The latest part of its backlog that has landed. Unlike `result`, it outlasts a landing that fails. */
+  readonly landedPart?: LandedPart;
+  /** With `unfinished: skip`, the log index at which it last closed with tasks left. The planner's rounds count from there. */
+  readonly closedIndex?: number;
   /** Its latest outages, limits and takeovers. From level 9. */
   readonly incidents?: readonly Incident[];
   /** Present once its pull request has been followed. */

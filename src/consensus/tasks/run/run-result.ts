@@ -1,7 +1,17 @@
+/** The finished part of a backlog, which has landed while other tasks were left. */
+export interface LandedPart {
+  /** The branch that has it. */
+  readonly into: string;
+  /** The head of the result when it landed. */
+  readonly commit: string;
+}
+
 /** The outcome of an attempt to land a run. */
 export interface RunResult {
   /** The branch that now contains the result. */
   readonly into?: string;
+  /** Present instead of `into` if tasks are left. Since level 13. */
+  readonly part?: LandedPart;
   /** The machine whose clone has that branch. Only of a shared run; since level 7. */
   readonly machine?: string;
   /** The URL of the pull request. */

@@ -3,6 +3,7 @@
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
+import type { RestFacts } from '../goal/scope.ts';
 import { withoutSpecification } from '../goal/specification.ts';
 import { toGoalJson } from '../goal/status.ts';
 import type { MachineState } from '../machine/state.ts';
@@ -26,7 +27,7 @@ import type { RevertedTask } from '../task/worktree.ts';
 import { canProgress, isActive } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { Incident, RunPhase, RunRecord } from './run-record.ts';
-import type { RunResult } from './run-result.ts';
+import type { LandedPart, RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
 
 /** First level with runs. */
@@ -86,6 +87,8 @@ export interface RunJson {
     /** The machine in whose clone a shared run has landed. */
     readonly machine?: string;
   } | null;
+  /** The latest part of its backlog that has landed while other tasks were left. `result.into` is set when the rest has. */
+  readonly landedPart?: LandedPart;
   /** Its tasks and items that are reverted now, by itself or by a later run. Absent if there are none. `counts` has the tasks as completed. */
   readonly revertedTasks?: readonly RevertedTask[];
   /**
@@ -154,6 +157,11 @@ export function runExhaustion(state: MachineState, { budget, plan, usage }: RunR
   return exhaustion(usage, budget) ?? (shared && `${shared} in the swarm`);
 }
 
+/** What `isAtRest` and its users need to know about a run, without the rest of its JSON. */
+export function restFactsOf(state: MachineState, run: RunRecord): RestFacts {
+  return { goal: run.plan.goal, budget: { exhausted: runExhaustion(state, run) ?? null } };
+}
+
 /** The limits that apply to a task of `run` besides its own. Where both have one, that of the run is returned. */
 export function budgetOver(run: RunRecord | undefined, swarm: RunRecord['budget']): RunRecord['budget'] {
   if (run === undefined) return swarm;
@@ -195,6 +203,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     ...present({ sharing: sharingOf(state, run, tasks), incidents: run.incidents, grantedCommands: run.granted }),
     into: plan.into ?? null,
     result: result === undefined ? null : resultJson(result),
+    ...present({ landedPart: run.landedPart }),
     ...followJson(run.follow),
     createdAt: run.createdAt,
     endedAt: runState === 'running' ? null : run.changedAt,

@@ -16,7 +16,12 @@ export function revertSourceOf(task: Task, item?: string): string {
 }
 
 /** The settings of a task for another task that is no revert. */
-export function withoutRevert({ reverts: _reverts, revertsAlso: _also, ...worktree }: WorktreeSpec): WorktreeSpec {
+export function withoutRevert({
+  reverts: _reverts,
+  revertsAlso: _also,
+  takesOut: _items,
+  ...worktree
+}: WorktreeSpec): WorktreeSpec {
   return worktree;
 }
 

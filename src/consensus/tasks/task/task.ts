@@ -188,6 +188,12 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly round?: number;
   /** Present if it belongs to a repair of defects that has failed. Its work is not in the result, but stays on `branch`. */
   readonly abandoned?: true;
+  /** Present for a goal check: the items that the run has given up on after it, and the log index of that. */
+  readonly givenUp?: GoalMarks['givenUp'];
+  /** Present if the run has added it to take these items out of the result. */
+  readonly takesOut?: readonly string[];
+  /** Present if it belongs to a part of its run that has landed while other tasks were left. */
+  readonly isLanded?: true;
   readonly state: TaskState;
   /** What the task is doing during an attempt or in the merge queue, else null. Absent in releases before level 6. */
   readonly phase?: WorkPhase | null;

@@ -31,6 +31,8 @@ export interface WorktreeSpec {
   readonly reverts?: string;
   /** The earlier commits that it reverts too, newest first. From log level 12. */
   readonly revertsAlso?: readonly string[];
+  /** The ids of the unmet items whose work this task takes out of the result. From log level 13. */
+  readonly takesOut?: readonly string[];
   /** The task may change, skip and remove tests without approval. */
   readonly testChanges?: 'allow';
   /** The task may loosen the settings and scripts that `verify` uses, and suppress warnings, without approval. */

@@ -1,7 +1,7 @@
 /** The workers, the clone and the directory of a run on a real machine, during one tenure of its host. */
 
 import { existsSync } from 'node:fs';
-import { hasUsageCode, ifSwarmError, invariant } from '#base/errors/errors.ts';
+import { hasUsageCode, ifCode, ifSwarmError, invariant } from '#base/errors/errors.ts';
 import { rmSync } from '#base/shell/files.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { createTimeline, timelinePath } from '#base/state/timeline.ts';
@@ -23,6 +23,7 @@ import { withoutRepeatedWarnings } from '#swarm/hosting/supervisor.ts';
 import { pushBase } from '#work/worktree/result/later-base.ts';
 import { pushResult } from '#work/worktree/result/remote.ts';
 import { readResultTip } from '#work/worktree/result/result-branch.ts';
+import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import { repairSharedState } from '#work/worktree/shared-state/guard.ts';
 import type { Lander } from '../../land/landing.ts';
 import { isInterrupted, landingOf, type RunEnding } from '../../land/landing-outcome.ts';
@@ -148,6 +149,14 @@ export class RealWorkplace implements Workplace {
   async updateResult(signal: AbortSignal, tasks?: readonly TaskJson[]): Promise<TaskSpec | undefined> {
     const lander = this.#landing?.lander;
     return tasks === undefined ? lander?.prepare(signal) : lander?.update(tasks, signal);
+  }
+
+  async findReverted(merged: readonly CommitToRevert[]): Promise<readonly string[] | undefined> {
+    const { worktrees } = this.#run.settings;
+    invariant(worktrees !== undefined, 'only a run in worktrees has merged work');
+    const { findCommitsToRevert } = await import('#work/worktree/result/revert.ts');
+    const found = await findCommitsToRevert({ ...worktrees, run: this.#runId }, merged).catch(ifCode('WRONG_STATE'));
+    return found?.commits;
   }
 
   async announce(): Promise<void> {

@@ -5,6 +5,7 @@ import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { ownerOf, recipientsOf, shareOf } from '#consensus/tasks/goal/areas.ts';
 import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
+import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
 import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
@@ -15,6 +16,7 @@ import type { RoleSetting } from './port.ts';
 
 export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): TesterShare {
   const tasks = readTasks();
+  const judged = narrowGoal(goal, tasks.map(toJson));
   const round = roundOf(record, tasks);
   const isOwn = ({ id }: { readonly id: string }): boolean => id === record.id;
   const previous = latestReportedRound(tasks, goal) ?? [];
@@ -31,9 +33,9 @@ export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): Te
   const findings = collectFindings(markReverted(reporters.map(toJson))).filter((one) => recipients(one).some(isOwn));
   const others = round
     .filter((one) => !isOwn(one))
-    .map((one) => ({ area: one.spec.role?.area, criteria: shareOf(one, round, goal).criteria }));
+    .map((one) => ({ area: one.spec.role?.area, criteria: shareOf(one, round, judged).criteria }));
   const shared = findings.filter((one) => recipients(one).length > 1);
-  const { criteria } = shareOf(record, round, goal);
+  const { criteria } = shareOf(record, round, judged);
   const items = collectItems(goal, tasks.map(toJson));
   return { criteria, items, findings, earlier, others, hasRemainder: isOwn(round[0]), shared };
 }

@@ -1,0 +1,107 @@
+/** Decides which items of a backlog land, which are skipped, and which must be taken out. Only for `unfinished: skip`. */
+
+import { present } from '#base/values/present.ts';
+import type { TaskJson } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
+import type { CriterionVerdict, RunGoal } from './goal.ts';
+import { type ItemCommit, type ItemJson, isItemAnswer } from './item.ts';
+
+/** What the log has about one item. */
+export interface ItemHistory {
+  readonly id: string;
+  /** The tasks that are to do it or to repair it. */
+  readonly tasks: readonly TaskJson[];
+  /** All its merged commits. */
+  readonly commits: readonly ItemCommit[];
+  /** What the agents claim. */
+  readonly claimed: ItemJson['state'];
+  /** The latest verdict on it. */
+  readonly verdict: CriterionVerdict | undefined;
+}
+
+/** The fields of an item that say where its work is. `reason` is present if it has gone with another item. */
+type Delivery = Pick<ItemJson, 'delivery' | 'reason' | 'takenOutBy'> & { readonly isGivenUp: boolean };
+
+/** Where the work on an item stands. `all` are the tasks of its run, with their reverts marked. */
+export function findDelivery(item: ItemHistory, goal: RunGoal, all: readonly TaskJson[]): Delivery {
+  const { claimed, id, tasks } = item;
+  const { index: givenUpAt, reason } = findGivingUp(id, all) ?? { index: 0 };
+  const isUnmet = givenUpAt > lastWorkedAt(tasks) || (goal.tester === undefined && claimed === 'unmet');
+  const isGivenUp = isUnmet && !isRemovalRefused(id, all);
+  const { removal } = findRemovals(id, all);
+  const delivery = chooseDelivery(item, { all, goal, isGivenUp });
+  return {
+    isGivenUp,
+    ...present({ delivery, takenOutBy: removal && bareId(removal.id), reason: isGivenUp ? reason : undefined }),
+  };
+}
+
+function chooseDelivery(
+  item: ItemHistory,
+  { all, goal, isGivenUp }: { readonly all: readonly TaskJson[]; readonly goal: RunGoal; readonly isGivenUp: boolean },
+): ItemJson['delivery'] {
+  const { id, tasks, verdict } = item;
+  const kept = listKeptCommits(item, all).map(({ task }) => findTask(task, all));
+  if (kept.some((task) => !task?.isLanded)) return isGivenUp ? 'to-take-out' : undefined;
+  const completed = tasks.filter(({ state }) => state === 'completed');
+  const revertedAt = findRemovals(id, all).revert?.submittedIndex ?? 0;
+  const isReverted = revertedAt > lastWorkedAt(tasks) || tasks.some(({ revertedBy }) => revertedBy);
+  if (isGivenUp || (kept.length === 0 && (isReverted || completed.length < tasks.length))) return 'skipped';
+  const isJudged = goal.tester === undefined || verdict !== undefined;
+  return isJudged && completed.length > 0 && completed.every(({ isLanded }) => isLanded) ? 'landed' : undefined;
+}
+
+/** The log index at which one of its tasks last gave an item a new chance: by its completion, or as the user's answer. */
+function lastWorkedAt(tasks: readonly TaskJson[]): number {
+  const completed = tasks.flatMap(({ finishedIndex, state }) => (state === 'completed' && finishedIndex) || []);
+  const answers = tasks.filter((task) => isItemAnswer(task) && task.state !== 'cancelled');
+  return Math.max(0, ...completed, ...answers.map(({ submittedIndex }) => submittedIndex));
+}
+
+/** When the run last gave up on an item: after a goal check, or because a coder could not take another out without it. */
+export function findGivingUp(
+  id: string,
+  all: readonly TaskJson[],
+): { readonly index: number; readonly reason?: string } | undefined {
+  return all
+    .flatMap(({ finishedIndex, givenUp, result, state, takesOut }) => {
+      if (givenUp?.items.includes(id)) return { index: givenUp.index };
+      if (takesOut === undefined || takesOut.includes(id) || state !== 'completed') return [];
+      const claim = result?.items?.find((one) => one.id === id && (one.is === 'partial' || one.is === 'open'));
+      const reason = `It needs ${claim?.of ?? takesOut.join(', ')}, which was taken out. ${claim?.reason ?? ''}`.trim();
+      return claim === undefined ? [] : { index: finishedIndex ?? 0, reason };
+    })
+    .at(-1);
+}
+
+/** Whether a user has dropped or reverted a task that was to take the item out. The run then leaves the item to them. */
+export function isRemovalRefused(id: string, all: readonly TaskJson[]): boolean {
+  return all.some(({ revertedBy, state, takesOut }) => takesOut?.includes(id) && (state === 'cancelled' || revertedBy));
+}
+
+/** The commits of an item that are still in the result: neither the run nor a user has taken them out. */
+export function listKeptCommits(
+  { commits = [], id }: Pick<ItemJson, 'commits' | 'id'>,
+  all: readonly TaskJson[],
+): readonly ItemCommit[] {
+  const { removal, revert } = findRemovals(id, all);
+  const [revertedAt, takenOutAt] = [revert?.submittedIndex ?? 0, removal?.submittedIndex ?? 0];
+  return commits.filter((commit) => {
+    const { finishedIndex, isLanded, revertedBy } = findTask(commit.task, all) ?? {};
+    // The run never takes out what has landed.
+    return revertedBy === undefined && (finishedIndex ?? Infinity) > Math.max(revertedAt, isLanded ? 0 : takenOutAt);
+  });
+}
+
+/** The latest completed tasks that have undone the work on an item: a user's revert, and the run's own removal. */
+function findRemovals(id: string, all: readonly TaskJson[]): Record<'removal' | 'revert', TaskJson | undefined> {
+  const reverted = all.flatMap(({ revertedItems = [] }) => revertedItems).findLast((one) => one.id === id);
+  return {
+    revert: reverted && findTask(bareId(reverted.by), all),
+    removal: all.findLast((task) => task.takesOut?.includes(id) && task.state === 'completed' && !task.revertedBy),
+  };
+}
+
+function findTask(name: string, all: readonly TaskJson[]): TaskJson | undefined {
+  return all.find(({ id }) => bareId(id) === name);
+}
