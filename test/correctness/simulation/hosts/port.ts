@@ -24,6 +24,7 @@ import { hostWaitOptions, LONG_TIMEOUT } from '#runs/record/host-wait.ts';
 import { encodeSettings, worktreesOf } from '#runs/record/settings.ts';
 import { ClusterClient, withClient } from '#swarm/client/client.ts';
 import type { LandingActor } from '#views/landing-outcome.ts';
+import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import { MAIN_VERIFY } from '../merge-queue/plan.ts';
 import type { Crew, HostProcess } from './host-process.ts';
 import { landingPort } from './landing.ts';
@@ -167,6 +168,12 @@ class SimulatedWorkplace implements Workplace {
     const base = git.repository.contains(run.queue?.head ?? run.base, target) ? target : run.base;
     const place = { run: run.id, base, verify: MAIN_VERIFY, ...present({ batch, remote }) };
     return { ...PLAIN_TASK, id, title: id, prompt: 'check', role: { name: 'tester' }, worktree: place };
+  }
+
+  /** The model gives a restacked commit no other identity than its change, so the commits of the log serve. */
+  async findReverted(merged: readonly CommitToRevert[]): Promise<readonly string[]> {
+    await this.#process.step('plan check');
+    return merged.map(({ commit }) => commit).reverse();
   }
 
   announce(): Promise<void> {
