@@ -10,9 +10,9 @@ import type { RevertedTask } from '../task/worktree.ts';
 import type { Criterion, CriterionVerdict, PlannedCriterion, RunGoal } from './goal.ts';
 import { isPassing, LANDING_SOURCE } from './goal.ts';
 import type { ItemCommit, ItemJson, ItemOutcome } from './item.ts';
-import { formatAnswerSource, isItemAnswer, listWords, needsNoWork } from './item.ts';
+import { formatAnswerSource, isItemAnswer, needsNoWork } from './item.ts';
 import { findDelivery, findGivingUp } from './item-delivery.ts';
-import { checkRounds } from './round.ts';
+import { findItemRepairs } from './item-repairs.ts';
 
 /** The verdicts of a goal check, and the log index at which it began. */
 export interface ItemVerdicts {
@@ -22,29 +22,33 @@ export interface ItemVerdicts {
 
 type Outcome = Pick<ItemJson, 'evidence' | 'of' | 'reason' | 'state'>;
 
-/** The tasks of a run with their reverts marked, and those among them that do its work. */
-type RunTasks = Readonly<Record<'all' | 'work', readonly TaskJson[]>>;
+interface RunFacts {
+  readonly goal: RunGoal;
+  /** The tasks of the run with their reverts marked, and those among them that do its work. */
+  readonly all: readonly TaskJson[];
+  readonly work: readonly TaskJson[];
+  /** The bare ids of the tasks that repair each item. */
+  readonly repairs: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly verdicts: ItemVerdicts | undefined;
+}
 
 /** The items of `goal`, in its order. Without `verdicts`, they have the claims of the planner and the coders. */
 export function collectItems(goal: RunGoal, tasks: readonly TaskJson[], verdicts?: ItemVerdicts): readonly ItemJson[] {
   const all = markReverted(tasks);
   const work = all.filter(({ abandoned, role }) => role === undefined && !abandoned);
-  const items = goal.criteria.flatMap((one) => (one.item ? describeItem(one, { all, goal, verdicts, work }) : []));
+  const run = { all, goal, repairs: findItemRepairs(goal, all), verdicts, work };
+  const items = goal.criteria.flatMap((one) => (one.item ? describeItem(one, run) : []));
   return withRevertedItems(items, revertedAmong(work) ?? []);
 }
 
-function describeItem(
-  criterion: PlannedCriterion,
-  { all, goal, verdicts, work }: RunTasks & { readonly goal: RunGoal; readonly verdicts: ItemVerdicts | undefined },
-): ItemJson {
+function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdicts, work }: RunFacts): ItemJson {
   const { id, item, text: title } = criterion;
   const answers = listAnswerTasks(criterion, work);
   const answer = answers.at(-1);
   const since = answer === undefined ? work : work.slice(work.indexOf(answer));
   const covering = coveringTasks(criterion, work);
-  const repairs = findRepairs(id, { all, goal });
   const withRepairs = (own: readonly TaskJson[]): readonly TaskJson[] =>
-    work.filter((task) => own.includes(task) || repairs.has(bareId(task.id)));
+    work.filter((task) => own.includes(task) || repairs.get(id)?.has(bareId(task.id)));
   const tasks = withRepairs(answer === undefined ? covering : [answer]);
   const isJudged = verdicts !== undefined && (answer === undefined || !isAnswerAfter(answer, verdicts.startedAt));
   const verdict = isJudged ? verdicts.criteria.find((one) => one.id === id && one.text === title) : undefined;
@@ -131,28 +135,6 @@ function coveringTasks({ coveredBy, item }: PlannedCriterion, work: readonly Tas
   return work.filter(
     (task) => !isRevert(task) && !task.takesOut && !isItemAnswer(task) && task.source !== LANDING_SOURCE,
   );
-}
-
-/** The ids of the tasks that the planner has added or changed for an item that was not met. */
-function findRepairs(
-  id: string,
-  { all, goal }: Pick<RunTasks, 'all'> & { readonly goal: RunGoal },
-): ReadonlySet<string> {
-  const rounds = checkRounds(all);
-  const repairs = all.flatMap(({ result, submittedIndex }) => {
-    if (result?.proposed === undefined) return [];
-    const proposed = result.proposed.map((task) => ({ ...task, words: listWords(`${task.title} ${task.prompt}`) }));
-    const naming = proposed.filter(({ words }) => words.includes(id));
-    const round = rounds.findLast(([first]) => first.submittedIndex < submittedIndex);
-    // Before any check, the planner may have moved the item out of a task that has failed.
-    if (round === undefined) return goal.unfinished === undefined ? [] : naming;
-    const verdict = round.flatMap((tester) => tester.result?.check?.criteria ?? []).find((one) => one.id === id);
-    const wasGivenUp = round.some(({ givenUp }) => givenUp?.items.includes(id) && givenUp.index < submittedIndex);
-    if (verdict === undefined || isPassing(verdict) || wasGivenUp) return [];
-    const general = proposed.filter(({ words }) => !goal.criteria.some((one) => one.item && words.includes(one.id)));
-    return naming.length > 0 ? naming : general;
-  });
-  return new Set(repairs.map((task) => task.id));
 }
 
 /** The last claim that an item is not simply done. One task's share of it being done says nothing about another's. */

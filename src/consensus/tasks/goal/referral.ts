@@ -112,8 +112,8 @@ function referCheckIfDue(
   const goal = withoutStuckItems(narrowGoal(whole, all.map(toJson)), all);
   const verdicts = verdictsIn(goal, verdictOf(round, goal));
   if (!verdicts.some((verdict) => verdict.status === 'unmet' && !isPassing(verdict))) return;
-  // Other work changes the result, and the check is repeated after it.
-  const others = all.filter((task) => task !== check).map(toJson);
+  // Unfinished or newly merged tasks may meet the unmet criteria, and the check is repeated after them.
+  const others = all.filter(({ id }) => id !== check.id).map(toJson);
   const startedAt = check.last?.fence ?? 0;
   if (!isAtRest(restFactsOf(change.state, record), others)) return;
   if (others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt)) return;

@@ -119,7 +119,7 @@ test('below level 12, items are plain criteria with a warning, and no claim is s
     12, 9,
   ]);
   expect(warnings).toEqual([expect.stringContaining('items are plain criteria')]);
-  expect(goalAt(12, goal)).toBe(goal);
+  expect(goalAt(12, goal)).toEqual(goal);
   await expect(atLevel11({ ...goal, criteria: Array(51).fill(goal.criteria[0]) })).rejects.toThrow('plan fewer items');
   const report = { kind: 'complete', result: { status: 'done', summary: '', items: [OPEN] } };
   expect([report, resultAt(11, report)].map(levelOf)).toEqual([12, 6]);

@@ -1,0 +1,379 @@
+import { expect, test } from 'vitest';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
+import { listDueRemovals } from '#consensus/tasks/goal/due-steps.ts';
+import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
+import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
+import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { planRemoval } from '#runs/host/removal-task.ts';
+import { supportedGoal } from '#runs/record/unattended-keys.ts';
+import { testerQuestion } from '#work/attempt/goal/tester.ts';
+import { CommandWatch } from '#work/executors/calls/command-watch.ts';
+import { GoalLog } from '../../../../support/tasks/goal-log.ts';
+import { commitId } from '../../../../support/tasks/merge-log.ts';
+
+const CRITERIA = [
+  ...Object.entries({ i1: 'a', i2: 'a', i3: 'b' }).map(([id, task]) => ({ id, text: id, coveredBy: [task], item: {} })),
+  { id: 'docs', text: 'The documentation is true.', coveredBy: ['a', 'b'] },
+  { id: 'of-b', text: 'Only b makes this true.', coveredBy: ['b'] },
+];
+
+/** A run with `unfinished: skip`. Task `a` has the items i1 and i2, and task `b` has i3. */
+class Night extends GoalLog {
+  readonly #goal: object;
+  /** The message of the latest tester. */
+  message = '';
+
+  constructor(goal: object = {}) {
+    super();
+    this.#goal = { criteria: CRITERIA, unfinished: 'skip', ...goal };
+    this.ok({ kind: 'raise-level', level: SKIP_LEVEL });
+    this.resume(this.#goal);
+    for (const name of ['a', 'b']) this.add(name);
+  }
+
+  get tasks() {
+    return [...this.machine.tasks.values()].map(toJson).map((task) => ({ ...task, id: bareId(task.id) }));
+  }
+
+  /** The state of each item, with its delivery. */
+  get items(): string {
+    return this.goal.items.map(({ delivery, state }) => (delivery ? `${state}/${delivery}` : state)).join(' ');
+  }
+
+  get mayLand(): boolean {
+    return goalStanding(this.goal).mayLand;
+  }
+
+  get dueRemovals(): readonly string[] {
+    return listDueRemovals(this.run('r'), this.tasks).map(({ id }) => id);
+  }
+
+  /** Merges a task with one commit for each of `parts`, or undivided. */
+  deliver(name: string, { claims = undefined, parts = [] }: { claims?: object[]; parts?: string[] } = {}): void {
+    this.holder = this.take('holder');
+    this.enqueue(name);
+    const decision = this.decision([name]);
+    const commits = parts.map((id, at) => ({
+      items: [id],
+      commit: at === parts.length - 1 ? decision.to : commitId(5_000 + 10 * this.index + at),
+    }));
+    this.ok({ ...decision, tasks: [{ ...decision.tasks[0], ...(parts.length > 0 && { parts: commits }) }] });
+    this.record();
+    this.ok({
+      kind: 'complete',
+      ...this.held(name),
+      result: { status: 'done', summary: '', ...(claims && { items: claims }) },
+    });
+  }
+
+  hold(name: string): void {
+    this.stop(name, { code: 'QUESTION' });
+  }
+
+  /** Runs the check that is due. Every criterion that `statuses` lacks is met. Returns the ids that were judged. */
+  judge(statuses: Record<string, string> = {}, more: object = {}): string {
+    const { due } = this;
+    expect(due).toBeDefined();
+    if (due.kind === 'repeat') this.ok({ kind: 'retry', taskId: due.taskId });
+    const name = due.kind === 'repeat' ? bareId(due.taskId) : this.addCheck();
+    const held = this.held(name);
+    const { message, read } = testerQuestion({
+      ...{
+        checkout: '/checkout',
+        id: 'f00',
+        level: SKIP_LEVEL,
+        commit: this.view.head,
+        tree: commitId(1),
+        restored: [],
+      },
+      commands: new CommandWatch(),
+      agent: { executor: { name: 'program' }, definition: {} },
+      goal: this.run('r').plannedGoal,
+      record: this.task(`r/${name}`),
+      tasks: () => [...this.machine.tasks.values()],
+    });
+    this.message = message;
+    const criteria = this.goal.criteria.map(({ id }) => ({ id, status: statuses[id] ?? 'met', evidence: `ran ${id}` }));
+    const end = read({ output: '', denied: [], structured: { criteria, ...more } });
+    this.ok({ ...end, ...held, kind: end.kind === 'failed' ? 'fail' : 'complete' });
+    return end.result.check.criteria.map(({ id }) => id).join(' ');
+  }
+
+  /** Adds the removal that is due, as the host does, and returns its spec. */
+  async addRemoval() {
+    const store = { tasks: async () => this.tasks, spec: async (id) => this.task(`r/${id}`).spec };
+    const spec = await planRemoval(
+      { ...this.task('r/a').spec, id: `r/${unusedId('take-out', this.tasks)}` },
+      {
+        findReverted: async (merged) => merged.map(({ commit }) => commit).reverse(),
+        items: listDueRemovals(this.run('r'), this.tasks),
+        others: this.goal.items,
+        store,
+      },
+    );
+    this.submit(spec);
+    return spec;
+  }
+
+  /** Closes the run, lands its finished part, and resumes it. */
+  landPart(): void {
+    expect([this.close(), this.land()]).toEqual(['stopped', 'ok']);
+    this.ok({ kind: 'land-run', runId: 'r', result: { part: { into: 'main', commit: this.view.head } } });
+    this.resume(this.#goal);
+  }
+
+  commitsOf(id: string): readonly string[] {
+    return this.goal.items.find((item) => item.id === id).commits.map(({ commit }) => commit);
+  }
+}
+
+/** Both tasks are merged, and the tester has found i2 unmet. */
+function withUnmetItem(goal = {}, parts = ['i1', 'i2']): Night {
+  const night = new Night(goal);
+  night.deliver('a', { parts });
+  night.deliver('b');
+  night.judge({ i2: 'unmet' });
+  return night;
+}
+
+test('what is finished is judged and lands while a task waits, and the rest follows', () => {
+  const night = new Night();
+  night.hold('b');
+  expect(night.due).toBeUndefined();
+  night.deliver('a');
+  expect([night.close(), night.land()]).toEqual(['WRONG_STATE', 'WRONG_STATE']);
+  expect(night.judge()).toBe('i1 i2 docs');
+  expect(night.message).toMatch(/lands without these items.*\n.*"i3"/);
+  night.landPart();
+  expect([night.items, night.due]).toEqual(['done/landed done/landed pending/skipped', undefined]);
+
+  night.ok({ kind: 'retry', taskId: 'r/b' });
+  night.deliver('b');
+  expect(night.land()).toBe('WRONG_STATE');
+  expect(night.judge()).toBe('i3 docs of-b');
+  expect(night.message).toMatch(/have landed already.*\n.*"i1"/);
+  expect([night.goal.status, night.goal.items[0].evidence, night.close()]).toEqual(['met', 'ran i1', 'landing']);
+});
+
+test('without the key, nothing is judged while a task waits', () => {
+  const night = new Night({ unfinished: undefined });
+  night.deliver('a');
+  night.hold('b');
+  expect([night.due, night.items, night.close(), night.land()]).toEqual([
+    undefined,
+    'done done pending',
+    'stopped',
+    'WRONG_STATE',
+  ]);
+});
+
+test.each([
+  {
+    why: 'is dropped',
+    items: 'done done unmet/skipped',
+    act: (night) => night.ok({ kind: 'cancel', taskId: 'r/b', reason: '' }),
+  },
+  {
+    why: 'is reverted',
+    items: 'done done reverted/skipped',
+    act(night) {
+      night.deliver('b');
+      night.work('undo', { source: revertSourceOf(toJson(night.task('r/b'))) });
+    },
+  },
+  {
+    why: 'has its item reverted',
+    items: 'done done reverted/skipped',
+    act(night) {
+      night.deliver('b');
+      night.work('undo', { source: revertSourceOf(toJson(night.task('r/b')), 'i3') });
+    },
+  },
+])('a task that $why keeps nothing from landing, and its item is not judged', ({ act, items }) => {
+  const night = new Night();
+  night.deliver('a');
+  act(night);
+  expect(night.judge({ i3: 'unmet' })).not.toContain('i3');
+  expect([night.items, night.close(), night.land()]).toEqual([items, 'landing', 'ok']);
+});
+
+test('after a part has landed, dropping the rest needs no further check', () => {
+  const night = new Night();
+  night.deliver('a');
+  night.hold('b');
+  night.judge();
+  night.landPart();
+  night.ok({ kind: 'cancel', taskId: 'r/b', reason: '' });
+  night.ok(night.decision([]));
+  night.record();
+  expect([night.due, night.mayLand, night.close()]).toEqual([undefined, true, 'landing']);
+});
+
+test('an item for which the planner has nothing is reverted, and the rest is judged again', async () => {
+  const night = withUnmetItem();
+  night.propose();
+  expect([night.items, night.due, night.close(), night.land()]).toEqual([
+    'done unmet/to-take-out done',
+    undefined,
+    'WRONG_STATE',
+    'WRONG_STATE',
+  ]);
+  const { worktree } = await night.addRemoval();
+  expect([worktree.takesOut, [worktree.reverts]]).toEqual([['i2'], night.commitsOf('i2')]);
+  night.deliver('take-out');
+  expect(night.land()).toBe('WRONG_STATE');
+  expect(night.judge()).toBe('i1 i3 docs of-b');
+  expect(night.message).toMatch(/merged and then taken out.*\n.*"i2"/);
+  expect(night.goal.items[1]).toMatchObject({
+    state: 'unmet',
+    evidence: 'ran i2',
+    delivery: 'skipped',
+    takenOutBy: 'take-out',
+  });
+  expect([goalStanding(night.goal), night.close()]).toMatchObject([{ mayLand: true, isReached: false }, 'landing']);
+});
+
+test('an item that shares its commit goes to a coder, and one that needs it goes too', async () => {
+  const night = withUnmetItem({ planner: undefined }, []);
+  const { prompt, worktree } = await night.addRemoval();
+  expect([worktree.reverts, prompt]).toEqual([undefined, expect.stringContaining('undo only a part')]);
+  night.deliver('take-out', { claims: [{ id: 'i3', is: 'partial', of: 'i2' }] });
+  expect([night.dueRemovals, night.goal.items[2].reason]).toEqual([['i3'], 'It needs i2, which was taken out.']);
+});
+
+test('only the repair that names an item is reverted with it', async () => {
+  const night = new Night();
+  night.deliver('a', { parts: ['i1', 'i2'] });
+  night.deliver('b');
+  night.judge({ i2: 'unmet', i3: 'unmet' });
+  night.propose({ id: 'fix2', prompt: 'Repair i2.' }, { id: 'fix3', prompt: 'Repair i3.' });
+  for (const name of ['fix2', 'fix3']) night.deliver(name);
+  night.judge({ i2: 'unmet' });
+  night.propose();
+  const { reverts, revertsAlso } = (await night.addRemoval()).worktree;
+  const [a, fix2] = ['a', 'fix2'].map((name) => toJson(night.task(`r/${name}`)).commit);
+  expect([reverts, revertsAlso]).toEqual([fix2, [a]]);
+});
+
+test('an item whose repair waits is taken out without another check, and is judged again after that repair', async () => {
+  const night = withUnmetItem();
+  night.propose('fix');
+  night.hold('fix');
+  expect([night.dueRemovals, night.due]).toEqual([['i2'], undefined]);
+  await night.addRemoval();
+  night.deliver('take-out');
+  night.judge();
+  night.landPart();
+  night.ok({ kind: 'retry', taskId: 'r/fix' });
+  night.deliver('fix');
+  expect([night.judge(), night.items]).toEqual(['i2 docs of-b', 'done/landed done done/landed']);
+});
+
+test('an item that was left out needs neither a removal nor another check', () => {
+  const night = withUnmetItem({ planner: undefined }, ['i1']);
+  expect([night.items, night.close(), night.land()]).toEqual(['done unmet/skipped done', 'landing', 'ok']);
+});
+
+test('a later repair of defects does not bring a skipped item back', () => {
+  const night = withUnmetItem({}, ['i1']);
+  night.propose();
+  night.work('mine');
+  night.judge({}, { findings: [{ kind: 'defect', severity: 'high', summary: 'It crashes.', evidence: 'ran it' }] });
+  night.propose('fix');
+  night.deliver('fix');
+  expect([night.judge(), night.items]).toEqual(['i1 i3 docs of-b', 'done unmet/skipped done']);
+});
+
+test.each([
+  { why: 'a criterion that is no item is unmet', statuses: { docs: 'unmet' } },
+  { why: 'the tester could find out nothing', statuses: Object.fromEntries(CRITERIA.map(({ id }) => [id, 'blocked'])) },
+])('nothing is taken out or lands if $why', ({ statuses }) => {
+  const night = new Night({ planner: undefined });
+  for (const name of ['a', 'b']) night.deliver(name);
+  night.judge(statuses);
+  expect([night.states.check, night.dueRemovals, night.close(), night.land()]).toEqual([
+    'parked',
+    [],
+    'stopped',
+    'WRONG_STATE',
+  ]);
+});
+
+test('a removal that waits keeps everything from landing, and one that is dropped leaves the item to the user', async () => {
+  const night = withUnmetItem({ planner: undefined });
+  await night.addRemoval();
+  night.hold('take-out');
+  expect([night.dueRemovals, night.due, night.mayLand]).toEqual([[], undefined, false]);
+  night.ok({ kind: 'cancel', taskId: 'r/take-out', reason: '' });
+  night.judge({ i2: 'unmet' });
+  expect([night.states['check-2'], night.dueRemovals, night.land()]).toEqual(['parked', [], 'WRONG_STATE']);
+});
+
+test('dropping the check lands nothing', () => {
+  const night = new Night();
+  night.deliver('a');
+  night.hold('b');
+  night.ok({ kind: 'cancel', taskId: `r/${night.addCheck()}`, reason: '' });
+  expect([night.close(), night.land()]).toEqual(['stopped', 'WRONG_STATE']);
+});
+
+test('each part has its own repair of defects, which is abandoned although a task waits', () => {
+  const defect = (summary) => ({ findings: [{ kind: 'defect', severity: 'high', summary, evidence: 'ran it' }] });
+  const night = new Night();
+  night.deliver('a');
+  night.hold('b');
+  night.judge({}, defect('It crashes.'));
+  const checked = night.view.head;
+  night.propose('fix');
+  night.deliver('fix');
+  night.judge({ i1: 'unmet' });
+  night.record();
+  expect([night.view.head, night.items]).toEqual([checked, 'done done pending/skipped']);
+  night.landPart();
+  night.ok({ kind: 'retry', taskId: 'r/b' });
+  night.deliver('b');
+  night.judge({}, defect('It hangs.'));
+  expect(night.states['replan-2']).toBe('queued');
+});
+
+test('without a tester, the claims decide', async () => {
+  const night = new Night({ tester: undefined });
+  night.hold('b');
+  night.deliver('a', { parts: ['i1', 'i2'], claims: [{ id: 'i2', is: 'partial' }] });
+  expect([night.close(), night.land()]).toEqual(['WRONG_STATE', 'WRONG_STATE']);
+  await night.addRemoval();
+  night.deliver('take-out');
+  night.landPart();
+  expect(night.items).toBe('done/landed unmet/skipped pending/skipped');
+});
+
+test.each([
+  { why: 'it has several items', name: 'a', goal: {}, state: 'queued' },
+  { why: 'it has one item', name: 'b', goal: {}, state: 'parked' },
+  { why: 'the run waits for all items', name: 'a', goal: { unfinished: undefined }, state: 'parked' },
+])('a task whose commit is refused is $state if $why', ({ goal, name, state }) => {
+  const night = new Night(goal);
+  night.stop(name, { code: 'COMMIT_REFUSED' });
+  expect(night.states[name]).toBe(state);
+});
+
+test.each([
+  { kind: 'start-run', plan: { goal: { criteria: [], unfinished: 'skip' } } },
+  { kind: 'submit', tasks: [{ worktree: { takesOut: ['i1'] } }] },
+  { kind: 'land-run', result: { part: {} } },
+])('$kind with the new fields belongs to level 13', (command) => {
+  expect(levelOf(command)).toBe(13);
+});
+
+test('below level 13 the key is dropped with a warning, and the items stay', async () => {
+  const [warnings, goal] = [[], { criteria: CRITERIA, assumptions: [] }];
+  const log = { query: async () => ({ level: SKIP_LEVEL - 1 }) };
+  const supported = await supportedGoal(
+    log,
+    { ...goal, unfinished: 'skip' },
+    { waitMs: 0, warn: (text) => warnings.push(text) },
+  );
+  expect([supported, warnings]).toEqual([goal, [expect.stringContaining('`unfinished: skip` requires log level 13')]]);
+});
