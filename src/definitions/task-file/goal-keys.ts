@@ -173,6 +173,6 @@ export const GOAL = {
     default: '`wait`',
     description:
       'What an unfinished item of a backlog does to the others. With `wait`, none lands. With `skip`, the finished ones land, and one that stays unmet is taken out.',
-    page: 'reference/items.md',
+    page: 'reference/unfinished.md',
   },
 } satisfies Keys;
