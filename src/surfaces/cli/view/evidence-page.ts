@@ -23,6 +23,8 @@ export const EVIDENCE_STYLE = `
 const STATUS_CLASSES: Readonly<Record<string, string>> = {
   met: 'good',
   done: 'good',
+  'no-change': 'good',
+  duplicate: 'good',
   unmet: 'bad',
   blocked: 'wait',
   open: 'wait',
