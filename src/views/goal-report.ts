@@ -8,6 +8,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { countKinds } from './finding-text.ts';
 import { countItems, isClaimed } from './item-report.ts';
+import { isCheckedEarlier } from './run-result.ts';
 
 /** The fields of a task that a report reads. The board does not keep the others. */
 export type ReportedTask = Omit<TaskJson, 'hooks' | 'output'>;
@@ -47,12 +48,12 @@ export function goalHeadline(goal: GoalJson | undefined, tasks: readonly Reporte
 
 /** The outcomes of the items, and then whatever qualifies them. */
 function backlogHeadline(goal: GoalJson & Required<Pick<GoalJson, 'items'>>, faults: string): string {
-  const { acceptedBy, check, isInRepair, isOutdated, items, status } = goal;
+  const { acceptedBy, isInRepair, items } = goal;
   const unmet = plainCriteria(goal).filter((one) => one.status === 'unmet' || one.status === 'blocked');
   return [
     countItems(items),
     items.some(isClaimed) && 'claimed by the agents, and not confirmed by a tester',
-    check !== null && (isOutdated || status === 'unchecked') && 'checked on an earlier result',
+    isCheckedEarlier(goal) && 'checked on an earlier result',
     unmet.length > 0 && `${unmet.length} other ${unmet.length === 1 ? 'criterion' : 'criteria'} not met`,
     faults && `with ${faults}`,
     isInRepair && 'in repair',

@@ -24,3 +24,30 @@ export interface ReportItem {
   /** Whether a shortened list must keep the item. */
   readonly isUrgent?: boolean;
 }
+
+/** The words that lead a row, and what they mean for the user. */
+export interface RowMark {
+  readonly label: string;
+  readonly tone: (typeof TONES)[keyof typeof TONES];
+}
+
+const TONES = {
+  met: 'done',
+  done: 'done',
+  'no-change': 'done',
+  duplicate: 'done',
+  unmet: 'failed',
+  blocked: 'review',
+  open: 'review',
+  unchecked: 'ready',
+  pending: 'ready',
+  reverted: 'stopped',
+} as const;
+
+/** The outcome of an item, the verdict on a criterion or the rating of a finding. Undefined for a remark. */
+export function markOf({ isUrgent, outcome, rating, status }: ReportItem): RowMark | undefined {
+  if (rating !== undefined) return { label: rating, tone: isUrgent ? 'failed' : 'ready' };
+  return outcome
+    ? { label: outcome.text, tone: TONES[outcome.state] }
+    : status && { label: status, tone: TONES[status] };
+}

@@ -20,7 +20,8 @@ import {
 import { messagedTasks, plainCriteria, type ReportedTask } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
 import { formatCommits, listItemRows } from './item-report.ts';
-import type { ReportItem } from './report-item.ts';
+import { markOf, type ReportItem } from './report-item.ts';
+import { isCheckedEarlier } from './run-result.ts';
 
 /** A list of a report. It is never empty. */
 export interface ReportSection {
@@ -67,14 +68,14 @@ export function reportParts(
   tasks: readonly ReportedTask[],
   notices: readonly string[] = [],
 ): ReportParts {
-  const { assumptions = [], check, isInRepair, isOutdated, items = [], status } = goal ?? {};
+  const { assumptions = [], isInRepair, items = [] } = goal ?? {};
   const findings = byImportance(collectFindings(tasks));
   const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingItem);
   const withVerdict = (...verdicts: readonly ReportItem['status'][]) =>
     plainCriteria(goal)
       .filter((one) => verdicts.includes(one.status))
       .map(criterionItem);
-  const age = check != null && (status === 'unchecked' || isOutdated) ? ', as checked on an earlier result' : '';
+  const age = isCheckedEarlier(goal) ? ', as checked on an earlier result' : '';
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
     `${count} ${count === 1 ? 'criterion' : 'criteria'} ${words}`;
@@ -170,8 +171,9 @@ export function shortenedList({ heading, items }: ReportList, limit: number): Re
 }
 
 /** An item without its details, such as `[defect, low] parser#2: Tabs are lost.` */
-export function itemText({ commits, label, outcome, rating, status, text }: ReportItem): string {
-  const mark = outcome?.text ?? status ?? rating;
+export function itemText(item: ReportItem): string {
+  const { commits, label, text } = item;
+  const mark = markOf(item)?.label;
   return `${mark === undefined ? '' : `[${mark}] `}${label === undefined ? '' : `${label}: `}${text}${commits ? ` (${formatCommits(commits.list)})` : ''}`;
 }
 

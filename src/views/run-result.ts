@@ -59,6 +59,11 @@ export function currentGoalStatus(goal: GoalJson | undefined): GoalJson['status'
   return goal?.isOutdated && goal.status !== 'off' ? 'unchecked' : goal?.status;
 }
 
+/** Whether the verdicts of a goal are about a result that has changed since. */
+export function isCheckedEarlier(goal: GoalJson | undefined): boolean {
+  return goal?.check != null && (goal.isOutdated === true || goal.status === 'unchecked');
+}
+
 /** The tasks of the plan by state. Those of the tester and the planner are no part of it. */
 export function workCountsOf({ counts, workCounts }: Pick<RunJson, 'counts' | 'workCounts'>): StateCounts {
   return workCounts ?? counts;

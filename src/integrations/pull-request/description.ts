@@ -12,7 +12,7 @@ import { isFixedItem, isPartialFix, whyNotFixed } from '#views/fixed-issues.ts';
 import { goalHeadline, goalTitle, messagedTasks } from '#views/goal-report.ts';
 import { formatCommits } from '#views/item-report.ts';
 import { type ReportSection, reportParts } from '#views/report.ts';
-import type { ReportItem } from '#views/report-item.ts';
+import { markOf, type ReportItem } from '#views/report-item.ts';
 import { sumOf } from '#views/whole-cost.ts';
 import { keyIn } from '../import/source.ts';
 import { markdownCode, markdownText, titleText } from './text.ts';
@@ -169,11 +169,17 @@ function withoutDetails(item: ReportItem): ReportItem {
 
 function itemLines(items: readonly ReportItem[]): readonly string[] {
   const limit = Math.ceil(SECTION_CHARS / Math.min(items.length, MAX_CRITERIA));
-  return items.map(({ evidence, label, provenance, rating, status, text }) => {
-    const mark = status ?? rating;
+  return items.map((item) => {
+    const { evidence, provenance, text } = item;
     const texts = [text, evidence || [], provenance ?? []].flat().map((one) => markdownText(one, limit));
-    return `- ${mark ? `**${mark}** ` : ''}${label ? `${markdownCode(label)}: ` : ''}${texts.join('\n  - ')}`;
+    return `${rowStart(item)}${texts.join('\n  - ')}`;
   });
+}
+
+/** The bullet of a row, with its mark and its id. */
+function rowStart(item: ReportItem): string {
+  const mark = markOf(item)?.label;
+  return `- ${mark ? `**${markdownText(mark)}** ` : ''}${item.label ? `${markdownCode(item.label)}: ` : ''}`;
 }
 
 /** Why the work of a task is not part of the result. Empty if it is, or if no one waits for a task without changes. */
@@ -199,11 +205,12 @@ function backlogLines(
   { goal, path, room }: Pick<Work, 'goal'> & { readonly path: string | undefined; readonly room: Room },
 ): readonly string[] {
   const limit = key === 'open-items' ? MAX_STATEMENT_CHARS : MAX_LINE_CHARS;
-  const entries = rows.map(({ commits, evidence, label = '', notes = [], outcome, text }): Entry => {
+  const entries = rows.map((row): Entry => {
+    const { commits, evidence, label, notes = [], text } = row;
     const item = goal?.items?.find(({ id }) => id === label);
     const issue = issueNumberIn(path, item?.source);
     const closes = issue && item && goal && isFixedItem(item, goal) ? ` Closes #${issue}` : '';
-    const head = `- **${markdownText(outcome?.text ?? '')}** ${markdownCode(label)}: ${markdownText(text)}`;
+    const head = rowStart(row) + markdownText(text);
     const texts = [evidence || [], notes].flat().map((one) => markdownText(one, limit));
     const details = [commits ? formatCommits(commits.list) : [], texts].flat().map((one) => `\n  - ${one}`);
     return { closes, line: `${head}${closes || (issue ? ` (#${issue})` : '')}${details.join('')}` };

@@ -2,24 +2,11 @@
 import type { JSX } from 'preact';
 import { formatCommits } from '#views/item-report.ts';
 import type { ReportList } from '#views/report.ts';
-import type { ReportItem } from '#views/report-item.ts';
+import { markOf, type ReportItem } from '#views/report-item.ts';
 import { Fold, Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
 import { dialog } from './state.ts';
 import { StatusLabel } from './status-label.tsx';
-
-const KINDS = {
-  met: 'done',
-  unmet: 'failed',
-  blocked: 'review',
-  unchecked: 'ready',
-  done: 'done',
-  'no-change': 'done',
-  duplicate: 'done',
-  open: 'review',
-  pending: 'ready',
-  reverted: 'stopped',
-} as const;
 
 export function GoalList({ heading, isFolded, items }: ReportList): JSX.Element | null {
   if (items.length === 0) return null;
@@ -49,14 +36,14 @@ export function GoalList({ heading, isFolded, items }: ReportList): JSX.Element 
 }
 
 function Item(item: ReportItem): JSX.Element {
-  const { commits, evidence, label, notes = [], outcome, provenance, status, text } = item;
+  const { commits, evidence, label, notes = [], provenance, rating, text } = item;
   const showDiff = (): void => {
     dialog.value = { kind: 'item', item };
   };
-  const mark = outcome?.state ?? status;
+  const mark = rating === undefined && markOf(item);
   return (
     <>
-      {mark && <StatusLabel status={{ kind: KINDS[mark], label: capitalized(outcome?.text ?? mark) }} />}{' '}
+      {mark && <StatusLabel status={{ kind: mark.tone, label: capitalized(mark.label) }} />}{' '}
       {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />{' '}
       {commits && (
         <button type="button" class="link" aria-label={visible(`Diff of ${label}`)} onClick={showDiff}>

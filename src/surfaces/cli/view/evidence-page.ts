@@ -4,7 +4,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
 import { formatCommits } from '#views/item-report.ts';
 import type { ReportSection } from '#views/report.ts';
-import type { ReportItem } from '#views/report-item.ts';
+import { markOf, type ReportItem } from '#views/report-item.ts';
 import { html, type Markup } from './html-page.ts';
 
 export const EVIDENCE_STYLE = `
@@ -20,15 +20,7 @@ export const EVIDENCE_STYLE = `
 .goal li details:not([open]) summary { overflow: hidden; white-space: nowrap; text-overflow: ellipsis; }
 `;
 
-const STATUS_CLASSES: Readonly<Record<string, string>> = {
-  met: 'good',
-  done: 'good',
-  'no-change': 'good',
-  duplicate: 'good',
-  unmet: 'bad',
-  blocked: 'wait',
-  open: 'wait',
-};
+const TONE_CLASSES = { done: 'good', failed: 'bad', review: 'wait', ready: 'muted', stopped: 'muted' };
 
 export function sectionMarkup({ heading, isFolded, items }: ReportSection): Markup {
   const list = html`<ul>${items.map(itemMarkup)}</ul>`;
@@ -38,26 +30,15 @@ export function sectionMarkup({ heading, isFolded, items }: ReportSection): Mark
 }
 
 /** An item of a list. A finding takes one line until it is expanded. */
-function itemMarkup({
-  commits,
-  evidence,
-  isUrgent,
-  label,
-  notes = [],
-  outcome,
-  provenance,
-  rating,
-  status,
-  text,
-}: ReportItem): Markup {
+function itemMarkup(item: ReportItem): Markup {
+  const { commits, evidence, label, notes = [], provenance, rating, text } = item;
   const details = [evidence ?? [], notes].flat().join('\n');
   const proof = details && html`<pre class="muted">${details}</pre>`;
-  const mark = outcome?.state ?? status;
-  const verdict = mark && html`<strong class="${STATUS_CLASSES[mark] ?? 'muted'}">${outcome?.text ?? mark}</strong> `;
+  const mark = markOf(item);
+  const lead = mark && html`<strong class="${TONE_CLASSES[mark.tone]}">${mark.label}</strong> `;
   if (rating === undefined)
-    return html`<li>${verdict}${label && `${label}: `}${text}${commits && ` (${formatCommits(commits.list)})`}${proof}</li>`;
-  const line = html`<strong class="${isUrgent ? 'bad' : 'muted'}">${rating}</strong> ${text}`;
-  return html`<li><details><summary>${line}</summary>${proof}<p class="muted">${label}: ${provenance}</p></details></li>`;
+    return html`<li>${lead}${label && `${label}: `}${text}${commits && ` (${formatCommits(commits.list)})`}${proof}</li>`;
+  return html`<li><details><summary>${lead}${text}</summary>${proof}<p class="muted">${label}: ${provenance}</p></details></li>`;
 }
 
 /** The evidence of each task. Those that did not simply pass are expanded. */
