@@ -17,7 +17,7 @@ import {
   testsText,
 } from './evidence-text.ts';
 
-type Task = CheckedTask & Pick<TaskJson, 'abandoned' | 'endedAt' | 'id'>;
+type Task = CheckedTask & Pick<TaskJson, 'abandoned' | 'endedAt' | 'id' | 'takesOut'>;
 
 /** The most tasks that are named after their count. More would not fit on one line. */
 const MAX_NAMED_TASKS = 3;
@@ -43,7 +43,7 @@ export interface EvidenceSummary {
 export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
   const tasks = all.filter(({ role, state }) => state === 'completed' && role === undefined);
   const total = (text: string, isCounted: (task: Task) => boolean): readonly string[] => {
-    const count = tasks.filter(isCounted).length;
+    const count = tasks.filter((task) => !task.takesOut && isCounted(task)).length;
     return count === 0 ? [] : [text.replace('%', counted(count, 'task'))];
   };
   const totals = [
@@ -95,15 +95,16 @@ function isApproved(task: Task): boolean {
 
 function verifiedGroups(tasks: readonly Task[]): readonly VerifiedGroup[] {
   const groups = new Map<string, { first: Verification; last: Verification; count: number; largest: number }>();
-  for (const { evidence } of tasks.toSorted((a, b) => (a.endedAt ?? 0) - (b.endedAt ?? 0))) {
+  for (const { evidence, takesOut } of tasks.toSorted((a, b) => (a.endedAt ?? 0) - (b.endedAt ?? 0))) {
     const last = evidence?.verification;
     if (last === undefined) continue;
     // Counted runs must not vouch for those that were judged by exit code.
     const key = `${last.tests === undefined} ${last.command}`;
     const { count = 0, first = last, largest = 1 } = groups.get(key) ?? {};
-    groups.set(key, { first, last, count: count + 1, largest: Math.max(largest, last.batchSize) });
+    // A removal of items is no task of the user, but its tests are those of the result.
+    groups.set(key, { first, last, count: count + (takesOut ? 0 : 1), largest: Math.max(largest, last.batchSize) });
   }
-  const all = [...groups.values()];
+  const all = [...groups.values()].filter(({ count }) => count > 0);
   const hinted = all.findIndex(({ last }) => last.tests?.packages !== undefined);
   return all.map(({ count, first, largest, last }, at) => ({
     command: last.command,

@@ -7,9 +7,12 @@ import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 
-/** Whether an item is done, and a tester has shown that unless the run has none. */
-export function isFixedItem({ evidence, state }: ItemJson, goal: Pick<GoalJson, 'status'>): boolean {
-  return state === 'done' && (evidence !== undefined || goal.status === 'off');
+/** Whether an item is done and in the result, and a tester has shown that unless the run has none. */
+export function isFixedItem(
+  { delivery = 'landed', evidence, state }: ItemJson,
+  goal: Pick<GoalJson, 'status'>,
+): boolean {
+  return state === 'done' && delivery === 'landed' && (evidence !== undefined || goal.status === 'off');
 }
 
 /** Why a completed task has not fixed the issue from which it was imported; undefined if it has. */
@@ -48,8 +51,13 @@ export function formatIssueCommands(
   });
 }
 
-/** The advice to close the fixed issues of a run that has landed on a local branch. Empty for any other run. */
+/** The advice to close the fixed issues that a run, or a part of it, has landed on a local branch. */
 export function closingLines(run: RunJson, tasks: readonly TaskJson[]): readonly string[] {
-  const sources = run.result?.into == null ? [] : listFixedIssues(run, tasks);
+  const items = run.goal?.items?.filter(({ delivery }) => delivery === 'landed') ?? [];
+  const part = listFixedIssues(
+    run.goal ? { goal: { ...run.goal, items } } : {},
+    tasks.filter(({ isLanded }) => isLanded),
+  );
+  const sources = run.result?.into == null ? part : listFixedIssues(run, tasks);
   return formatIssueCommands('close', sources).map((command) => `to close the fixed issues after a push: ${command}`);
 }

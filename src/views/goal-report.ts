@@ -1,13 +1,13 @@
 /** What the surfaces say about the goal of a run. Users and agents wrote the texts, so each surface escapes them. */
 
 import { oneLine, shortened } from '#base/values/text.ts';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { countKinds } from './finding-text.ts';
 import { countItems, isClaimed } from './item-report.ts';
+import { listResultFindings } from './removed-work.ts';
 import { isCheckedEarlier } from './run-result.ts';
 
 /** The fields of a task that a report reads. The board does not keep the others. */
@@ -28,10 +28,10 @@ export function isCompletedUnmet({ result, state }: Pick<TaskJson, 'result' | 's
 /** The verdict on a goal with the faults reproduced in `tasks`, such as `goal met: 3 of 3 criteria, but with 1 defect`. Undefined for a run without criteria. */
 export function goalHeadline(goal: GoalJson | undefined, tasks: readonly ReportedTask[] = []): string | undefined {
   if (goal === undefined || goal.criteria.length === 0) return undefined;
-  if (goal.items !== undefined) return backlogHeadline({ ...goal, items: goal.items }, reproducedFaults(tasks));
+  if (goal.items !== undefined) return backlogHeadline({ ...goal, items: goal.items }, reproducedFaults(goal, tasks));
   const { acceptedBy, check, criteria, isInRepair, isOutdated, status } = goal;
   const met = `${criteria.filter((one) => one.status === 'met').length} of ${criteria.length} criteria`;
-  const faults = reproducedFaults(tasks);
+  const faults = reproducedFaults(goal, tasks);
   if (isOutdated && status !== 'off') {
     return `goal not checked since a later change${check === null ? '' : `: an earlier result met ${met}`}`;
   }
@@ -69,8 +69,8 @@ export function plainCriteria(goal: GoalJson | undefined): GoalJson['criteria'] 
 }
 
 /** The counts of the regressions and defects that are known to occur. Empty if there are none. */
-export function reproducedFaults(tasks: readonly ReportedTask[]): string {
-  const reproduced = collectFindings(tasks).filter(({ state }) => state.is === 'reproduced');
+export function reproducedFaults(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): string {
+  const reproduced = listResultFindings(goal, tasks).filter(({ state }) => state.is === 'reproduced');
   return countKinds(reproduced.filter(({ kind }) => kind === 'regression' || kind === 'defect'));
 }
 

@@ -3,7 +3,6 @@
 import { plainLines } from '#base/shell/plain-text.ts';
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, oneLine, shortened } from '#base/values/text.ts';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { type OpenConcern, openConcerns } from '#consensus/tasks/findings/released.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
@@ -12,6 +11,7 @@ import { legacyAnswer } from '#consensus/tasks/task/legacy-text.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
+import { listResultFindings } from './removed-work.ts';
 import type { RunTiming } from './timing.ts';
 
 /** A task with its results. */
@@ -55,7 +55,7 @@ export function describeRun({
   return {
     goal: run.goal ?? null,
     concerns: openConcerns(tasks, run.goal),
-    findings: collectFindings(tasks),
+    findings: listResultFindings(run.goal, tasks),
     run,
     tasks: tasks.map(describeTask),
     costUsd: costUsdOf(run.usage),

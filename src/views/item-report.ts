@@ -8,17 +8,24 @@ import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
 import { listWords, needsNoWork } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { findingRating } from './finding-text.ts';
+import { isTakenOut } from './removed-work.ts';
 import type { ReportItem } from './report-item.ts';
+import type { ItemWait } from './waiting-items.ts';
 
 /** The states in the order of a report: what needs attention comes first. */
 const STATES: readonly ItemJson['state'][] = ['open', 'unmet', 'reverted', 'pending', 'no-change', 'duplicate', 'done'];
 
+/** The most done items whose titles a shortened list keeps. */
+const MAX_DONE_TITLES = 40;
+
 /** The items by outcome, such as `11 of 16 done, 2 needed no work, 3 need you`. */
 export function countItems(items: readonly ItemJson[]): string {
   const count = (...states: readonly ItemJson['state'][]) => items.filter(({ state }) => states.includes(state)).length;
+  const takenOut = items.filter(isTakenOut).length;
   const others = [
     [count('no-change', 'duplicate'), 'needed no work'],
-    [count('unmet'), 'not done'],
+    [takenOut, 'taken out'],
+    [count('unmet') - takenOut, 'not done'],
     [count('reverted'), 'reverted'],
     [count('pending'), 'unfinished'],
     [count('open'), count('open') === 1 ? 'needs you' : 'need you'],
@@ -37,45 +44,92 @@ export function listWaitingItems({ goal }: Pick<RunJson, 'goal'>): readonly Item
   return (goal?.items ?? []).filter(({ run, state }) => state === 'open' && run === undefined);
 }
 
-/** One row for each item, with the open findings that name it or that a task for it alone has raised. */
-export function listItemRows(
-  items: readonly ItemJson[],
-  findings: readonly Finding[],
-  runId: string,
-): readonly ReportItem[] {
+/** Whether the result goes on without an unmet item, which a follow-up can give another try. */
+export function isLeftOut({ delivery, state }: ItemJson): boolean {
+  return state === 'unmet' && delivery === 'skipped';
+}
+
+interface RowContext {
+  readonly findings?: readonly Finding[];
+  readonly runId: string;
+  /** What holds up each item that waits. */
+  readonly waits?: ReadonlyMap<ItemJson, ItemWait | undefined>;
+  /** Whether the run has yet to land its rest, so that the items that have landed differ from the other done ones. */
+  readonly marksLanded?: boolean;
+}
+
+/**
+ * One row for each item, with the open findings that name it or that a task for it alone has raised. Items that wait for
+ * the same thing follow each other, and the last has the reason and the command.
+ */
+export function listItemRows(items: readonly ItemJson[], context: RowContext): readonly ReportItem[] {
+  const { findings = [], runId, waits } = context;
   const named = findings.filter(isOpenFinding).map((finding) => {
     const words = new Set(listWords(finding.summary));
     const ofTask = items.filter(({ run, tasks }) => run === undefined && tasks.includes(finding.raisedBy.task));
     return { finding, about: (item: ItemJson) => words.has(item.id) || (ofTask.length === 1 && ofTask[0] === item) };
   });
-  const sorted = items.toSorted((one, other) => STATES.indexOf(one.state) - STATES.indexOf(other.state));
-  return sorted.map((item) => {
+  const stepOf = (item: ItemJson | undefined) => item && waits?.get(item)?.step;
+  const steps = items.map(stepOf);
+  const rank = (item: ItemJson): number => (stepOf(item) ? steps.indexOf(stepOf(item)) : -1);
+  const sorted = items.toSorted(
+    (one, other) => STATES.indexOf(one.state) - STATES.indexOf(other.state) || rank(one) - rank(other),
+  );
+  const titled = sorted.filter(({ state }) => state === 'done').slice(0, MAX_DONE_TITLES);
+  return sorted.map((item, at) => {
+    const wait = waits?.get(item);
     const own = named.flatMap(({ about, finding }) => (about(item) ? finding : []));
-    const notes = [...own.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`), ...nextStepOf(item, runId)];
-    const commits = item.commits && { run: item.run ?? runId, list: item.commits };
-    return { ...toRow(item), ...present({ commits }), ...(notes.length > 0 && { notes }) };
+    const shared = wait === undefined || wait.step === stepOf(sorted[at + 1]) ? [] : [wait.reason, wait.step];
+    const notes = [
+      ...own.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`),
+      ...shared,
+      ...nextStepOf(item, runId),
+    ];
+    return {
+      ...toRow(item, context),
+      ...(notes.length > 0 && { notes }),
+      ...(titled.includes(item) && { isUrgent: true }),
+    };
   });
 }
 
-function nextStepOf({ id, run, state }: ItemJson, runId: string): readonly string[] {
-  if (state === 'open') return [`to continue: raft-manager task follow-up ${run ?? runId}/${id} "ANSWER"`];
-  return run === undefined ? [] : [`continued in run ${run}`];
-}
-
-function toRow(item: ItemJson): ReportItem {
-  const { evidence, id, of, reason, state, title } = item;
+function toRow(item: ItemJson, context: RowContext): ReportItem {
+  const { commits, evidence, id, reason, run = context.runId, state, title } = item;
   const details = new Set(state === 'open' ? [reason] : [reason, evidence]);
-  const relation = state === 'duplicate' ? ' of' : ', waits for';
-  const words =
-    state.replace('-', ' ') +
-    (of !== undefined && (state === 'duplicate' || state === 'open') ? `${relation} ${of}` : '');
+  const needsUser = state === 'open' || isLeftOut(item) || context.waits?.get(item) !== undefined;
   return {
     label: id,
     text: title,
-    outcome: { state, text: isClaimed(item) ? `${words}, claimed` : words },
+    outcome: { state, text: outcomeText(item, context) },
     ...present({ evidence: [...details].filter(Boolean).join('\n') || undefined }),
-    isUrgent: state === 'open' || (state === 'unmet' && evidence !== undefined),
+    ...(commits && !isTakenOut(item) && { commits: { run, list: commits } }),
+    ...(needsUser && { needsUser }),
+    isUrgent: needsUser || (state === 'unmet' && evidence !== undefined),
   };
+}
+
+function nextStepOf(item: ItemJson, runId: string): readonly string[] {
+  const command = `raft-manager task follow-up ${item.run ?? runId}/${item.id}`;
+  if (item.state === 'open') return [`to continue: ${command} "ANSWER"`];
+  if (isLeftOut(item)) return [`to try again: ${command} "TEXT"`];
+  return item.run === undefined ? [] : [`continued in run ${item.run}`];
+}
+
+function outcomeText(item: ItemJson, { marksLanded, waits }: RowContext): string {
+  const { delivery, of, state } = item;
+  const subject = waits?.get(item)?.subject;
+  if (isTakenOut(item)) return 'taken out';
+  if (delivery === 'to-take-out') return `to be taken out${subject ? `, waits for ${subject}` : ''}`;
+  if (subject !== undefined) return `waits for ${subject}`;
+  const relation = state === 'duplicate' ? ' of' : ', waits for';
+  return [
+    state.replace('-', ' '),
+    of !== undefined && (state === 'duplicate' || state === 'open') && `${relation} ${of}`,
+    isClaimed(item) && ', claimed',
+    marksLanded && state === 'done' && delivery === 'landed' && item.run === undefined && ', landed',
+  ]
+    .filter(Boolean)
+    .join('');
 }
 
 /** Why an item without commits has none, as a clause. */

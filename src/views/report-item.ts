@@ -14,6 +14,8 @@ export interface ReportItem {
   readonly outcome?: { readonly state: ItemJson['state']; readonly text: string };
   /** Further lines about such an item: its findings, and how to continue it. */
   readonly notes?: readonly string[];
+  /** Present if such an item gets no further without the user. */
+  readonly needsUser?: true;
   /** The commits of such an item, and the run of their tasks. */
   readonly commits?: { readonly run: string; readonly list: readonly ItemCommit[] };
   /** The kind and severity of a finding. */

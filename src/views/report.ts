@@ -20,8 +20,10 @@ import {
 import { messagedTasks, plainCriteria, type ReportedTask } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
 import { formatCommits, listItemRows } from './item-report.ts';
+import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
 import { markOf, type ReportItem } from './report-item.ts';
 import { isCheckedEarlier } from './run-result.ts';
+import { findItemWait, type ReportedRun } from './waiting-items.ts';
 
 /** A list of a report. It is never empty. */
 export interface ReportSection {
@@ -45,7 +47,7 @@ export interface ReportSection {
   readonly isFolded?: true;
 }
 
-export type ReportList = Omit<ReportSection, 'key'>;
+export type ReportList = Omit<ReportSection, 'key'> & Partial<Pick<ReportSection, 'key'>>;
 
 /** The sections of a report. A surface puts the run's state before them, and its evidence after `problems`. */
 export interface ReportParts {
@@ -62,47 +64,62 @@ export interface ReportParts {
 /** The most notes of second passes that a report shows unfolded. */
 const MAX_UNFOLDED_NOTES = 5;
 
-/** `notices` are those of the merge queue, for a surface that does not show them elsewhere. */
+interface ReportContext {
+  /** Without it, no item waits for more budget, and none is marked as landed. */
+  readonly run?: ReportedRun | undefined;
+  /** The notices of the merge queue, for a surface that does not show them elsewhere. */
+  readonly notices?: readonly string[] | undefined;
+}
+
 export function reportParts(
   goal: GoalJson | undefined,
   tasks: readonly ReportedTask[],
-  notices: readonly string[] = [],
+  { notices = [], run }: ReportContext = {},
 ): ReportParts {
   const { assumptions = [], isInRepair, items = [] } = goal ?? {};
-  const findings = byImportance(collectFindings(tasks));
+  const findings = byImportance(listResultFindings(goal, tasks));
+  const kept = withoutRemovedWork(goal, tasks);
   const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingItem);
   const withVerdict = (...verdicts: readonly ReportItem['status'][]) =>
     plainCriteria(goal)
-      .filter((one) => verdicts.includes(one.status))
+      .filter((one) => !one.isExempt && verdicts.includes(one.status))
       .map(criterionItem);
   const age = isCheckedEarlier(goal) ? ', as checked on an earlier result' : '';
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
     `${count} ${count === 1 ? 'criterion' : 'criteria'} ${words}`;
-  const gaps = [...uncheckedWork(tasks), ...notices.filter(namesChangedFiles)].map((text) => ({
+  const gaps = [...uncheckedWork(kept), ...notices.filter(namesChangedFiles)].map((text) => ({
     text,
     isUrgent: true,
   }));
-  const notes = secondPassNotes(tasks);
+  const notes = secondPassNotes(kept);
   const [shownNotes, foldedNotes] = notes.length > MAX_UNFOLDED_NOTES ? [[], notes] : [notes, []];
-  const rows = listItemRows(items, findings, tasks[0]?.runId ?? 'RUN');
+  const runId = tasks[0]?.runId ?? 'RUN';
+  const waits = new Map(items.map((item) => [item, findItemWait(item, { run, runId: item.run ?? runId, tasks })]));
+  const rows = listItemRows(items, {
+    findings,
+    runId,
+    waits,
+    marksLanded: run !== undefined && run.result?.into == null,
+  });
+  const exempt = plainCriteria(goal).filter(({ isExempt }) => isExempt);
   return {
     open: section(
       'open-items',
       'items that need you',
-      rows.filter(({ outcome }) => outcome?.state === 'open'),
+      rows.filter(({ needsUser }) => needsUser),
     ),
     backlog: section(
       'items',
       'items',
-      rows.filter(({ outcome }) => outcome?.state !== 'open'),
+      rows.filter(({ needsUser }) => !needsUser),
     ),
     problems: [
       ...section('unmet', `criteria not met${age}${overridden}`, withVerdict('unmet', 'blocked')),
       ...section('defects', `still wrong${isInRepair ? ', while a repair is in progress' : age}`, group('defects')),
       ...section('abandoned', 'repairs that are not in the result', abandonedRepairs(tasks)),
       ...section('behavior', `changes for existing users${age}`, group('behavior')),
-      ...section('instructions', 'changed instructions for agents', changedInstructions(tasks)),
+      ...section('instructions', 'changed instructions for agents', changedInstructions(kept)),
       ...section('serious', 'serious older faults', group('serious')),
     ],
     unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),
@@ -119,6 +136,7 @@ export function reportParts(
       ...fold('duplicate', (count) => counted(count, 'duplicate'), group('duplicate')),
       ...fold('criteria', criteriaThat(`met${age}${overridden}`), withVerdict('met')),
       ...fold('criteria', criteriaThat(`not checked${overridden}`), withVerdict('unchecked')),
+      ...fold('criteria', criteriaThat('about work that is not in the result'), exempt.map(criterionItem)),
       ...fold(
         'assumptions',
         (count) => `${counted(count, 'assumption')}${overridden}`,
@@ -133,9 +151,9 @@ export function reportParts(
 export function reportSections(
   goal: GoalJson | undefined,
   tasks: readonly ReportedTask[],
-  notices?: readonly string[],
+  context?: ReportContext,
 ): readonly ReportSection[] {
-  const { backlog, folded, open, problems, unchecked } = reportParts(goal, tasks, notices);
+  const { backlog, folded, open, problems, unchecked } = reportParts(goal, tasks, context);
   const { totals, verified } = summarizeEvidence(tasks);
   const commands = verified.map((one) => `verified ${one.tasks} with ${commandText(one.command)}: ${one.tests}`);
   const evidence = [...commands, ...totals].map((text) => ({ text }));
@@ -161,9 +179,9 @@ export function taskSections(task: ReportedTask, runTasks: readonly ReportedTask
   ];
 }
 
-/** A list with only its first `limit` items and the urgent ones. Its heading says if it has lost any. */
-export function shortenedList({ heading, items }: ReportList, limit: number): ReportList {
-  const kept = items.filter(({ isUrgent }, at) => isUrgent || at < limit);
+/** A list with only its first `limit` items and the urgent ones. Its heading says if it has lost any. Changes for existing users are release notes, and all stay. */
+export function shortenedList({ heading, items, key }: ReportList, limit: number): ReportList {
+  const kept = items.filter(({ isUrgent }, at) => isUrgent || at < limit || key === 'behavior');
   return {
     heading: kept.length < items.length ? `${heading} (${kept.length} of ${items.length} shown)` : heading,
     items: kept,

@@ -1,7 +1,7 @@
 /** What the surfaces say about the result of a run. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { listText } from '#base/values/text.ts';
+import { counted, listText } from '#base/values/text.ts';
 import { type GoalJson, ROLES } from '#consensus/tasks/goal/goal.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { allCompleted } from '#consensus/tasks/run/completion.ts';
@@ -31,6 +31,15 @@ export function isResultEmpty({ base, queue, state }: RunJson): boolean {
 /** Whether the result of a run has landed, or is in a pull request. */
 export function isDelivered({ result }: Pick<RunJson, 'result'>): boolean {
   return (result?.into ?? result?.pullRequest) != null;
+}
+
+/** What has landed of a run whose rest has not, as in `2 items landed on main`. Undefined for any other run. */
+export function landedPartText({ goal, landedPart, result }: RunJson): string | undefined {
+  if (landedPart === undefined || result?.into != null) return undefined;
+  const landed = goal?.items?.filter(
+    ({ delivery, run, state }) => delivery === 'landed' && state === 'done' && run === undefined,
+  );
+  return `${landed?.length ? counted(landed.length, 'item') : 'a part'} landed on ${landedPart.into}`;
 }
 
 /** The result branch; null once it is deleted, because it has landed or is empty. */
@@ -72,7 +81,8 @@ export function workCountsOf({ counts, workCounts }: Pick<RunJson, 'counts' | 'w
 /** `, not counting the tester`: explains why a table of `tasks` has more rows than were counted. Empty if it has not. */
 export function uncountedText(tasks: readonly TaskJson[]): string {
   const roles = ROLES.filter((name) => tasks.some(({ role }) => role === name));
-  return roles.length === 0 ? '' : `, not counting the ${roles.join(' and the ')}`;
+  const names = [...roles, ...(tasks.some(({ takesOut }) => takesOut) ? ['removal of items'] : [])];
+  return names.length === 0 ? '' : `, not counting the ${names.join(' and the ')}`;
 }
 
 export function countReverted(tasks: readonly TaskJson[]): number {
@@ -82,6 +92,6 @@ export function countReverted(tasks: readonly TaskJson[]): number {
 /** Asks the user to run `setup` after a landing that needs it; otherwise empty. */
 export function setupLines(result: { readonly into: string | null; readonly setup?: string } | null): string[] {
   if (result?.setup === undefined) return [];
-  const heading = `dependency files changed; run setup at the top of your checkout of ${result.into}:`;
+  const heading = `dependency files changed; run setup at the top of your checkout${result.into === null ? '' : ` of ${result.into}`}:`;
   return [heading, ...result.setup.split('\n').map((line) => `  ${line}`)].map(plain);
 }

@@ -156,7 +156,9 @@ test('a goal that is only the start of its specification', () => {
 test('a report has the notices about the files that verify has changed', () => {
   const notices = [changedFilesNotice(['a.lock']), 'verify passed, but changed tracked files: b'];
   const items = notices.map((text) => ({ text }));
-  expect(reportSections(undefined, [], ['other', ...notices])).toMatchObject([{ key: 'unchecked', items }]);
+  expect(reportSections(undefined, [], { notices: ['other', ...notices] })).toMatchObject([
+    { key: 'unchecked', items },
+  ]);
 });
 
 test('a quoted block', () => {

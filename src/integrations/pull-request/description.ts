@@ -11,14 +11,18 @@ import { commandText, type EvidenceLine, evidenceLines, namesText, REVERTED } fr
 import { isFixedItem, isPartialFix, whyNotFixed } from '#views/fixed-issues.ts';
 import { goalHeadline, goalTitle, messagedTasks } from '#views/goal-report.ts';
 import { formatCommits } from '#views/item-report.ts';
+import { withoutRemovedWork } from '#views/removed-work.ts';
 import { type ReportSection, reportParts } from '#views/report.ts';
 import { markOf, type ReportItem } from '#views/report-item.ts';
+import type { ReportedRun } from '#views/waiting-items.ts';
 import { sumOf } from '#views/whole-cost.ts';
 import { keyIn } from '../import/source.ts';
 import { markdownCode, markdownText, titleText } from './text.ts';
 
 export interface Work {
   readonly goal?: GoalJson | undefined;
+  /** The latest of the runs that have done it. */
+  readonly run?: ReportedRun;
   readonly tasks: readonly TaskJson[];
   /** The commands that had to pass. */
   readonly verify: readonly string[];
@@ -68,11 +72,14 @@ export function bodyOf(work: Work, path: string, before = ''): string {
 export function bodyWithin(work: Work, maxChars: number, path?: string): string {
   const { baseCommits = [], goal } = work;
   const room = new Room(maxChars - FRAME_CHARS);
-  const tasks = work.tasks.filter(({ role }) => role === undefined);
-  const kept = tasks.filter(({ revertedBy }) => revertedBy === undefined);
-  const { backlog, folded, open: waiting, problems, unchecked } = reportParts(goal, work.tasks, work.notices);
+  const tasks = work.tasks.filter(({ role, takesOut }) => (role ?? takesOut) === undefined);
+  const kept = withoutRemovedWork(goal, tasks).filter(({ revertedBy }) => revertedBy === undefined);
+  const { backlog, folded, open: waiting, problems, unchecked } = reportParts(goal, work.tasks, work);
   const brief = ({ heading, items, key }: ReportSection): readonly string[] =>
-    headed(heading, room.take(itemLines(items.map(withoutDetails)), key === 'unmet' ? 0.5 : 0.15));
+    headed(
+      heading,
+      room.take(itemLines(items.map(withoutDetails)), key === 'unmet' || key === 'behavior' ? 0.5 : 0.15),
+    );
   const intro = room.take(goalLines(work), 0.5);
   const rows = [...waiting, ...backlog].flatMap((list) =>
     headed(list.heading, backlogLines(list, { goal, path, room })),
@@ -90,7 +97,9 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
     ...headed(
       'not included',
       room.take(
-        tasks.flatMap((task) => exclusionLines(task, path)),
+        tasks.flatMap((task) =>
+          task.revertedBy || kept.includes(task) ? exclusionLines(task, path) : `- ${markdownCode(task.id)}: taken out`,
+        ),
         0.25,
       ),
     ),
@@ -103,7 +112,7 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
     ...open,
     ['### Tasks', ...(merged.length > MAX_UNFOLDED_TASKS ? fold(`${merged.length} tasks`, listed) : listed)].join('\n'),
     ...headed('earlier commits that are not from this run', commits),
-    ...headed('evidence', commonEvidence({ ...work, tasks }, room)),
+    ...headed('evidence', commonEvidence(work, room)),
     ...unchecked.flatMap(brief),
     ...(usage.costMicros === 0 ? [] : [`Cost of the tasks: ${markdownText(costText(usage))}`]),
     ...[{ heading: 'Details of the findings above', items: findings }, ...folded].flatMap(({ heading, items }) =>

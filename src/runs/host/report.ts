@@ -2,7 +2,6 @@
 
 import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import { isActive } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -13,7 +12,8 @@ import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { costUsdOf } from '#views/cost-rows.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
-import { isWorkDone } from '#views/run-result.ts';
+import { listResultFindings } from '#views/removed-work.ts';
+import { isWorkDone, landedPartText } from '#views/run-result.ts';
 import type { Landing } from '../land/landing-outcome.ts';
 import { wholeCostOf } from '../read/whole-cost.ts';
 
@@ -74,12 +74,12 @@ const SUMMARY_ORDER: readonly TaskState[] = [
 ];
 
 /**
- * Summarizes a run, as in `11 completed, 1 reverted, 1 parked in 3:07`. The tasks of the tester and the planner are not
- * counted. Like the counts, the time is that of the whole run, whereas `durationMs` of a host begins when it has
+ * Summarizes a run, as in `11 completed, 1 reverted, 1 parked in 3:07`. The tasks that the run adds to check, replan or
+ * take out are not counted. Like the counts, the time is that of the whole run, whereas `durationMs` of a host begins when it has
  * resumed the run or taken it over.
  */
 export function summaryOf({ durationMs, run, tasks }: Pick<RunReport, 'durationMs' | 'run' | 'tasks'>): string {
-  const work = tasks.filter(({ role }) => role === undefined);
+  const work = tasks.filter(({ role, takesOut }) => (role ?? takesOut) === undefined);
   const kept = work.filter(({ revertedBy }) => revertedBy === undefined);
   const counts = countStates(kept);
   const ordered: Record<string, number> = { completed: 0, reverted: work.length - kept.length };
@@ -93,14 +93,17 @@ export function summaryOf({ durationMs, run, tasks }: Pick<RunReport, 'durationM
  * which must not reach a webhook.
  */
 export function outcomeOf(report: RunReport): string {
-  return [goalHeadline(report.run.goal, report.tasks) ?? [], summaryOf(report)].flat().join('; ');
+  return [goalHeadline(report.run.goal, report.tasks) ?? [], landedPartText(report.run) ?? [], summaryOf(report)]
+    .flat()
+    .join('; ');
 }
 
 /** What the notification at the end of a run says. */
 export function endOf(report: RunReport): RunEnd {
   const { landing, run } = report;
   const missedTarget = run.into !== null && landing?.into === null && landing.pullRequest === undefined;
-  const suffix = missedTarget || landing?.record?.error !== undefined ? ', not landed' : '';
+  const rest = landedPartText(run) === undefined ? ', not landed' : ', the rest not landed';
+  const suffix = missedTarget || landing?.record?.error !== undefined ? rest : '';
   const stop = run.reason === undefined ? '' : `; resume with "raft-manager runs resume ${run.id}"; ${run.reason}`;
   // A command may contain a secret, which must not reach a webhook.
   const setup =
@@ -136,9 +139,10 @@ export function reportJson(report: RunReport): unknown {
     state: run.state,
     ...present({ reason: run.reason, follow: run.follow, incidents: run.incidents }),
     ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks }),
+    ...present({ landedPart: run.landedPart }),
     goal: run.goal ?? null,
     concerns: openConcerns(tasks, run.goal),
-    findings: collectFindings(tasks),
+    findings: listResultFindings(run.goal, tasks),
     ...rest,
     ...result,
     ...present({ landingError: record?.error }),

@@ -1,11 +1,11 @@
 /** What is going on in a project, and what waits for the user. */
 
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isUp } from '#swarm/data-dir/discovery.ts';
+import { listResultFindings } from '#views/removed-work.ts';
 import type { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
 import { readDelay } from './timing/delays.ts';
@@ -51,7 +51,7 @@ export async function readAgenda(project: Project, parkedInSwarm: number): Promi
   const records = runs.filter((run) => !older.has(run)).map(({ record }) => record);
   const reported = reportedRun(records);
   const stopped = runs.find(({ record }) => record.key === reported?.key && record.state !== 'running');
-  const findings = collectFindings((await stopped?.tasks()) ?? []);
+  const findings = listResultFindings(stopped?.record.goal, (await stopped?.tasks()) ?? []);
   return {
     runs: records,
     waiting,

@@ -63,7 +63,7 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   }
   const marked = markReverted(tasks);
   const goal = combineGoals([...earlier.map((entry) => entry.run).reverse(), run], marked);
-  return { goal, tasks: marked, verify: [...verify], notices: run.queue?.notices };
+  return { goal, run, tasks: marked, verify: [...verify], notices: run.queue?.notices };
 }
 
 /** The runs that `run` continues, and the other follow-ups and reverts of those that are in their pull request. Newest first. */

@@ -14,7 +14,7 @@ import { goalHeadline } from '#views/goal-report.ts';
 import { isQueueIdle, queueProblems, queueSummary } from '#views/queue-text.ts';
 import { reportSections } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
-import { revertedText, workCountsOf } from '#views/run-result.ts';
+import { landedPartText, revertedText, workCountsOf } from '#views/run-result.ts';
 import { Cards, costOf } from './cards.ts';
 import { coalesce } from './coalesce.ts';
 import { DiffstatSampler } from './diffstat-sampler.ts';
@@ -131,7 +131,10 @@ export class Board {
     if (this.#run !== undefined && this.#run.fence !== run.fence) this.cards.expireTitles();
     this.#run = run;
     const tasks = this.cards.tasks();
-    const [headline, sections] = [goalHeadline(run.goal, tasks), reportSections(run.goal, tasks, run.queue?.notices)];
+    const [headline, sections] = [
+      goalHeadline(run.goal, tasks),
+      reportSections(run.goal, tasks, { run, notices: run.queue?.notices }),
+    ];
     const goal = { ...present({ headline, text: run.goal?.text ?? undefined }), sections };
     this.#setFoot({ runs, goal, ended: outcomeOf(run), ...footFieldsOf(run) });
     if (this.#options.source.live === undefined) this.#showDisconnected();
@@ -353,8 +356,10 @@ const NEXT_STEPS: Readonly<Record<Exclude<RunJson['state'], 'running'>, string>>
 function outcomeOf(run: RunJson): string | null {
   const { result, state } = run;
   if (state === 'running') return null;
+  const part = landedPartText(run);
   const landing = [
     result?.into == null ? '' : `; landed on ${result.into}`,
+    part === undefined ? '' : `; ${part}`,
     result?.pullRequest == null ? '' : `; ${requestName(result.pullRequest)} ${result.pullRequest}`,
     result?.error == null ? '' : `; landing failed: ${result.error.split('\n', 1)[0]}`,
     run.revertedTasks === undefined ? '' : `; ${revertedText(run)}`,

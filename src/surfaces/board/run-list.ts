@@ -7,7 +7,7 @@ import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hasOpenTasks } from '#consensus/tasks/task/task.ts';
 import { isFollowable } from '#runs/read/following.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
-import { currentGoalStatus, isResultEmpty, remainingBranch, revertedText } from '#views/run-result.ts';
+import { currentGoalStatus, isResultEmpty, landedPartText, remainingBranch, revertedText } from '#views/run-result.ts';
 import { hasExtras } from '#views/whole-cost.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
@@ -64,6 +64,7 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
     goal: excerptOf(goal),
     ...(goalStanding(run.goal).is === 'partly-met' && !run.goal?.isOutdated && { hasOnlyOpenItems: true }),
     ...present({ goalStatus: currentGoalStatus(run.goal), follow: run.follow, reverted: revertedText(run) }),
+    ...present({ landed: landedPartText(run) }),
     title: excerptOf(title ?? run.goal?.title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
     ...progressOf(counts),

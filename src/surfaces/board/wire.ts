@@ -137,8 +137,10 @@ export interface RunEntry extends Cost {
   /** The start of the goal of its plan; null if it states none. */
   readonly goal: string | null;
   readonly goalStatus?: GoalJson['status'];
-  /** Present if the goal is `unmet` only because items need the user, which does not keep the result from landing. */
+  /** Present if the goal is `unmet` only because items need the user or are skipped, which does not keep the result from landing. */
   readonly hasOnlyOpenItems?: true;
+  /** Text that says what has landed while its rest has not. */
+  readonly landed?: string;
   /** Text that names its reverted tasks. Absent if there are none. */
   readonly reverted?: string;
   /** The title to display: what a run of a follow-up or a revert does, and otherwise the title of its plan, or `goal`. */

@@ -2,12 +2,12 @@
 
 import { present } from '#base/values/present.ts';
 import { asData, oneLine, shortened } from '#base/values/text.ts';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { bySeverity, type Finding, isOpenFinding, needsRepair } from '#consensus/tasks/findings/finding.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { witnessName } from '#views/finding-text.ts';
 import { goalHeadline } from '#views/goal-report.ts';
+import { listResultFindings } from '#views/removed-work.ts';
 import { itemText, type ReportSection, reportSections, shortenedList } from '#views/report.ts';
 import type { ReportItem } from '#views/report-item.ts';
 import { currentGoalStatus } from '#views/run-result.ts';
@@ -17,8 +17,9 @@ const MAX_CRITERIA = 20;
 const MAX_TEXT_CHARS = 300;
 
 /** The fields `report` and `goal` of `run_status`, the line on the goal, and the lines of the report. */
-export function goalView({ goal, id }: RunJson, tasks: readonly TaskJson[]) {
-  const sections = reportSections(goal, tasks);
+export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
+  const { goal, id } = run;
+  const sections = reportSections(goal, tasks, { run });
   const see = `see "raft-manager runs show ${id} --json"`;
   const folded = sections.flatMap(({ heading, isFolded }) => (isFolded ? heading : []));
   const report = [
@@ -28,11 +29,13 @@ export function goalView({ goal, id }: RunJson, tasks: readonly TaskJson[]) {
       .map(({ heading, items }) => ({ heading, items: items.map(itemLine) })),
     ...(folded.length === 0 ? [] : [{ heading: `not listed; ${see}`, items: folded }]),
   ];
-  const lists = Object.entries(releasedLists(sections, bySeverity(collectFindings(tasks)))).flatMap(([key, items]) => {
-    const rows = items.slice(0, key === 'criteria' ? MAX_CRITERIA : MAX_ITEMS).map(rowOf);
-    const more = items.length > rows.length ? [{ text: `and ${items.length - rows.length} more; ${see}` }] : [];
-    return rows.length === 0 ? [] : [[key, [...rows, ...more]] as const];
-  });
+  const lists = Object.entries(releasedLists(sections, bySeverity(listResultFindings(goal, tasks)))).flatMap(
+    ([key, items]) => {
+      const rows = items.slice(0, key === 'criteria' ? MAX_CRITERIA : MAX_ITEMS).map(rowOf);
+      const more = items.length > rows.length ? [{ text: `and ${items.length - rows.length} more; ${see}` }] : [];
+      return rows.length === 0 ? [] : [[key, [...rows, ...more]] as const];
+    },
+  );
   const backlog = goal?.items?.map(({ evidence: _evidence, ...item }) => item);
   const head = present({
     summary: goalHeadline(goal, tasks),
@@ -51,10 +54,9 @@ export function goalView({ goal, id }: RunJson, tasks: readonly TaskJson[]) {
   };
 }
 
-/** An item on one line. Only a criterion has its evidence, because a decision depends on that, and an open item its question. */
+/** An item on one line. Only a criterion has its evidence, because a decision depends on that, and an item that needs the user its reason and its command. */
 function itemLine(item: ReportItem): string {
-  if (item.outcome?.state === 'open')
-    return oneLine([itemText(item), item.evidence, ...(item.notes ?? [])].join(' | '));
+  if (item.needsUser) return oneLine([itemText(item), item.evidence ?? [], item.notes ?? []].flat().join(' | '));
   const texts = [itemText(item), ...(item.status && item.evidence ? [item.evidence] : [])];
   return texts.map((text) => shortened(oneLine(text), MAX_TEXT_CHARS)).join(' Evidence: ');
 }

@@ -18,10 +18,10 @@ import { evidenceLines } from '#views/evidence-text.ts';
 import { followSummary } from '#views/follow.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { interruptionLines, runCountsText, shownQueue } from '#views/interruption.ts';
-import { listWaitingItems } from '#views/item-report.ts';
+import { isLeftOut, listWaitingItems } from '#views/item-report.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
-import { currentGoalStatus, remainingBranch, revertedText, setupLines } from '#views/run-result.ts';
+import { currentGoalStatus, landedPartText, remainingBranch, revertedText, setupLines } from '#views/run-result.ts';
 import { type RunTiming, timingLines } from '#views/timing.ts';
 import { wholeCostText } from '#views/whole-cost.ts';
 import { goalView } from './goal-view.ts';
@@ -70,8 +70,7 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   };
   const rows = shown.map(rowFor);
   const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);
-  const asks = run.state === 'finished' && listWaitingItems(run).length > 0 ? OPEN_ITEMS : '';
-  const next = asks + nextStep(run, { cursor, pending: shown.find(needsReview) });
+  const next = newsForUser(run) + nextStep(run, { cursor, pending: shown.find(needsReview) });
   const goal = goalView(run, tasks);
   const follow = run.follow && followRow(run.follow);
   const queue = [shownQueue(run)].find(isQueueNotable);
@@ -123,7 +122,7 @@ function rowOf(run: RunJson) {
     run: id,
     state,
     ...present({ reason, goalStatus: currentGoalStatus(run.goal), followState: run.follow?.state }),
-    ...present({ reverted: run.reverted, revertedTasks }),
+    ...present({ landedPart: run.landedPart, reverted: run.reverted, revertedTasks }),
     file,
     counts: runCountsText({ counts, state, ...present({ revertedTasks }) }),
     ...present({ workCounts: run.workCounts && runCountsText(run) }),
@@ -156,6 +155,7 @@ function headOf(run: RunJson): string {
     runCountsText(run) || 'no tasks',
     wholeCost ?? cost ?? [],
     landed === null ? [] : `landed: ${asData(landed)}`,
+    landedPartText(run) ?? [],
     revertedText(run) ?? [],
   ];
   const reason = run.reason === undefined ? '' : ` (${asData(run.reason)})`;
@@ -203,7 +203,7 @@ function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: 
   const wait = `Call run_status with run "${run.id}" and after ${cursor} to wait for the next event.`;
   const review = reviewStep(run, pending);
   const report = goalStanding(run.goal).mayLand ? 'Report the results' : OPEN_GOAL;
-  if (run.result?.setup !== undefined)
+  if (run.result?.setup !== undefined && run.result.into !== null)
     return `${report}, and tell the user: ${asData(setupLines(run.result).join('\n'))}`;
   if (state === 'cancelled') return 'Report that the run was cancelled.';
   if (state === 'finished') return afterFinish(run);
@@ -214,7 +214,22 @@ function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: 
   return `Call run_update with run "${run.id}" and action "resume" to continue it.`;
 }
 
+/** What the user must hear besides the next step: the setup that a landed part needs, and the items that need them. */
+function newsForUser(run: RunJson): string {
+  const { goal, result, state } = run;
+  const setup = result?.into === null ? setupLines(result).join('\n') : '';
+  return [
+    setup && `Tell the user: ${asData(setup)} `,
+    state === 'finished' && listWaitingItems(run).length > 0 && OPEN_ITEMS,
+    state === 'finished' && goal?.items?.some(isLeftOut) && UNMET_ITEMS,
+  ]
+    .filter(Boolean)
+    .join('');
+}
+
 const OPEN_ITEMS = 'Give the user the question of each open item, and the command that continues it. ';
+
+const UNMET_ITEMS = 'Tell the user which items are not in the result, why, and the command that tries each again. ';
 
 const OPEN_GOAL = 'The goal was not shown to work. Report which criteria are not met or not checked';
 

@@ -26,7 +26,6 @@ test.each<{ why: string; counts?: FindingCounts }>([
   { why: 'of every kind' },
   { why: 'that no one has classified', counts: [[40, { is: 'suspected', summary: 'Odd' }]] },
   { why: 'that are all repaired', counts: [[40, { is: 'repaired', kind: 'regression', summary: 'Slow' }]] },
-  { why: 'that all affect users', counts: [[40, { kind: 'behavior-change', summary: 'Stricter' }]] },
 ])('the summary of 32 tickets in 4 or 32 tasks, with 40 findings $why, fits 40 lines of 120 columns', ({ counts }) => {
   for (const report of [nightRun(4, counts), nightRun(32, counts)]) {
     const lines = summaryOf(report);
@@ -51,7 +50,7 @@ test.each([
   { kind: 'regression', severity: 'low' },
   { kind: 'defect', severity: 'high' },
   { kind: 'older-fault', severity: 'high' },
-  { kind: 'behavior-change', severity: 'high' },
+  { kind: 'behavior-change', severity: 'low' },
 ] as const)('the summary lists every open $kind of $severity severity', (rating) => {
   const lines = summaryOf(nightRun(4, [[40, { ...rating, summary: 'Broken' }]]));
   expect(lines.filter((line) => line.includes('Broken'))).toHaveLength(40);

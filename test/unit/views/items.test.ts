@@ -23,7 +23,7 @@ function checked(): BacklogLog {
 
 const closedBy = ({ goal, tasks }) => bodyOf({ goal, tasks, verify: [] }, 'acme/app').match(/Closes #\d+/g) ?? [];
 
-test('a summary fits a screen with whole questions and behavior changes, and one line each for housekeeping and evidence', () => {
+test('a summary has whole questions and all behavior changes, and one line each for housekeeping and evidence', () => {
   const log = checked();
   const housekeeping = ['archived 3 files', 'run r keeps its branches', 'to delete them: …'];
   const landing = { lines: [...housekeeping, 'merged 1 of 1 tasks into main'], housekeeping };
@@ -32,22 +32,9 @@ test('a summary fits a screen with whole questions and behavior changes, and one
   const text = lines.join(' ').replaceAll(/\s+/g, ' ');
   expect(lines[0]).toBe('1 of 4 done, 3 need you');
   expect(text).toContain(`${QUESTION} to continue: raft-manager task follow-up r/i2 "ANSWER"`);
-  expect(text).toMatch(/much in case 0\..*much in case 3\./);
+  expect(text.match(/much in case \d+\./g)).toHaveLength(CHANGES.length);
   expect(lines.filter((line) => /archived|branches|verified/.test(line))).toEqual([
     'housekeeping: branches remain; see "raft-manager worktrees"',
-  ]);
-  expect(lines.length).toBeLessThan(40);
-});
-
-test('a summary without room for their rows names the done items and their commits on one line', () => {
-  const log = new BacklogLog().deliver({ concerns: CHANGES });
-  log.judge({});
-  const report = { durationMs: 0, run: log.run('r'), tasks: log.tasks };
-  const lines = reportLines(report, { columns: 120, command: 'raft-manager', rows: 20 });
-  expect(lines.slice(lines.indexOf('items')).slice(1, 4)).toEqual([
-    '  - [duplicate of i2] i4: Title of i4',
-    '      ran i4',
-    '  - [done] i1 (00000000), i2 (00000000)',
   ]);
 });
 

@@ -225,7 +225,7 @@ function ownReverts(tasks: readonly TaskRecord[]): readonly RevertedTask[] | und
 
 function countWork(state: MachineState, { id, plan }: RunRecord): StateCounts | undefined {
   const tasks = plan.goal === undefined ? [] : tasksOfRun(state, id);
-  const work = tasks.filter(({ spec }) => spec.role === undefined);
+  const work = tasks.filter(({ spec }) => (spec.role ?? spec.worktree?.takesOut) === undefined);
   const counts = noTasks();
   for (const { phase } of work) counts[phase.state] += 1;
   return work.length < tasks.length ? counts : undefined;

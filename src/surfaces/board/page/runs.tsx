@@ -64,7 +64,8 @@ function RunRow({ run }: { run: RunEntry }): JSX.Element {
   );
 }
 
-function outcomeOf({ actions, follow, needsReview, result }: RunEntry): string {
+function outcomeOf({ actions, follow, landed, needsReview, result }: RunEntry): string {
+  if (landed !== undefined) return needsReview > 0 ? `${landed}, ${needsReview} to review` : landed;
   if (needsReview > 0) return `${needsReview} to review`;
   if (result?.into != null) return `landed on ${result.into}`;
   if (follow !== undefined) return `pull request ${followStateText(follow)}`;

@@ -4,6 +4,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { type Agenda, reportedRun } from '#runs/inspect/agenda.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { countKinds } from '#views/finding-text.ts';
@@ -30,7 +31,13 @@ export function agendaLines(agenda: Agenda, options: AgendaOptions): readonly st
     const run = runs.find(({ id }) => id === task.runId);
     const criteria = (task.role === 'tester' && run?.goal?.criteria) || [];
     const open = criteria.filter((one) => !isPassing(one));
-    return taskNeed(task, { command, run, details: open.map((one) => plain(`${one.status} ${one.id}: ${one.text}`)) });
+    const items =
+      run?.goal?.items?.filter((one) => one.state === 'pending' && one.tasks.includes(bareId(task.id))) ?? [];
+    const details = [
+      ...open.map((one) => `${one.status} ${one.id}: ${one.text}`),
+      ...items.map((one) => `holds up ${one.id}: ${one.title}`),
+    ];
+    return taskNeed(task, { command, run, details: details.map(plain) });
   });
   // Following again resumes them.
   const repairs = runs.flatMap(({ follow }) => (follow?.state === 'stopped' ? follow.repairRuns : []));

@@ -106,7 +106,7 @@ export class DemoView {
       ...outcome,
       '',
       paint('bold', `Report: ${countItems(items)}`),
-      ...listItemRows(items, [], report.run.id).map((row) => `  ${plain(itemText(row))}`),
+      ...listItemRows(items, { runId: report.run.id }).map((row) => `  ${plain(itemText(row))}`),
       '',
       paint('bold', '$ git log --oneline main'),
       ...log.map((line) => plain(line).replace(/^\S+/, (hash) => paint('yellow', hash))),

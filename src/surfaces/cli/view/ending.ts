@@ -13,7 +13,7 @@ import { endingLines as agentLines, namesText } from '#views/evidence-text.ts';
 import { followNeedsUser, followSummary } from '#views/follow.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { resumeArguments } from '#views/interruption.ts';
-import { listWaitingItems } from '#views/item-report.ts';
+import { isLeftOut, listWaitingItems } from '#views/item-report.ts';
 import { labelledLines } from './evidence.ts';
 import { checkHints } from './goal.ts';
 import { lastLines, noColours, type TableOptions, width } from './table.ts';
@@ -108,21 +108,25 @@ interface TaskContext {
   readonly run: RunJson | undefined;
   /** Added below the cause. */
   readonly details?: readonly string[];
+  /** The lines that the rows of items have. A task is not listed again for one of them. */
+  readonly shown?: readonly string[];
   /** Whether the program of the run's executor has failed, and has completed no task. */
   readonly isExecutorSuspect?: boolean;
 }
 
 /** Describes a task that waits for a decision, with the next steps. The task may have a bare or a full id. */
 export function taskNeed(task: TaskJson, context: TaskContext): Need {
-  const { command, details = [], run } = context;
+  const { command, details = [], run, shown = [] } = context;
   const name = plain(fullIdOf({ runId: run?.id ?? null }, bareId(task.id)));
   const [first, ...cause] = causeLines(task);
   const words = agentLines(task).filter(
     ({ isCode, isNotable, text }) => isNotable && (isCode || !isInCause(task, text)),
   );
   const output = task.state === 'failed' ? [...hookErrors(task), ...plainLines(task.output)] : [];
+  const head = `${plain(task.id)} (${task.state})${first === undefined ? '' : `: ${first}`}`;
+  const isShown = shown.includes(head) && cause.length + words.length + output.length === 0;
   const lines = ({ outputLines, tasks }: Detail, columns: number): readonly string[] => [
-    ...wrapLines([`${plain(task.id)} (${task.state})${first === undefined ? '' : `: ${first}`}`], columns),
+    ...wrapLines([head], columns),
     ...[
       ...wrapLines(cause, columns - INDENT),
       ...labelledLines(words, columns - INDENT),
@@ -131,7 +135,7 @@ export function taskNeed(task: TaskJson, context: TaskContext): Need {
       ...checkHints(task, command),
     ].map((line) => `  ${line}`),
   ];
-  return { lines, next: stepsFor(task, name, context) };
+  return { lines: isShown ? () => [] : lines, next: stepsFor(task, name, context) };
 }
 
 function hookErrors({ hooks }: TaskJson): readonly string[] {
@@ -206,11 +210,16 @@ function deliveryStep(run: RunJson, command: string): Step | undefined {
   return { text: `run ${id} ${outcome}`, args: thenFollow(`land ${id}`, run, command) };
 }
 
-/** Counts the items of a run that wait for an answer. Empty if none does. */
+/** Names the items of a run that wait for an answer or another try. Empty if none does. */
 export function itemsNeed(run: RunJson, command: string): readonly Need[] {
-  const ids = run.state === 'cancelled' ? [] : listWaitingItems(run).map(({ id }) => id);
-  const text = `run ${run.id} has ${counted(ids.length, 'open item')}: ${namesText(ids)}`;
-  return ids.length === 0
+  const leftOut = run.goal?.items?.filter((item) => isLeftOut(item) && item.run === undefined) ?? [];
+  const texts = Object.entries({ 'open item': listWaitingItems(run), 'unmet item': leftOut }).flatMap(
+    ([noun, items]) =>
+      items.length === 0
+        ? []
+        : `run ${run.id} has ${counted(items.length, noun)}: ${namesText(items.map(({ id }) => id))}`,
+  );
+  return texts.length === 0 || run.state === 'cancelled'
     ? []
-    : [{ lines: (_, columns) => wrapLines([text], columns), next: [`${command} runs show ${run.id}`] }];
+    : [{ lines: (_, columns) => wrapLines(texts, columns), next: [`${command} runs show ${run.id}`] }];
 }

@@ -1,8 +1,8 @@
 /** The goal of a run and the decisions on its check, for a terminal. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -16,19 +16,20 @@ import { wrapLines } from './wrap.ts';
 
 /** The title of a goal, the verdict on it, and the items that need the user. Empty for a run without a goal. */
 export function goalLines(
-  goal: GoalJson | undefined,
+  run: RunJson,
   tasks: readonly TaskJson[],
   { columns, paint = noColours }: TableOptions = {},
 ): readonly string[] {
+  const { goal } = run;
   const [title, headline] = [goalTitle(goal), goalHeadline(goal, tasks)];
   const standing = goalStanding(goal);
-  const isFlawless = standing.is === 'met' && !goal?.isOutdated && reproducedFaults(tasks) === '';
+  const isFlawless = standing.is === 'met' && !goal?.isOutdated && reproducedFaults(goal, tasks) === '';
   const style = !standing.mayLand ? 'red' : isFlawless ? 'green' : 'yellow';
   const lines = [
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),
   ];
-  const open = goal?.items === undefined ? [] : detailedSections(reportParts(goal, tasks).open, columns);
+  const open = goal?.items === undefined ? [] : detailedSections(reportParts(goal, tasks, { run }).open, columns);
   return [...wrapLines(lines, columns), ...open];
 }
 

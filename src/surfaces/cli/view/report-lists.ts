@@ -30,7 +30,7 @@ export function briefSections(lists: readonly ReportList[], { columns, limit }: 
 }
 
 /**
- * The items of a backlog. Of more than `limit`, the urgent ones and the first that have a reason keep their rows, and the others
+ * The items of a backlog. Of more than `limit`, the urgent ones, which include done ones, and the first that have a reason keep their rows, and the others
  * are named by outcome.
  */
 export function briefItems({ heading, items }: ReportList, { columns, limit }: Room): readonly string[] {

@@ -43,7 +43,9 @@ type ReviewedTask = TaskInRun & { readonly runGoal?: GoalJson | undefined };
 function withVerdictOfRound(task: ReviewedTask): ReviewedTask {
   const { area, id, result, runGoal } = task;
   if (area === undefined || runGoal?.check?.task !== bareId(id)) return task;
-  const criteria = runGoal.criteria.flatMap(({ status, ...one }) => (status === 'unchecked' ? [] : { ...one, status }));
+  const criteria = runGoal.criteria.flatMap(({ isExempt, status, ...one }) =>
+    status === 'unchecked' || isExempt ? [] : { ...one, status },
+  );
   return {
     ...task,
     result: { status: 'done', summary: '', ...result, check: { ...runGoal.check, ...result?.check, criteria } },

@@ -34,7 +34,7 @@ export function runPage(run: RunPage): string {
   const { coordinator, elections, landing, name, swarm, tasks } = run;
   const title = goalTitle(run.run.goal) ?? name;
   const outcome = outcomeOf(run);
-  const doneClass = reproducedFaults(tasks) === '' ? 'good' : 'wait';
+  const doneClass = reproducedFaults(run.run.goal, tasks) === '' ? 'good' : 'wait';
   const usage = totalOf([{ swarm, spending: tasks.flatMap(spendingOf) }]);
   const span = spanOf(tasks);
   const cost = tokensOf(usage) + usage.costMicros === 0 ? [] : [costText(usage)];
@@ -52,7 +52,7 @@ export function runPage(run: RunPage): string {
 ${result.length === 0 ? undefined : html`<ul>${result}</ul>`}
 </header>
 ${reviewSection(tasks)}
-${reportSections(run.run.goal, tasks).map(sectionMarkup)}
+${reportSections(run.run.goal, tasks, { run: run.run }).map(sectionMarkup)}
 ${span === undefined ? undefined : agentSection(tasks, span)}
 ${taskSection(tasks, span)}
 ${evidenceSection(tasks)}

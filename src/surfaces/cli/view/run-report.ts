@@ -16,10 +16,9 @@ import { commandText } from '#views/evidence-text.ts';
 import { closingLines } from '#views/fixed-issues.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
-import { listWaitingItems } from '#views/item-report.ts';
 import { currentNotices } from '#views/queue-text.ts';
 import { type ReportList, type ReportParts, reportParts } from '#views/report.ts';
-import { isWorkDone, setupLines, uncountedText } from '#views/run-result.ts';
+import { isWorkDone, landedPartText, setupLines, uncountedText } from '#views/run-result.ts';
 import { wholeCostLines } from './costs.ts';
 import { DEFAULT_COLUMNS, type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
 import { evidenceSummaryLines } from './evidence.ts';
@@ -71,16 +70,17 @@ const MAX_ROWS = 39;
 export function reportLines(report: StoppedRun, options: ReportOptions): readonly string[] {
   const { exhausted = null, landing, tasks, toFollow } = report;
   const { command, rows } = options;
-  const parts = reportParts(report.run.goal, tasks);
   const run = { ...report.run, budget: { ...report.run.budget, exhausted: report.run.budget.exhausted ?? exhausted } };
+  const parts = reportParts(run.goal, tasks, { run });
+  const shown = parts.open.flatMap(({ items }) => items.flatMap(({ notes = [] }) => notes));
   const waiting = hasEnded(run.state) ? [] : tasks.filter((task) => waitsForPerson(task, 'run'));
-  const context = { command, run, isExecutorSuspect: isExecutorSuspect(tasks) };
+  const context = { command, run, shown, isExecutorSuspect: isExecutorSuspect(tasks) };
   const own = runNeed(run, { command, hasDecisions: waiting.length > 0 });
   // The lines of a landing end with the commands for its particular failure.
   const isAdvised = landing !== undefined && hasEnded(run.state) && own.length > 0;
   return endingLines(
     {
-      happened: (detail) => outcomeLines(report, detail, options),
+      happened: (detail) => outcomeLines({ ...report, ...parts, run }, detail, options),
       needs: isAdvised ? [] : [...waiting.map((task) => taskNeed(task, context)), ...own],
       report: (detail) => findingsAndChecks({ ...report, ...parts }, detail, options),
       otherwise: isAdvised || toFollow !== undefined ? undefined : `${command} runs show ${run.id}`,
@@ -93,7 +93,7 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
  * The lines of a report that say whether the work is done, and where it is. For an interrupted run, completed and queued tasks are
  * counted but not listed.
  */
-function outcomeLines(report: StoppedRun, detail: Detail, options: ReportOptions): readonly string[] {
+function outcomeLines(report: ReportParts & StoppedRun, detail: Detail, options: ReportOptions): readonly string[] {
   const { coordinator, run, tasks, term } = report;
   const { columns = DEFAULT_COLUMNS, delay, paint = noColours, showsCluster } = options;
   const listed = canProgress(tasks) ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
@@ -101,12 +101,13 @@ function outcomeLines(report: StoppedRun, detail: Detail, options: ReportOptions
   const cluster = showsCluster && coordinator != null ? ` (coordinator ${plain(coordinator)}, term ${term})` : '';
   return [
     ...(rows.length > 0 ? [...table(rows, run.sharing ? [...COLUMNS, MACHINE_COLUMN] : COLUMNS, options), ''] : []),
-    ...goalLines(run.goal, tasks, { columns, paint }),
-    ...(listWaitingItems(run).length > 0 ? [''] : []),
+    ...goalLines(run, tasks, { columns, paint }),
+    ...(report.open.length > 0 ? [''] : []),
     paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
     `${summaryOf(report)}${uncountedText(rows)}${cluster}`,
     ...incidentFacts(incidentsOf(run)).map(([heading, text]) => plain(`${heading}: ${text}`)),
     ...(delay === undefined ? [] : [plain(delay)]),
+    ...(report.landing === undefined ? [] : [landedPartText(run) ?? []].flat().map(plain)),
     ...deliveryLines(
       isBacklogSummary(run, options) ? withOneHousekeepingLine(report, options.command) : report,
       detail,

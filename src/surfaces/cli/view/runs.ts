@@ -27,6 +27,7 @@ import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import { describeCriterion, reportParts } from '#views/report.ts';
 import {
   isResultEmpty,
+  landedPartText,
   remainingBranch,
   revertedText,
   setupLines,
@@ -74,7 +75,7 @@ export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<Run
     { title: 'DONE', value: (run) => `${workCountsOf(run).completed}/${totalOf(workCountsOf(run))}`, align: 'right' },
     { title: 'COST', value: wholeCostCell, align: 'right' },
     { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
-    { title: 'RESULT', value: (run) => run.reason ?? resultCell(run), least },
+    { title: 'RESULT', value: (run) => joinFacts(landedPartText(run), run.reason ?? resultCell(run)), least },
   ];
   const { columns = Number.POSITIVE_INFINITY } = options;
   const titles = runs.map(({ goal }) => goal?.title);
@@ -121,7 +122,11 @@ function resultAndGoal(run: RunJson): string {
 
 /** Where the result is, and what was reverted; `-` if there is nothing to say yet. */
 export function resultText(run: RunJson): string {
-  return [deliveryText(run), revertedText(run) ?? '-'].filter((text) => text !== '-').join('; ') || '-';
+  return joinFacts(landedPartText(run), deliveryText(run), revertedText(run));
+}
+
+function joinFacts(...facts: readonly (string | undefined)[]): string {
+  return facts.filter((text = '-') => text !== '-').join('; ') || '-';
 }
 
 function deliveryText(run: RunJson): string {
@@ -132,7 +137,8 @@ function deliveryText(run: RunJson): string {
   if (result?.pullRequest != null) return result.pullRequest;
   if (isResultEmpty(run)) return 'no changes';
   if (run.reverted?.isDelivered) return 'delivered with the revert';
-  return branch !== null && hasEnded(state) ? 'not landed' : '-';
+  if (branch === null || !hasEnded(state)) return '-';
+  return run.landedPart === undefined ? 'not landed' : 'the rest not landed';
 }
 
 /** The output of `runs show`. */
@@ -149,8 +155,8 @@ export function historyLines(
     value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
   );
   const queue = shownQueue(run);
-  const goal = goalLines(run.goal, tasks, options);
-  const { backlog, folded, problems, unchecked } = reportParts(run.goal, tasks);
+  const goal = goalLines(run, tasks, options);
+  const { backlog, folded, problems, unchecked } = reportParts(run.goal, tasks, { run });
   return [
     ...(goal.length === 0 ? [] : [...goal, ...detailedSections(backlog, options.columns), '']),
     ...facts,
@@ -187,7 +193,8 @@ function factsOf(run: RunJson, tasks: RunHistory['tasks'], now: number): readonl
   const branch = remainingBranch(run);
   const { base, budget, createdAt, file, grantedCommands = [], id, into, paused, result, state } = run;
   const limits = limitsText(budget);
-  const outcome = (run.reverted === undefined && result?.error) || resultText(run);
+  const outcome =
+    run.reverted === undefined && result?.error ? joinFacts(landedPartText(run), result.error) : resultText(run);
   return [
     ['run', id],
     ['state', state === 'running' && paused !== null ? `paused: ${paused}` : state],

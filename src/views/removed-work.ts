@@ -1,0 +1,46 @@
+/** Leaves the work that a backlog has taken out, or has not merged, out of its report. */
+
+import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import type { Finding } from '#consensus/tasks/findings/finding.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { type ItemJson, listWords } from '#consensus/tasks/goal/item.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { ReportedTask } from './goal-report.ts';
+
+/** Whether the run has removed the work on an item, and nothing has replaced it. */
+export function isTakenOut({ delivery, state, takenOutBy }: ItemJson): boolean {
+  return takenOutBy !== undefined && delivery === 'skipped' && state === 'unmet';
+}
+
+/** `tasks` without those that take items out, and those that have merged nothing but work on such items. */
+export function withoutRemovedWork<Task extends ReportedTask>(
+  goal: GoalJson | undefined,
+  tasks: readonly Task[],
+): readonly Task[] {
+  return tasks.filter(({ id, runId, takesOut }) => {
+    const items = goal?.items?.filter(
+      ({ commits, run = tasks[0]?.runId }) => run === runId && commits?.some(({ task }) => task === bareId(id)),
+    );
+    return takesOut === undefined && !(items?.length && items.every(isTakenOut));
+  });
+}
+
+/** The findings of a run, except those about removed work, and the changes of behavior that its result lacks. */
+export function listResultFindings(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): readonly Finding[] {
+  const findings = collectFindings(tasks);
+  if (goal?.unfinished === undefined) return findings;
+  const kept = withoutRemovedWork(goal, tasks);
+  const find = (name: string | undefined) => tasks.findLast(({ id }) => bareId(id) === name);
+  return findings.filter(({ kind, raisedBy, state, summary }) => {
+    const [author, witness] = [find(raisedBy.task), find(state.task)];
+    if (kind === 'older-fault' || author === undefined || witness === undefined) return true;
+    if (kind === 'behavior-change' && !author.role && !(author.merged && kept.includes(author))) return false;
+    if (!witness.takesOut && !kept.includes(witness)) return false;
+    const words = listWords(summary);
+    const named = goal.items?.filter(({ id }) => words.includes(id)) ?? [];
+    // What an agent has seen since the removal is in the result, whichever item it names.
+    const isGone = (item: ItemJson) =>
+      isTakenOut(item) && witness.submittedIndex < (find(item.takenOutBy)?.submittedIndex ?? 0);
+    return named.length === 0 || !named.every(isGone);
+  });
+}

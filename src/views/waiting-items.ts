@@ -1,0 +1,68 @@
+/** Why an item of a backlog cannot progress without the user, and the command that continues it. */
+
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { choicesOf, isHeldBack, waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { ReportedTask } from './goal-report.ts';
+import { resumeArguments } from './interruption.ts';
+
+/** The fields of a run that say whether its items wait, and whether some have landed. */
+export type ReportedRun = Pick<RunJson, 'budget' | 'id' | 'result' | 'state'>;
+
+/** What holds an item up. Items with the same `step` wait for the same thing. */
+export interface ItemWait {
+  /** `task prices`, or `more budget`. */
+  readonly subject: string;
+  readonly reason: string;
+  /** The purpose of a command, and the command. */
+  readonly step: string;
+}
+
+/** What `item` of the run `runId` waits for. Undefined if it can progress, or has an outcome. */
+export function findItemWait(
+  item: ItemJson,
+  {
+    run,
+    runId,
+    tasks,
+  }: { readonly run: ReportedRun | undefined; readonly runId: string; readonly tasks: readonly ReportedTask[] },
+): ItemWait | undefined {
+  const isOwn = run?.id === runId;
+  if ((item.state !== 'pending' && item.delivery !== 'to-take-out') || (isOwn && hasEnded(run.state))) return undefined;
+  const left = tasks.filter((task) => task.runId === runId && task.state !== 'completed');
+  const needed = new Set(
+    left.filter(({ id, takesOut }) =>
+      item.state === 'pending' ? item.tasks.includes(bareId(id)) : takesOut?.includes(item.id),
+    ),
+  );
+  // The set grows during the loop.
+  for (const task of needed) {
+    if (waitsForPerson(task, 'run')) return describeTaskWait(task, runId);
+    for (const other of left) if (task.dependsOn.includes(other.id)) needed.add(other);
+  }
+  if (!isOwn || run.state === 'running' || run.budget.exhausted === null) return undefined;
+  const step = `to continue: raft-manager ${resumeArguments(run)}`;
+  return { subject: 'more budget', reason: `the budget is exhausted: ${run.budget.exhausted}`, step };
+}
+
+function describeTaskWait(task: ReportedTask, runId: string): ItemWait {
+  const subject = `task ${bareId(task.id)}`;
+  // The reason of such a task may quote its agent, and a report may become public.
+  const reason = isHeldBack(task) ? 'its changes are held back, and may contain a secret' : task.reason;
+  const [purpose, verb, text = ''] = suggestDecision(task);
+  const step = `to ${purpose}: raft-manager task ${verb} ${runId}/${bareId(task.id)}${text}`;
+  return { subject, reason: `${bareId(task.id)} (${task.state}): ${reason}`, step };
+}
+
+/** The decision that deals with the cause. It is never the approval of content that is held back. */
+function suggestDecision(task: ReportedTask): readonly [purpose: string, verb: string, text?: string] {
+  const { attempts, code } = task;
+  const choices = choicesOf(task);
+  const needsWords = isHeldBack(task) || code === 'QUESTION' || code === 'BLOCKED' || code === 'VERIFY_FAILED';
+  if (choices.includes('grant')) return ['allow the denied commands', 'grant'];
+  if (needsWords && choices.includes('answer')) return ['tell its agent what to do', 'answer', ' "TEXT"'];
+  if (!needsWords && choices.includes('approve') && (code === 'NEEDS_APPROVAL' || attempts === 0))
+    return ['approve it', 'approve'];
+  return ['try again, once the cause is fixed', 'retry'];
+}
