@@ -44,9 +44,9 @@ export async function landResult(
   const tasks = await store.tasks();
   const { notices, value } = await deliver(options, { ending, preparation, tasks });
   const tally = {
-    merged: tasks.filter(({ merged }) => merged).length,
+    merged: tasks.filter(({ merged, takesOut }) => merged && !takesOut).length,
     reverted: countReverted(tasks),
-    total: tasks.filter(({ abandoned, role }) => role === undefined && !abandoned).length,
+    total: tasks.filter(({ abandoned, role, takesOut }) => (role ?? takesOut) === undefined && !abandoned).length,
   };
   const delivery = value.kind === 'mismatched' ? { ...value, ...present({ agent: preparation.agent }) } : value;
   const outcome = { ...factsOf(by.kind, run, worktrees), ...delivery, tally };
