@@ -8,10 +8,8 @@ import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { countKinds } from './finding-text.ts';
 import { countItems, isClaimed } from './item-report.ts';
 import { listResultFindings } from './removed-work.ts';
+import type { ReportedTask } from './report-item.ts';
 import { isCheckedEarlier } from './run-result.ts';
-
-/** The fields of a task that a report reads. The board does not keep the others. */
-export type ReportedTask = Omit<TaskJson, 'hooks' | 'output'>;
 
 const MAX_TITLE_CHARS = 200;
 

@@ -17,11 +17,11 @@ import {
   findingRating,
   isUrgentFinding,
 } from './finding-text.ts';
-import { messagedTasks, plainCriteria, type ReportedTask } from './goal-report.ts';
+import { messagedTasks, plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
 import { formatCommits, listItemRows } from './item-report.ts';
 import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
-import { markOf, type ReportItem } from './report-item.ts';
+import { markOf, type ReportedTask, type ReportItem } from './report-item.ts';
 import { isCheckedEarlier } from './run-result.ts';
 import { findItemWait, type ReportedRun } from './waiting-items.ts';
 
