@@ -82,7 +82,7 @@ export function workCountsOf({ counts, workCounts }: Pick<RunJson, 'counts' | 'w
 export function uncountedText(tasks: readonly TaskJson[]): string {
   const roles = ROLES.filter((name) => tasks.some(({ role }) => role === name));
   const names = [...roles, ...(tasks.some(({ takesOut }) => takesOut) ? ['removal of items'] : [])];
-  return names.length === 0 ? '' : `, not counting the ${names.join(' and the ')}`;
+  return names.length === 0 ? '' : `, not counting the ${names.join(', the ').replace(/, (?!.*,)/, ' and ')}`;
 }
 
 export function countReverted(tasks: readonly TaskJson[]): number {
