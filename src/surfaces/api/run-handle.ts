@@ -54,7 +54,7 @@ export function summaryOf(run: RunJson): RunSummary {
   return {
     id,
     state,
-    ...present({ reason: run.reason, goal: run.goal, follow: run.follow }),
+    ...present({ reason: run.reason, goal: run.goal, follow: run.follow, landedPart: run.landedPart }),
     ...(incidents.length > 0 && { incidents }),
     ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks, workCounts: run.workCounts }),
     ...(state === 'interrupted' && { resumeCommand: `raft-manager ${resumeArguments(run)}` }),

@@ -93,6 +93,7 @@ export type RunSummary = Pick<
   | 'id'
   | 'incidents'
   | 'into'
+  | 'landedPart'
   | 'reason'
   | 'paused'
   | 'queue'
