@@ -12,7 +12,8 @@ type StoppedRun = Pick<RunJson, 'id'> & Partial<Pick<RunJson, 'budget'>>;
 /** The arguments of the command that resumes a run. They have a placeholder for a new limit if its budget is exhausted. */
 export function resumeArguments({ budget, id }: StoppedRun): string {
   if (budget?.exhausted == null) return `runs resume ${id}`;
-  return `runs resume ${id} ${budget.maxCostUsd === null ? '--budget-tokens N' : '--budget-usd AMOUNT'}`;
+  const isTokens = budget.maxCostUsd === null || budget.reserve?.of === 'tokens';
+  return `runs resume ${id} ${isTokens ? '--budget-tokens N' : '--budget-usd AMOUNT'}`;
 }
 
 /** `command`: how the user invokes this program. */

@@ -1,9 +1,10 @@
 import { hasCode } from '#base/errors/errors.ts';
 import { type Clock, pause, wallTimeOf } from '#base/time/clock.ts';
+import { present } from '#base/values/present.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
-import { canProgress, isActive } from '#consensus/tasks/run/completion.ts';
+import { type BudgetedTask, type BudgetStage, canProgressAt, isActive } from '#consensus/tasks/run/completion.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Notifier } from '#integrations/notifications/notify.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
@@ -36,12 +37,20 @@ const DRAIN_TIMEOUT_MS = 5_000;
 /** How long other accounts have to start a task after a login has expired. */
 const LOGIN_TIMEOUT_MS = 10_000;
 
+function stageOf(budget: {
+  readonly exhausted: string | null | undefined;
+  readonly hasReserve?: boolean;
+}): BudgetStage {
+  if (budget.exhausted == null) return 'open';
+  return budget.hasReserve ? 'reserve' : 'spent';
+}
+
 /** Follows the tasks of a run, and closes the run when none can progress. */
 export class RunMonitor {
   /** Resolves when the run is closed, stopped or cancelled, or cannot continue without a login. */
   readonly settled: Promise<void>;
   readonly #options: MonitorOptions;
-  readonly #tasks = new Map<string, Pick<TaskJson, 'code' | 'dependsOn' | 'id' | 'reason' | 'state'>>();
+  readonly #tasks = new Map<string, BudgetedTask & Pick<TaskJson, 'code'>>();
   /** When the usage limit of each account ends, as wall clock in ms. */
   readonly #limits = new Map<string, number>();
   /** Workers that were reported as registered. */
@@ -61,10 +70,10 @@ export class RunMonitor {
   /** Aborted to end the grace period of `drain` early. */
   #grace: AbortController | undefined;
   /**
-   * Whether the run's budget is exhausted. Undefined while the budget is being read, unless a notice arrives, which is
+   * The stage of the run's budget. Undefined while the budget is being read, unless a notice arrives, which is
    * newer than that reading.
    */
-  #isExhausted: boolean | undefined;
+  #budget: BudgetStage | undefined;
   #leadership = NO_LEADERSHIP;
   #isStoppedByOther = false;
 
@@ -163,7 +172,7 @@ export class RunMonitor {
   }
 
   #onEvent(event: TaskEvent): void {
-    if (event.type === 'budget') this.#isExhausted = event.exhausted !== undefined;
+    if (event.type === 'budget') this.#budget = stageOf(event);
     if (event.type === 'run') this.#onRun(event.change);
     if (event.type === 'queue' && event.notice !== undefined) this.#queueNotices.add(event.notice);
     if (event.type === 'queue' && event.baseFailure !== undefined)
@@ -205,14 +214,14 @@ export class RunMonitor {
     const { client, onEvent } = this.#options;
     const received: TaskJson[] = [];
     this.#received = received;
-    this.#isExhausted = undefined;
+    this.#budget = undefined;
     const { holds } = await client.query({ kind: 'overview' }, LONG_TIMEOUT);
     const [run] = await client.query({ kind: 'runs', runId: this.#held?.runId ?? '' }, LONG_TIMEOUT);
     const listed = await client.query({ kind: 'tasks' }, LONG_TIMEOUT);
     // A later query supersedes this one: after a reconnection, `received` has a gap and may be older than the list.
     if (this.#received !== received) return;
     this.#received = undefined;
-    this.#isExhausted ??= run?.budget.exhausted != null;
+    this.#budget ??= stageOf({ exhausted: run?.budget.exhausted, hasReserve: run?.budget.reserve?.isSpent === false });
     // Notices that arrive before the list are newer than it.
     const tasks = [...listed, ...received];
     onEvent({ type: 'tasks', tasks, holds });
@@ -236,12 +245,12 @@ export class RunMonitor {
 
   #update(tasks: readonly TaskJson[]): void {
     this.#options.notifier?.onTasks(tasks);
-    for (const { code, dependsOn, id, reason, state } of tasks)
-      this.#tasks.set(id, { code, dependsOn, id, reason, state });
+    for (const { code, dependsOn, id, phase, reason, role, source, state, takesOut } of tasks)
+      this.#tasks.set(id, { code, dependsOn, id, reason, source, state, ...present({ phase, role, takesOut }) });
     if (!this.#isIdle()) return;
     this.#grace?.abort();
     if (this.#phase !== 'following' || this.#received !== undefined) return;
-    if (this.#isExhausted || !canProgress([...this.#tasks.values()]))
+    if (!canProgressAt(this.#budget ?? 'open', [...this.#tasks.values()]))
       this.#closeRun().catch((error) => this.fail(error));
   }
 

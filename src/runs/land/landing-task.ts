@@ -42,7 +42,8 @@ export async function planLandingTask(
   { context, run, store }: Situation,
 ): Promise<TaskSpec | string> {
   const tasks = await store.tasks();
-  if (run.budget.exhausted !== null) return `the budget is exhausted (${run.budget.exhausted})`;
+  const { exhausted, reserve } = run.budget;
+  if (exhausted !== null && reserve?.isSpent !== false) return `the budget is exhausted (${exhausted})`;
   const settings = reworkSettings(await mergedSpecs(store), {
     defaults: settingsOf(context.project, run).defaults ?? {},
     start: { run: run.id, base: mismatch.target },

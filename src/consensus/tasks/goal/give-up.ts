@@ -1,14 +1,15 @@
 /** Gives up on the items that stay unmet, so that the others can land. Only for `unfinished: skip`. */
 
 import { type Change, keepNetChanges, putTask } from '../machine/change.ts';
-import { hasEnded, restFactsOf, runExhaustion, tasksOfRun } from '../run/run.ts';
+import { budgetStageOf, hasEnded, restFactsOf, tasksOfRun } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { finishTask } from '../task/lease.ts';
 import { markReverted } from '../task/reverts.ts';
 import { isSettled, type TaskRecord } from '../task/task.ts';
 import { toJson } from '../task/task-json.ts';
+import { collectItems } from './collect-items.ts';
 import { isPassing, type RunGoal } from './goal.ts';
-import { isRemovalRefused } from './item-delivery.ts';
+import { isRemovalRefused, listKeptCommits } from './item-delivery.ts';
 import { dismiss, referIfDue } from './referral.ts';
 import { isCheck, latestCheck, roundOf } from './round.ts';
 import { isAtRest, narrowGoal } from './scope.ts';
@@ -19,7 +20,8 @@ import { reportOf, verdictOf } from './verdict.ts';
 export function settleBacklogs(change: Change): void {
   const { events, state } = change;
   const runIds = events.flatMap((event) => {
-    if (event.type === 'budget') return event.runId ?? [];
+    // A resume may have raised the budget.
+    if (event.type === 'budget' || (event.type === 'run' && event.change === 'running')) return event.runId ?? [];
     return (event.type === 'task' && state.tasks.get(event.taskId)?.runId) || [];
   });
   for (const id of new Set(runIds)) {
@@ -36,7 +38,7 @@ function settleCheck(change: Change, run: RunRecord, goal: RunGoal): void {
   const { state } = change;
   const readCheck = (): TaskRecord | undefined => latestCheck(tasksOfRun(state, run.id));
   const [planner] = readCheck()?.spec.dependsOn.flatMap((id) => state.tasks.get(id) ?? []) ?? [];
-  if (planner?.phase.state === 'queued' && runExhaustion(state, run) !== undefined)
+  if (planner?.phase.state === 'queued' && budgetStageOf(state, run) === 'reserve')
     dismiss(change, planner, 'the budget is exhausted');
   const found = readCheck();
   if (found === undefined || !isLastWord(change, found, run)) return;
@@ -44,7 +46,7 @@ function settleCheck(change: Change, run: RunRecord, goal: RunGoal): void {
   if (found.phase.state === 'parked' && (found.referral?.index ?? 0) < (found.last?.fence ?? 0))
     referIfDue(change, found);
   const check = readCheck();
-  if (check !== undefined && isSettled(check.phase.state)) giveUp(change, check, goal);
+  if (check !== undefined && isSettled(check.phase.state)) giveUp(change, check, { goal, run });
 }
 
 /** Whether the round of `check` has judged the present result, and no task can change that without the user. */
@@ -64,7 +66,11 @@ function isLastWord({ state }: Change, check: TaskRecord, run: RunRecord): boole
 }
 
 /** Ends the check with the items that it has not found met. Without any, a criterion that is not met leaves it to the user. */
-function giveUp(change: Change, check: TaskRecord, whole: RunGoal): void {
+function giveUp(
+  change: Change,
+  check: TaskRecord,
+  { goal: whole, run }: { readonly goal: RunGoal; readonly run: RunRecord },
+): void {
   const tasks = tasksOfRun(change.state, check.runId ?? '');
   const all = markReverted(tasks.map(toJson));
   const goal = narrowGoal(whole, all);
@@ -76,6 +82,11 @@ function giveUp(change: Change, check: TaskRecord, whole: RunGoal): void {
     .map(({ id }) => id);
   const items = goal.criteria.flatMap(({ id, item }) => (item !== undefined && failing.includes(id) ? id : []));
   if (items.some((id) => isRemovalRefused(id, all)) || (items.length === 0 && failing.length > 0)) return;
+  const needsRemoval = collectItems(whole, all).some(
+    (item) => items.includes(item.id) && listKeptCommits(item, all).length > 0,
+  );
+  // Nothing can land without another check, and with more budget the planner may still repair the items.
+  if (needsRemoval && budgetStageOf(change.state, run) === 'spent') return;
   const marked = items.length === 0 ? check : { ...check, givenUp: { index: change.index, items } };
   if (check.phase.state === 'parked') finishTask(change, marked, { state: 'completed', reason: check.reason });
   else if (marked !== check) {

@@ -9,8 +9,16 @@ import { clip, counted, oneLine } from '#base/values/text.ts';
 import { type Finding, ONE_REPAIR_LEVEL } from '../findings/finding.ts';
 import { type Change, keepNetChanges, putQueue, putTask } from '../machine/change.ts';
 import { isInQueue, type QueueRecord } from '../queue/queue-record.ts';
-import { canProgress, isActive } from '../run/completion.ts';
-import { goalOfRun, hasEnded, restFactsOf, runExhaustion, tasksOfRun } from '../run/run.ts';
+import { canProgressAt, isActive } from '../run/completion.ts';
+import {
+  budgetStageOf,
+  goalOfRun,
+  hasEnded,
+  limitExhaustion,
+  restFactsOf,
+  runExhaustion,
+  tasksOfRun,
+} from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { finishTask } from '../task/lease.ts';
 import type { TaskRecord } from '../task/task.ts';
@@ -67,9 +75,8 @@ export function endFinishedRepairs(change: Change): void {
 function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   const { state } = change;
   const tasks = tasksOfRun(state, run.id);
-  const exhausted = runExhaustion(state, run);
   if (tasks.some(({ merge, phase }) => isActive(phase.state) || isInQueue(merge))) return;
-  if (exhausted === undefined && canProgress(tasks.map(toJson))) return;
+  if (canProgressAt(budgetStageOf(state, run), tasks.map(toJson))) return;
   const isOfRepair = ({ changedIndex = 0, replannedFor, spec, submittedIndex }: TaskRecord): boolean =>
     (replannedFor === 'defects' && changedIndex >= queue.fallback.index) ||
     (spec.role !== undefined && submittedIndex > queue.fallback.index);
@@ -91,6 +98,8 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
     const notice = `the repair stays despite its damage, because it has cured a more severe finding (${cure.id})`;
     return putQueue(change, ended, { notice });
   }
+  // The reserve pays for the check of a repair that is merged.
+  const exhausted = stopped === undefined ? limitExhaustion(state, run) : runExhaustion(state, run);
   const cause = whyAbandoned({ damage, exhausted, stopped });
   // Without a cause, the host has yet to add the second check.
   if (cause === undefined) return;

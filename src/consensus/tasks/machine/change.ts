@@ -63,7 +63,13 @@ export type TaskEvent<Id extends TaskId = TaskId> =
   /** A `setup` or `verify` has failed for this task. `output` repeats the end of its output. */
   | { readonly type: 'check-failed'; readonly taskId: Id; readonly output: string }
   /** The budget of the swarm or of a run is used up, with the reason; undefined: it is available again. */
-  | { readonly type: 'budget'; readonly exhausted: string | undefined; readonly runId?: string }
+  | {
+      readonly type: 'budget';
+      readonly exhausted: string | undefined;
+      /** Set if only coders have stopped, and the rest is kept for the goal check. */
+      readonly hasReserve?: true;
+      readonly runId?: string;
+    }
   /** Removed from the history. */
   | { readonly type: 'task-forgotten'; readonly taskId: Id }
   | {

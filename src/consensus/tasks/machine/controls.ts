@@ -1,7 +1,9 @@
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf } from '../commands/command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
-import { hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
+import type { BudgetStage } from '../run/completion.ts';
+import { budgetStageOf, hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import type { TaskRecord } from '../task/task.ts';
 import {
@@ -16,7 +18,7 @@ import {
   usageSince,
   usageUpdate,
 } from '../task/usage.ts';
-import { accept, type Change, putRun, refuse, unknownRun } from './change.ts';
+import { accept, type Change, putRun, refuse, type TaskEvent, unknownRun } from './change.ts';
 import { endHolds } from './holds.ts';
 import { endExclusions } from './stand-aside.ts';
 import type { MachineState } from './state.ts';
@@ -97,20 +99,20 @@ export function limitsAfter(before: RunRecord['budget'], changed: UsageLimits): 
   };
 }
 
-/** Why the budget of a run, or else of the swarm, allows no new work; undefined while some is left. */
-export function exhaustionOf(state: MachineState, runId: string | undefined): string | undefined {
+/** Why the budget of a run, or else of the swarm, does not allow `task`, or else new work; undefined while some is left. */
+export function exhaustionOf(state: MachineState, runId: string | undefined, task?: TaskRecord): string | undefined {
   const run = runId === undefined ? undefined : state.runs.get(runId);
-  return run === undefined ? exhaustion(usageWithoutRuns(state), state.settings) : runExhaustion(state, run);
+  return run === undefined ? exhaustion(usageWithoutRuns(state), state.settings) : runExhaustion(state, run, task);
 }
 
-/** Why no task of a run, or no task without a run, may start now; undefined if one may. */
-export function whyHeldBack(state: MachineState, runId: string | undefined): Refusal | undefined {
+/** Why no task of a run, or no task without a run, may start now; undefined if one may. `task` may get the reserve. */
+export function whyHeldBack(state: MachineState, runId: string | undefined, task?: TaskRecord): Refusal | undefined {
   const run = runId === undefined ? undefined : state.runs.get(runId);
   if (runId !== undefined && run?.phase !== 'running') return refuse('NOT_CLAIMABLE', `run ${runId} is not running`);
   const name = run === undefined ? 'the swarm' : `run ${runId}`;
   const paused = run === undefined ? state.paused : run.paused;
   if (paused !== undefined) return refuse('PAUSED', `${name} is paused (${paused}); claim again once it is resumed`);
-  const exhausted = exhaustionOf(state, runId);
+  const exhausted = exhaustionOf(state, runId, task);
   if (exhausted === undefined) return undefined;
   return refuse('BUDGET_EXHAUSTED', `${name}'s budget is used up (${exhausted}); claim again once it is raised`);
 }
@@ -150,21 +152,30 @@ export function updateTotals(change: Change, record: TaskRecord, update: UsageUp
   return { ...record, usage: applyUsageUpdate(record.usage, update) };
 }
 
-/** Whether each budget is used up, by run id; undefined is the swarm. */
-type BudgetStates = ReadonlyMap<string | undefined, boolean>;
+/** The stage of each budget, by run id; undefined is the swarm. */
+type BudgetStates = ReadonlyMap<string | undefined, BudgetStage>;
+
+function stageOf(state: MachineState, runId: string | undefined): BudgetStage {
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  if (run !== undefined) return budgetStageOf(state, run);
+  return exhaustionOf(state, undefined) === undefined ? 'open' : 'spent';
+}
 
 /** The budgets that can change with the usage or the limits of `run`, or else of the swarm. */
 function budgetsAffectedBy(state: MachineState, run: RunRecord | undefined): BudgetStates {
   const isSeparate = run !== undefined && run.plan.sharesBudget !== true;
   const sharing = isSeparate ? [] : [...state.runs.values()].filter(({ plan }) => plan.sharesBudget === true);
   const ids = isSeparate ? [run.id] : [undefined, ...sharing.flatMap(({ id, phase }) => (hasEnded(phase) ? [] : id))];
-  return new Map(ids.map((id) => [id, exhaustionOf(state, id) !== undefined]));
+  return new Map(ids.map((id) => [id, stageOf(state, id)]));
 }
 
 /** Notifies watchers when a budget is used up, or available again. */
 function emitBudgetEvents({ state, events }: Change, before: BudgetStates): void {
-  for (const [runId, wasExhausted] of before) {
-    const exhausted = exhaustionOf(state, runId);
-    if ((exhausted !== undefined) !== wasExhausted) events.push({ type: 'budget', exhausted, ...present({ runId }) });
-  }
+  for (const [runId, stage] of before) if (stageOf(state, runId) !== stage) events.push(budgetEvent(state, runId));
+}
+
+/** The event that reports the present stage of the budget of a run, or else of the swarm. */
+export function budgetEvent(state: MachineState, runId: string | undefined): TaskEvent<FullId> {
+  const hasReserve = stageOf(state, runId) === 'reserve' || undefined;
+  return { type: 'budget', exhausted: exhaustionOf(state, runId), ...present({ hasReserve, runId }) };
 }

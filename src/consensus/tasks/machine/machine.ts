@@ -19,6 +19,7 @@ import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../que
 import { updateRepairTurns } from '../queue/repair-turns.ts';
 import { type BudgetLeft, hardBudgetLeft } from '../run/hard-budget.ts';
 import { trackOutages } from '../run/incidents.ts';
+import { updateReserves } from '../run/reserve.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from '../run/run.ts';
 import {
   cancelRun,
@@ -247,13 +248,13 @@ export class TaskMachine {
     return exhaustionOf(this.#state, undefined);
   }
 
-  /** Why the budget of a run, or else of the swarm, allows no new work; undefined while some is left. */
-  exhaustionOf(runId: string | undefined): string | undefined {
-    return exhaustionOf(this.#state, runId);
+  /** Why the budget of a run, or else of the swarm, does not allow `task`, or else new work; undefined while some is left. */
+  exhaustionOf(runId: string | undefined, task?: TaskRecord): string | undefined {
+    return exhaustionOf(this.#state, runId, task);
   }
 
-  hardBudgetLeft(runId: string | undefined): BudgetLeft {
-    return hardBudgetLeft(this.#state, runId);
+  hardBudgetLeft(runId: string | undefined, task?: TaskRecord): BudgetLeft {
+    return hardBudgetLeft(this.#state, runId, task);
   }
 
   /** SHA-256 of the blobs that hold the saved state of tasks. */
@@ -400,6 +401,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   const resolved = resolveTasks(change.state, command);
   const result = 'ok' in resolved ? resolved : (whyStale(change.state, resolved) ?? handle(change, resolved));
   advanceRounds(change, command);
+  updateReserves(change);
   endFinishedRepairs(change);
   settleBacklogs(change);
   grantCapacity(change);

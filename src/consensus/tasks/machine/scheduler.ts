@@ -4,7 +4,7 @@ import type { CommandOf, NextTask, TaskFence } from '../commands/command.ts';
 import type { Refusal, ResultValues, TaskResult } from '../commands/result.ts';
 import { grantCapacity } from '../queue/capacity.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
-import { RUN_LEVEL } from '../run/run.ts';
+import { budgetStageOf, RUN_LEVEL } from '../run/run.ts';
 import { grantLease } from '../task/lease.ts';
 import { AGENT_UNAVAILABLE } from '../task/named-agent.ts';
 import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord, usesWorkerModel } from '../task/task.ts';
@@ -12,7 +12,7 @@ import { accept, type Change, type Held, refuse, unknownTask } from './change.ts
 import { exhaustionOf, whyHeldBack } from './controls.ts';
 import { BusyFiles, type Candidate, Candidates, isPreferred } from './file-preference.ts';
 import { nextRoomAt, roomOf } from './holds.ts';
-import { compareSlots } from './ordered-set.ts';
+import { compareSlots, type Slot } from './ordered-set.ts';
 import { holdOn } from './sites.ts';
 import type { Instance, MachineState } from './state.ts';
 import { demandOf, isCapable, leavesToOthers, mayTake } from './takers.ts';
@@ -37,8 +37,8 @@ export function nextWakeUp(state: MachineState, at: number): number | undefined 
 /** Whether a task is in progress, or an instance will start one without anyone's help, now or after a delay. */
 export function hasWork(state: MachineState): boolean {
   const { index, instances, tasks } = state;
-  const willStart = (requires: readonly string[], runId: string | undefined): boolean =>
-    whyHeldBack(state, runId) === undefined &&
+  const willStart = (requires: readonly string[], runId: string | undefined, task?: TaskRecord): boolean =>
+    whyHeldBack(state, runId, task) === undefined &&
     [...instances.values()].some(
       (one) => one.capacity > 0 && mayTake(state, one, { requires, runId }) && isCapable(one.capabilities, requires),
     );
@@ -47,10 +47,25 @@ export function hasWork(state: MachineState): boolean {
   const merging = requests.flatMap((id) => tasks.get(id) ?? []);
   return (
     index.active > 0 ||
-    merging.some(({ merge, runId }) => isInQueue(merge) && willStart([], runId)) ||
-    [...index.ready.values()].some(({ requires, runId }) => willStart(requires, runId)) ||
-    delayed.some(({ runId, spec }) => willStart(needsOf(spec), runId))
+    merging.some((task) => isInQueue(task.merge) && willStart([], task.runId, task)) ||
+    [...index.ready.values()].some(({ requires, runId, slots }) => {
+      const [first] = allowedAmong(state, slots, runId) ?? [];
+      return first !== undefined && willStart(requires, runId, tasks.get(first.id));
+    }) ||
+    delayed.some((task) => willStart(needsOf(task.spec), task.runId, task))
   );
+}
+
+/** The ready tasks of a run that no pause or budget holds back. Undefined if all of its tasks are held back. */
+function allowedAmong(
+  state: MachineState,
+  slots: Iterable<Slot>,
+  runId: string | undefined,
+): Iterable<Slot> | undefined {
+  if (whyHeldBack(state, runId) === undefined) return slots;
+  const run = state.runs.get(runId ?? '');
+  if (run === undefined || budgetStageOf(state, run) !== 'reserve') return undefined;
+  return [...slots].filter(({ id }) => whyHeldBack(state, runId, state.tasks.get(id)) === undefined);
 }
 
 /** Why a task is not ready at `at`; `undefined` if it is. */
@@ -180,7 +195,8 @@ function openQueues(state: MachineState, at: number, absent: ReadonlySet<string>
   if (open.length === 0) return queues;
   const busyByRun = new Map<string | undefined, BusyFiles>();
   for (const { requires, runId, slots } of state.index.ready.values()) {
-    if (whyHeldBack(state, runId) !== undefined) continue;
+    const allowed = allowedAmong(state, slots, runId);
+    if (allowed === undefined) continue;
     const able = open.filter(
       ({ instance }) => mayTake(state, instance, { requires, runId }) && isCapable(instance.capabilities, requires),
     );
@@ -188,7 +204,7 @@ function openQueues(state: MachineState, at: number, absent: ReadonlySet<string>
     const busy = busyByRun.get(runId) ?? new BusyFiles(state, runId);
     busyByRun.set(runId, busy);
     const usesAccount = requires.includes(PROMPT_WORK);
-    queues.add({ usesAccount, candidates: new Candidates(slots, busy), workers: able });
+    queues.add({ usesAccount, candidates: new Candidates(allowed, busy), workers: able });
   }
   return queues;
 }
@@ -232,7 +248,7 @@ export function assign(change: Change, { assignments }: CommandOf<'assign'>): Ta
 function assignOne(change: Change, taskId: FullId, instanceId: string): string | undefined {
   const { state, at } = change;
   const record = state.tasks.get(taskId);
-  const heldBack = whyHeldBack(state, record?.runId);
+  const heldBack = whyHeldBack(state, record?.runId, record);
   if (heldBack !== undefined && record?.runId !== undefined) return heldBack.message;
   // These two texts are part of the state hash of earlier levels.
   if (heldBack?.code === 'PAUSED') return 'the swarm is paused';
@@ -264,10 +280,8 @@ export function claim(change: Change, command: CommandOf<'claim'>): TaskResult<'
   const key = claimKey(command);
   const first = state.claims.get(key);
   if (first !== undefined) return accept(first);
-  const heldBack = whyHeldBack(
-    state,
-    command.taskId === undefined ? command.runId : state.tasks.get(command.taskId)?.runId,
-  );
+  const named = command.taskId === undefined ? undefined : state.tasks.get(command.taskId);
+  const heldBack = whyHeldBack(state, command.taskId === undefined ? command.runId : named?.runId, named);
   if (heldBack !== undefined) return heldBack;
   if (isFull(change)) {
     return refuse('LIMIT_EXCEEDED', `${state.settings.maxActive} tasks are active, which is the cap`);

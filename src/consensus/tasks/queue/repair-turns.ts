@@ -48,10 +48,11 @@ function updateTurn(change: Change, record: Requester): void {
 }
 
 /** A task that fails or is cancelled loses its turn together with its request. */
-function isRepairOver(state: MachineState, { merge, phase, runId }: Requester): boolean {
+function isRepairOver(state: MachineState, record: Requester): boolean {
+  const { merge, phase, runId } = record;
   // A failing head may pass only together with the deferred work.
   if (isDecided(merge) || phase.state === 'parked' || merge.rejection?.isBaseRed === true) return true;
-  return phase.state === 'queued' && !isInQueue(merge) && exhaustionOf(state, runId) !== undefined;
+  return phase.state === 'queued' && !isInQueue(merge) && exhaustionOf(state, runId, record) !== undefined;
 }
 
 function updateDeferral(change: Change, record: Requester, repairers: readonly Requester[]): void {

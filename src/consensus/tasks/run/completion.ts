@@ -1,4 +1,6 @@
 /** When the work of a run is over. */
+import { LANDING_SOURCE } from '../goal/goal.ts';
+import { isRevert } from '../task/reverts.ts';
 import { submissionStatus } from '../task/submission-gate.ts';
 import { isSettled, type TaskJson, type TaskState } from '../task/task.ts';
 
@@ -17,6 +19,26 @@ export function canProgress(tasks: readonly (Progress & { readonly reason?: stri
   if (tasks.some((task) => task.state === 'parked' && submissionStatus(task) === 'waiting')) return true;
   const incomplete = new Set(tasks.filter(({ state }) => state !== 'completed').map(({ id }) => id));
   return tasks.some(({ dependsOn, state }) => !isSettled(state) && !dependsOn.some((id) => incomplete.has(id)));
+}
+
+/** The fields of a task that decide whether it can progress within a budget. */
+export type BudgetedTask = Progress & Pick<TaskJson, 'phase' | 'reason' | 'role' | 'source' | 'takesOut'>;
+
+/** How much of a budget is left: some for every task, only the reserve for the goal check, or none. */
+export type BudgetStage = 'open' | 'reserve' | 'spent';
+
+/** Whether a task continues when only the reserve is left: it judges, removes or lands work, or is in the merge queue. */
+export function mayUseReserve(task: BudgetedTask): boolean {
+  const { phase, role, source, takesOut } = task;
+  if (phase === 'queued-for-merge' || phase === 'verifying') return true;
+  return role === 'tester' || takesOut !== undefined || source === LANDING_SOURCE || isRevert(task);
+}
+
+/** Like `canProgress`, but only for the tasks that the budget allows. */
+export function canProgressAt(stage: BudgetStage, tasks: readonly BudgetedTask[]): boolean {
+  if (stage !== 'reserve') return stage === 'open' && canProgress(tasks);
+  const isStopped = (task: BudgetedTask): boolean => task.state !== 'completed' && !mayUseReserve(task);
+  return canProgress(tasks.map((task) => (isStopped(task) ? { ...task, state: 'blocked' } : task)));
 }
 
 export function allCompleted(tasks: readonly Pick<Progress, 'state'>[]): boolean {

@@ -20,8 +20,8 @@ import { isFinished, leaseOf, type TaskRecord } from '../task/task.ts';
 import { qualifiedId, renameTask } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
-import { canProgress, isActive, isFinal } from './completion.ts';
-import { goalOfRun, hasEnded, restFactsOf, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
+import { canProgressAt, isActive, isFinal } from './completion.ts';
+import { budgetStageOf, goalOfRun, hasEnded, restFactsOf, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
 import type { LandedPart } from './run-result.ts';
 
@@ -99,7 +99,7 @@ export function closeRun(change: Change, command: CommandOf<'close-run'>): TaskR
   const run = findHosted(change.state, command);
   if ('ok' in run) return run;
   const tasks = tasksOfRun(change.state, run.id).map(toJson);
-  const mayStart = runExhaustion(change.state, run) === undefined && canProgress(tasks);
+  const mayStart = canProgressAt(budgetStageOf(change.state, run), tasks);
   if (mayStart || tasks.some(({ state }) => isActive(state))) {
     return refuse('WRONG_STATE', `run ${run.id} has tasks that can progress`);
   }

@@ -23,6 +23,15 @@ export type Incident =
   /** The machine `to` replaced the machine `from` as the host, or as the follower of the pull request. */
   | { readonly kind: 'takeover'; readonly at: number; readonly from: string; readonly to: string };
 
+/** The rest of a budget, which coders no longer get. It applies for as long as the limit is unchanged. */
+export interface Reserve {
+  readonly unit: 'maxCostMicros' | 'maxTokens';
+  /** The limit of the run, or of the swarm if the run shares its budget. */
+  readonly limit: number;
+  /** What was left of it when the coders were stopped. */
+  readonly kept: number;
+}
+
 /** Records are replaced, never changed in place. */
 export interface RunRecord {
   readonly id: string;
@@ -42,6 +51,8 @@ export interface RunRecord {
   /** A limit of 0 was removed. */
   readonly budget: { readonly maxTokens?: number; readonly maxCostMicros?: number; readonly hardBudget?: true };
   readonly usage: Usage;
+  /** Only with `unfinished: skip`. Read it with `reserveOf`. */
+  readonly reserve?: Reserve;
   /** The reason for the pause. */
   readonly paused?: string;
   /** Why its host waits, or has stopped it. */

@@ -22,11 +22,12 @@ import {
   type UsageLimits,
   usageSince,
   usdOf,
+  usdText,
 } from '../task/usage.ts';
 import type { RevertedTask } from '../task/worktree.ts';
-import { canProgress, isActive } from './completion.ts';
+import { type BudgetStage, canProgress, canProgressAt, isActive, mayUseReserve } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
-import type { Incident, RunPhase, RunRecord } from './run-record.ts';
+import type { Incident, Reserve, RunPhase, RunRecord } from './run-record.ts';
 import type { LandedPart, RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
 
@@ -58,8 +59,16 @@ export interface RunJson {
     readonly maxCostUsd: number | null;
     /** Set if running agents stop at the limits too. */
     readonly hard?: true;
-    /** The limit that is reached. */
+    /** The limit that is reached, or why coders have stopped before it. */
     readonly exhausted: string | null;
+    /** Present if coders have stopped early, to leave the rest of a limit to the goal check. */
+    readonly reserve?: {
+      readonly of: 'cost' | 'tokens';
+      /** Says so, with the amount. */
+      readonly reason: string;
+      /** Whether a limit has been reached since. */
+      readonly isSpent: boolean;
+    };
   };
   /** The reason for the pause. */
   readonly paused: string | null;
@@ -151,8 +160,49 @@ export function usageWithoutRuns({ runUsage, usage = NO_USAGE }: MachineState): 
   return runUsage === undefined ? usage : usageSince(runUsage, usage);
 }
 
-/** Why the run's budget, or the swarm's if it shares that, allows no new work; undefined while some is left. */
-export function runExhaustion(state: MachineState, { budget, plan, usage }: RunRecord): string | undefined {
+/** The limits that apply to the tasks of a run, or to those without one, each with the usage that counts against them. */
+export function budgetsOf(
+  state: MachineState,
+  run: RunRecord | undefined,
+): readonly Pick<RunRecord, 'budget' | 'usage'>[] {
+  if (run !== undefined && run.plan.sharesBudget !== true) return [run];
+  return [...(run === undefined ? [] : [run]), { budget: state.settings, usage: usageWithoutRuns(state) }];
+}
+
+/** The reserve at which the coders of a run have stopped, unless its limit has changed since. */
+export function reserveOf(state: MachineState, run: RunRecord): Reserve | undefined {
+  const { reserve } = run;
+  return reserve && budgetsOf(state, run).some(({ budget }) => budget[reserve.unit] === reserve.limit)
+    ? reserve
+    : undefined;
+}
+
+/** The stage of a run's budget. An ended run has no coders to stop. */
+export function budgetStageOf(state: MachineState, run: RunRecord): BudgetStage {
+  if (limitExhaustion(state, run) !== undefined) return 'spent';
+  return reserveOf(state, run) === undefined || hasEnded(run.phase) ? 'open' : 'reserve';
+}
+
+/** Why the budget of a run does not allow `task`, or else new work of a coder; undefined while some is left for that. */
+export function runExhaustion(state: MachineState, run: RunRecord, task?: TaskRecord): string | undefined {
+  if (budgetStageOf(state, run) !== 'reserve') return limitExhaustion(state, run);
+  return task !== undefined && mayUseReserve(toJson(task)) ? undefined : reserveJson(state, run)?.reason;
+}
+
+function reserveJson(state: MachineState, run: RunRecord): RunJson['budget']['reserve'] {
+  const reserve = reserveOf(state, run);
+  if (reserve === undefined) return undefined;
+  const { kept, limit, unit } = reserve;
+  const amount = unit === 'maxTokens' ? `${kept} of ${limit} tokens` : `${usdText(kept)} of ${usdText(limit)}`;
+  return {
+    of: unit === 'maxTokens' ? 'tokens' : 'cost',
+    reason: `coders stopped early to keep ${amount}${run.budget[unit] === limit ? '' : ' in the swarm'} for the goal check`,
+    isSpent: limitExhaustion(state, run) !== undefined,
+  };
+}
+
+/** Which limit of the run is reached, or of the swarm if it shares that budget; undefined while some is left. */
+export function limitExhaustion(state: MachineState, { budget, plan, usage }: RunRecord): string | undefined {
   const shared = plan.sharesBudget === true ? exhaustion(usageWithoutRuns(state), state.settings) : undefined;
   return exhaustion(usage, budget) ?? (shared && `${shared} in the swarm`);
 }
@@ -195,6 +245,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
       maxCostUsd: isBound(budget.maxCostMicros) ? usdOf(budget.maxCostMicros) : null,
       ...present({ hard: budget.hardBudget }),
       exhausted: runExhaustion(state, run) ?? null,
+      ...present({ reserve: reserveJson(state, run) }),
     },
     paused: run.paused ?? null,
     base: plan.base ?? null,
@@ -237,7 +288,7 @@ function sharingOf(state: MachineState, run: RunRecord, tasks: readonly TaskReco
   const isHostLost = (phase === 'running' || phase === 'landing') && renewedAt === undefined;
   const hasHelper = [...state.instances.values()].some((one) => one.capacity > 0 && helps(one, run));
   if (phase !== 'running' || !hasHelper) return { ...plan.sharing, isHostLost, isHelped: false };
-  const mayStart = (paused ?? runExhaustion(state, run)) === undefined && canProgress(tasks.map(toJson));
+  const mayStart = paused === undefined && canProgressAt(budgetStageOf(state, run), tasks.map(toJson));
   return { ...plan.sharing, isHostLost, isHelped: mayStart || tasks.some((task) => isActive(task.phase.state)) };
 }
 

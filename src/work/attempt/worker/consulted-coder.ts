@@ -2,7 +2,7 @@
 
 import { present } from '#base/values/present.ts';
 import { isExecutorName } from '#definitions/agents/executor-name.ts';
-import { withinHardBudget } from '../../executors/calls/hard-budget.ts';
+import { withinHardBudget, withReserve } from '../../executors/calls/hard-budget.ts';
 import type { Execution, Executor, SavedTurn } from '../../executors/port.ts';
 import { enterDirectory } from '../../worktree/files/directory.ts';
 import { guardSubmodules } from '../../worktree/isolation/confinement.ts';
@@ -37,6 +37,8 @@ export function openConsultedCoder(
     ...present({ onUsage, userDirectory }),
     checkpoint: { load: async () => undefined, save: async ({ usage }: SavedTurn) => onUsage?.(usage) },
   };
+  // Finished work is merged even without its division, and an item that shares a commit needs a coder to take it out.
+  const hardBudget = host.hardBudget && withReserve(host.hardBudget);
   const ask: ConsultedCoder['ask'] = ({ commit, id, signal, ...question }) => {
     const request = { commit, base: spec.base, trusted: filesNamedIn(executor.name, spec), signal };
     return withReviewCheckout(worktree.place, request, ({ checkout }) => {
@@ -51,7 +53,7 @@ export function openConsultedCoder(
         ...{ ...shared, signal },
         ...(confinement && { sandbox: confinement.policyIn(checkout.path) }),
       };
-      const run = () => rounds.callAside(withinHardBudget(executor, host.hardBudget), call);
+      const run = () => rounds.callAside(withinHardBudget(executor, hardBudget), call);
       return guardSharedState(checkout, 'client', () => guardSubmodules(checkout, confinement, run));
     });
   };

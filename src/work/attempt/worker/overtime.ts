@@ -62,7 +62,7 @@ export function withOvertime(executor: Pick<Executor, 'execute'>, options: Overt
     if (workedMs + timeoutMs > MAX_WORKED_MS)
       return { ...end, reason: `the agent has worked for ${durationText(workedMs)}, and its last call ${end.reason}` };
     if (before === (await digest())) return { ...end, reason: `the agent changed no file, and ${end.reason}` };
-    const exhausted = exhaustion(spent, budget) ?? machine.exhaustionOf(record.runId);
+    const exhausted = exhaustion(spent, budget) ?? machine.exhaustionOf(record.runId, record);
     if (exhausted !== undefined) return { ...end, isSuspended: true, reason: 'no budget is left for another call' };
     const text = `the agent has worked for ${durationText(workedMs)} and is still changing files; continuing`;
     call.history?.record({ type: 'notice', text });

@@ -108,7 +108,7 @@ class WorkerAttempt {
       hooks: this.#hooks,
       hasPostHook: options.hooks.kind !== 'denied' && options.definition.hooks.post.length > 0,
       trace: options.tracer?.attemptOf(record, fence),
-      hardBudget: { changes: assigned.changes, left: () => machine.hardBudgetLeft(record.runId) },
+      hardBudget: { changes: assigned.changes, left: () => machine.hardBudgetLeft(record.runId, record) },
       hasOtherReviewer: () => this.#mayHandOver && this.#others.mayReview(),
       machines: {
         mayTakeOver: () => machine.hasUntriedMachine(agent, record.id, Date.now()),

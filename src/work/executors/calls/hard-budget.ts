@@ -27,17 +27,31 @@ export function withinHardBudget(
   };
 }
 
+/** `budget` for a call that may use the reserve for the goal check, although its task may not. */
+export function withReserve(budget: HardBudget): HardBudget {
+  const left = (): BudgetLeft => {
+    const { isReserved: _ignored, ...rest } = budget.left();
+    return rest;
+  };
+  return { ...budget, left };
+}
+
 async function callWithin(
   budget: HardBudget,
   executor: Pick<Executor, 'execute'>,
   execution: Execution,
 ): Promise<ExecutionResult> {
-  const { costMicros, isExhausted } = budget.left();
-  if (isExhausted) return { ...STOPPED, exitCode: undefined, output: '', durationMs: 0 };
+  const isUsedUp = (): boolean => {
+    const { isExhausted, isReserved = false } = budget.left();
+    return isExhausted || isReserved;
+  };
+  if (isUsedUp()) return { ...STOPPED, exitCode: undefined, output: '', durationMs: 0 };
   const stop = new AbortController();
   const check = (): void => {
-    if (budget.left().isExhausted) stop.abort(SUSPENDED);
+    if (isUsedUp()) stop.abort(SUSPENDED);
   };
+  // A client's own limit ignores the reserve. If it stopped before the log does, it would be started again and again.
+  const { costMicros } = budget.left();
   const hardCostMicros = costMicros === undefined ? undefined : execution.budget.spent.costMicros + costMicros;
   const call = {
     ...execution,

@@ -13,6 +13,7 @@ import { noticeOfRun } from '#swarm/client/run-view.ts';
 import type { Notice } from '#swarm/port.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
 import { Log } from '../../../support/tasks/log.ts';
+import { ReserveLog } from '../../../support/tasks/reserve-log.ts';
 
 type Command = Parameters<Log['apply']>[0];
 
@@ -203,4 +204,25 @@ describe('when a login has expired and no task can start', () => {
     await vi.advanceTimersByTimeAsync(60_000);
     expect(seen.isSettled).toBe(ends);
   });
+});
+
+test('a run that has only its reserve left waits for its tester, and is closed at the limit', async () => {
+  const log = new ReserveLog().reachReserve();
+  log.addCheck();
+  const answers = {
+    overview: () => overviewOf(log.machine, log.at),
+    runs: () => log.machine.describeRuns(),
+    tasks: () => log.machine.tasksOfRun('r').map(toJson),
+  };
+  const execute = vi.fn(async (command: Command) => log.ok(command));
+  const client = { execute, query: async ({ kind }: { readonly kind: keyof typeof answers }) => answers[kind]() };
+  const monitor = new RunMonitor({ clock: systemClock, client: client as never, key: 'key-r', onEvent: vi.fn() });
+  await monitor.begin(log.hosted);
+  await monitor.follow();
+  await turn();
+  expect(execute).not.toHaveBeenCalled();
+  const { events } = log.apply({ kind: 'configure', runId: 'r', maxTokens: 900 });
+  monitor.onNotice({ type: 'applied', index: log.index, events, tasks: [] });
+  await monitor.settled;
+  expect(log.run('r').state).toBe('interrupted');
 });

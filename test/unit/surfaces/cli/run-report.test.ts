@@ -36,6 +36,18 @@ test('the report says what was used up, and what to do when there is no budget l
   expect(reportJson(report)).toMatchObject({ usage, budgetExhausted: '$0.5000 of $0.5000 are spent' });
 });
 
+const STOPPED_EARLY = 'coders stopped early to keep $1.00 of $5.00 for the goal check';
+
+test.each([
+  { why: 'stopped the run', state: 'interrupted', exhausted: STOPPED_EARLY, isSpent: false },
+  { why: 'was used up', state: 'interrupted', exhausted: '$5.00 of $5.00 are spent', isSpent: true },
+  { why: 'let the run finish', state: 'finished', exhausted: null, isSpent: false },
+] as const)('the report names a reserve once if it $why', ({ exhausted, isSpent, state }) => {
+  const budget = { ...RUN.budget, exhausted, reserve: { of: 'cost', reason: STOPPED_EARLY, isSpent } } as const;
+  const lines = reportLines({ run: { ...RUN, state, budget }, durationMs: 1, tasks: [TASK] }, SHOWN);
+  expect(lines.filter((line) => line.includes(STOPPED_EARLY))).toHaveLength(1);
+});
+
 test('the record of a task has its work, whole, and the end of its output', () => {
   const limits = { timeoutMs: null, model: null, maxTurns: null, maxTokens: null, maxCostUsd: null, worktree: null };
   const task = { ...TASK, ...limits, prompt: 'Pack it\r\nwell', run: null, output: 'one\ntwo\nthree' };
