@@ -7,7 +7,7 @@ import { collectItems, readFollowUp } from '#consensus/tasks/goal/collect-items.
 import { type GoalJson, verdictWord } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
-import { purposeOf } from '#consensus/tasks/goal/referral.ts';
+import { purposeOf, withoutStuckItems } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { verdictsIn } from '#consensus/tasks/goal/status.ts';
@@ -57,8 +57,9 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const check = verdictOf(roundOf(subject, tasks), goal);
   const work = tasks.filter(({ spec }) => spec.role === undefined);
   const items = collectItems(goal, tasks.map(toJson));
+  const repairable = (isCheck(subject) ? withoutStuckItems(goal, tasks) : goal).criteria.map(({ id }) => id);
   const criteria = verdictsIn(goal, check).map((verdict) =>
-    describeCriterion(verdict, { item: items.find(({ id }) => id === verdict.id), subject }),
+    describeCriterion(verdict, { item: items.find(({ id }) => id === verdict.id), repairable, subject }),
   );
   const messages = tasks.filter((task) => task === subject || isCheck(task)).flatMap(({ notes }) => notes);
   const base = subject.spec.worktree?.base;
@@ -110,12 +111,17 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
 /** A criterion with its verdict, or with what keeps the planner from working on its item. */
 function describeCriterion(
   verdict: GoalJson['criteria'][number],
-  { item, subject }: { readonly item: ItemJson | undefined; readonly subject: TaskRecord },
+  {
+    item,
+    repairable,
+    subject,
+  }: { readonly item: ItemJson | undefined; readonly repairable: readonly string[]; readonly subject: TaskRecord },
 ): string {
   const { evidence, id, status, text } = verdict;
   if (item?.state === 'reverted') return `${id} (reverted by the user): ${text}`;
   if (item?.delivery === 'landed') return `${id} (landed): ${text}`;
-  if (item?.delivery !== undefined && (isCheck(subject) || item.state !== 'pending'))
+  const isStuck = item !== undefined && status !== 'met' && !repairable.includes(id);
+  if (isStuck || (item?.delivery !== undefined && (isCheck(subject) || item.state !== 'pending')))
     return `${id} (skipped, so plan nothing that builds it): ${text}`;
   if (status === 'unchecked') return `${id}${item?.state === 'open' ? ' (open)' : ''}: ${text}`;
   return `${id} (${verdictWord(verdict)}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`;

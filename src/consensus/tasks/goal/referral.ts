@@ -131,7 +131,7 @@ export function isOfLatestPart({ submittedIndex }: TaskRecord, { closedIndex = 0
 }
 
 /** With `unfinished: skip`, `goal` without the items for which the planner can do nothing: the user has decided, or has to. */
-function withoutStuckItems(goal: RunGoal, tasks: readonly TaskRecord[]): RunGoal {
+export function withoutStuckItems(goal: RunGoal, tasks: readonly TaskRecord[]): RunGoal {
   if (goal.unfinished === undefined) return goal;
   const left = new Set(
     tasks.filter(({ abandoned, phase }) => phase.state !== 'completed' && !abandoned).map(({ id }) => bareId(id)),

@@ -6,6 +6,7 @@ import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { repairMessage } from '#prompts/repair.ts';
 import { planRemoval } from '#runs/host/removal-task.ts';
 import { supportedGoal } from '#runs/record/unattended-keys.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
@@ -269,6 +270,24 @@ test('an item whose repair waits is taken out without another check, and is judg
   night.ok({ kind: 'retry', taskId: 'r/fix' });
   night.deliver('fix');
   expect([night.judge(), night.items]).toEqual(['i2 docs of-b', 'done/landed done done/landed']);
+});
+
+test('the planner is not asked to repair an item whose repair the user has dropped', () => {
+  const night = new Night();
+  night.deliver('a', { parts: ['i1', 'i2'] });
+  night.deliver('b');
+  night.judge({ i1: 'unmet', i2: 'unmet', i3: 'unmet' });
+  night.propose({ id: 'fix1', prompt: 'Repair i1.' }, { id: 'fix2', prompt: 'Repair i2.' });
+  night.ok({ kind: 'cancel', taskId: 'r/fix2', reason: '' });
+  night.deliver('fix1');
+  night.judge({ i2: 'unmet', i3: 'unmet' });
+  const [goal, record, tasks] = [
+    night.run('r').plannedGoal,
+    night.task('r/replan-2'),
+    [...night.machine.tasks.values()],
+  ];
+  const message = repairMessage({ agents: [], checkout: '/checkout', goal, record, runtimes: {}, tasks });
+  expect(message.match(/^i\d \(\w+/gm)).toEqual(['i1 (met', 'i2 (skipped', 'i3 (unmet']);
 });
 
 test('an item that was left out needs neither a removal nor another check', () => {
