@@ -67,8 +67,10 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const latest = findLatestVerdict(criterion, { all, tasks });
   const { state } = latest === undefined ? claimed : judgedOutcome(latest);
   // An answer replaces the tasks of an open item, but must not hide the work on an unmet one.
-  const authors = findGivingUp(id, all) === undefined ? tasks : withRepairs([...covering, ...answers]);
-  const commits = listCommits(id, { state: authors === tasks ? state : 'unmet', tasks: authors, work });
+  const wasGivenUp = findGivingUp(id, all) !== undefined;
+  const hasWorked = (task: TaskJson): boolean => wasGivenUp || !needsNoWork(findClaim(id, [task])?.is ?? 'done');
+  const authors = answer === undefined ? tasks : withRepairs([...[...covering, ...answers].filter(hasWorked), answer]);
+  const commits = listCommits(id, { state: wasGivenUp ? 'unmet' : state, tasks: authors, work });
   const history = { id, tasks, commits: commits ?? [], claimed: claimed.state, verdict: latest };
   const { isGivenUp, ...delivery } = findDelivery(history, goal, all);
   const shown =

@@ -26,9 +26,11 @@ type Delivery = Pick<ItemJson, 'delivery' | 'reason' | 'takenOutBy'> & { readonl
 export function findDelivery(item: ItemHistory, goal: RunGoal, all: readonly TaskJson[]): Delivery {
   const { claimed, id, tasks } = item;
   const { index: givenUpAt, reason } = findGivingUp(id, all) ?? { index: 0 };
-  const isUnmet = givenUpAt > lastWorkedAt(tasks) || (goal.tester === undefined && claimed === 'unmet');
+  const { removal, revert } = findRemovals(id, all);
+  // Without a tester, nobody can find that an item works although a part of it was reverted.
+  const isClaimedUnmet = claimed === 'unmet' || revert !== undefined || tasks.some(({ revertedBy }) => revertedBy);
+  const isUnmet = givenUpAt > lastWorkedAt(tasks) || (goal.tester === undefined && isClaimedUnmet);
   const isGivenUp = isUnmet && !isRemovalRefused(id, all);
-  const { removal } = findRemovals(id, all);
   const delivery = chooseDelivery(item, { all, goal, isGivenUp });
   return {
     isGivenUp,

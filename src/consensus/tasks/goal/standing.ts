@@ -36,6 +36,6 @@ function verdictOn(goal: GoalJson): Verdict {
 /** Whether the result has work on an item that must not land with `unfinished: skip`. Without a tester, the claims decide. */
 function hasUnfinishedWork({ items = [], status, unfinished }: GoalJson): boolean {
   const isClaimedUnfinished = ({ delivery, state }: ItemJson): boolean =>
-    status === 'off' && delivery === undefined && (state === 'unmet' || state === 'pending');
+    status === 'off' && delivery === undefined && ['unmet', 'pending', 'reverted'].includes(state);
   return unfinished !== undefined && items.some((item) => item.delivery === 'to-take-out' || isClaimedUnfinished(item));
 }

@@ -290,6 +290,26 @@ test('the planner is not asked to repair an item whose repair the user has dropp
   expect(message.match(/^i\d \(\w+/gm)).toEqual(['i1 (met', 'i2 (skipped', 'i3 (unmet']);
 });
 
+test.each([
+  { why: 'its commit must not land', claim: 'partial', items: 'done pending done', mayLand: false },
+  { why: 'an open one has no commit', claim: 'open', items: 'done pending/skipped done', mayLand: true },
+])('while the follow-up of an item waits, $why', ({ claim, items, mayLand }) => {
+  const night = new Night({ tester: undefined });
+  night.deliver('a', { claims: [{ id: 'i2', is: claim }] });
+  night.deliver('b');
+  night.add('again', {}, { source: 'item:i2' });
+  night.hold('again');
+  expect([night.items, night.mayLand]).toEqual([items, mayLand]);
+});
+
+test('without a tester, the rest of an item is taken out when one of its tasks is reverted', () => {
+  const criteria = [{ id: 'i1', text: 'i1', coveredBy: ['a', 'b'], item: {} }];
+  const night = new Night({ criteria, tester: undefined });
+  for (const name of ['a', 'b']) night.deliver(name);
+  night.work('undo', { source: revertSourceOf(toJson(night.task('r/b'))) });
+  expect([night.items, night.mayLand]).toEqual(['reverted/to-take-out', false]);
+});
+
 test('an item that was left out needs neither a removal nor another check', () => {
   const night = withUnmetItem({ planner: undefined }, ['i1']);
   expect([night.items, night.close(), night.land()]).toEqual(['done unmet/skipped done', 'landing', 'ok']);
