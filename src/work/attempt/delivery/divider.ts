@@ -18,7 +18,7 @@ type Outcome = ItemDivision | { readonly reason: string };
 export class Divider {
   readonly #attempt: ActiveAttempt;
   readonly #coder: ConsultedCoder | undefined;
-  /** The outcome for each digest, so that a round which changes no line costs no further call. */
+  /** The outcome for each digest and its unfinished items, so that a round which changes neither costs no further call. */
   readonly #known = new Map<string, Outcome>();
   #current: { readonly commit: string; readonly outcome: Promise<Outcome>; readonly stop: AbortController } | undefined;
   #note = '';
@@ -34,15 +34,16 @@ export class Divider {
     await this.stop();
     const { signal, spec, task, worktree } = this.#attempt;
     if (!spec.commitPerItem || task.prompt === undefined || task.source === LANDING_SOURCE) return false;
-    const claims = readClaims((await readRecord(worktree.record))?.items ?? []);
-    const items = listWorkedItems({ ...task, claims });
+    const claims = readClaims((await readRecord(worktree.record))?.items ?? []) ?? [];
+    const unfinished = claims.flatMap(({ id, is }) => (is === 'partial' || is === 'open' ? id : []));
+    // Only the division tells whether the change still has work on an unfinished item.
+    const items = listWorkedItems({ ...task, claims: claims.filter(({ id }) => !unfinished.includes(id)) });
     // Only the division tells which items a repair is for.
     const isRepair = task.replannedFor !== undefined;
     if (items.length < (isRepair ? 1 : 2)) return false;
-    const isOpen = (id: string) => claims?.some((claim) => claim.id === id && claim.is === 'open');
-    const required = isRepair ? [] : items.flatMap(({ id }) => (isOpen(id) ? [] : id));
+    const required = isRepair ? [] : items.flatMap(({ id }) => (unfinished.includes(id) ? [] : id));
     const stop = new AbortController();
-    const order = { ...change, items, required, signal: AbortSignal.any([signal, stop.signal]) };
+    const order = { ...change, items, required, unfinished, signal: AbortSignal.any([signal, stop.signal]) };
     this.#current = { commit: change.commit, outcome: this.#divide(order).catch(toReason), stop };
     return true;
   }
@@ -73,15 +74,22 @@ export class Divider {
     const change = await numberChange(attempt, order);
     const { digest, wholeFiles } = change;
     const logged = (await attempt.merger.submittedWork())?.division;
-    const known = logged?.digest === digest ? logged : this.#known.get(digest);
+    const key = [digest, ...order.unfinished].join(' ');
+    const known = this.#known.get(key) ?? (logged?.digest === digest && fitsClaims(logged, order) ? logged : undefined);
     if (known !== undefined) return known;
     const outcome = await askForParts(attempt, order, change).then(
       (parts) => ({ digest, wholeFiles, parts }),
       toReason,
     );
-    if (!order.signal.aborted) this.#known.set(digest, outcome);
+    if (!order.signal.aborted) this.#known.set(key, outcome);
     return outcome;
   }
+}
+
+/** Whether a division can be kept although its coder may have reported other items as unfinished since. */
+function fitsClaims({ parts }: ItemDivision, { required, unfinished }: DivisionOrder): boolean {
+  const isShared = parts.some(({ items }) => items.length > 1 && items.some((id) => unfinished.includes(id)));
+  return !isShared && required.every((id) => parts.some(({ items }) => items.includes(id)));
 }
 
 function toReason(error: unknown): Outcome {

@@ -40,6 +40,8 @@ export interface DivisionOrder extends Range {
   readonly items: readonly TaskItem[];
   /** The ids of the items that the change is known to do. */
   readonly required: readonly string[];
+  /** The ids of the items that its coder has left out or half built. */
+  readonly unfinished: readonly string[];
   readonly coder: ConsultedCoder;
   readonly signal: AbortSignal;
 }
@@ -75,7 +77,7 @@ export async function askForParts(
   order: DivisionOrder,
   change: NumberedChange,
 ): Promise<readonly PlannedPart[]> {
-  const { commit, coder, items, required, signal } = order;
+  const { commit, coder, items, required, signal, unfinished } = order;
   const diff = formatNumberedDiff(change);
   if (diff.length > MAX_DIFF_CHARS) throw refusal(`its diff has more than ${MAX_DIFF_CHARS / 1024} KiB`);
   const [{ message = '' } = {}] = await readMessages(attempt.worktree.place, ['--max-count=1', commit]);
@@ -83,6 +85,7 @@ export async function askForParts(
   let brief: DivisionBrief = {
     diff,
     items,
+    unfinished,
     message: cleanMessage(message),
     subjects: await recentSubjects(attempt.worktree),
   };
