@@ -89,3 +89,7 @@ export function exemptItemParagraphs(items: readonly ItemJson[]): readonly strin
 /** Tells the planner of a running run what to do about open items. */
 export const REPAIR_ITEMS =
   'Some criteria are items: separate wishes, whose requirements are in the goal. An open item waits for the user, so plan nothing for it, nor for one that the user has reverted. If another item needs the user too, plan only the removal of its changes, and tell that coder to report it as open. Name in each prompt the ids of the items that its task is for, and no others.';
+
+/** Tells the planner that a failed task can deliver its other items without one. */
+export const LEAVE_OUT_ITEM =
+  'This task has several items. If one of them is the cause and you see no way to finish it, have it left out, so that the others are delivered: rewrite the prompt under the same id, and tell the coder to remove every change for that item, to finish the others, and to report it as "partial" with the reason, or as "open" if it needs the user. Prefer that to returning no task. The rest must still pass every hook and check: have none bypassed, changed or weakened, and what is held for the user stays held.';

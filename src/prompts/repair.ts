@@ -7,7 +7,7 @@ import { collectItems, readFollowUp } from '#consensus/tasks/goal/collect-items.
 import { type GoalJson, verdictWord } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
-import { purposeOf, withoutStuckItems } from '#consensus/tasks/goal/referral.ts';
+import { canLeaveOutItem, purposeOf, withoutStuckItems } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { verdictsIn } from '#consensus/tasks/goal/status.ts';
@@ -18,7 +18,7 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { findingsBlock } from './findings.ts';
-import { REPAIR_ITEMS } from './items.ts';
+import { LEAVE_OUT_ITEM, REPAIR_ITEMS } from './items.ts';
 import {
   ASSUMPTIONS_NOTICE,
   baseText,
@@ -67,6 +67,8 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const failedHooks = (subject.last?.hooks ?? []).filter(
     ({ outcome }) => outcome === 'failed' || outcome === 'timed-out',
   );
+  const remarks = subject.notes.flatMap(({ isAnswer, text }) => (isAnswer ? [] : text));
+  const refusals = subject.last?.code === 'COMMIT_REFUSED' ? remarks.slice(-1) : [];
   const opening = {
     criteria:
       'A tester has run the result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair the findings in the block "defects", with tests. The tester then checks all criteria again.',
@@ -82,6 +84,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ...block('goal', [wholeGoal(goal) ?? ''], Number.POSITIVE_INFINITY),
     ...block('criteria', criteria),
     ...(items.length === 0 ? [] : [REPAIR_ITEMS]),
+    ...(purpose === 'task' && canLeaveOutItem(subject, { goal, tasks }) ? [LEAVE_OUT_ITEM] : []),
     ...block('follow-ups of the user on items', [...new Set(items.flatMap((item) => readFollowUp(item, tasks) ?? []))]),
     ...findingBlocks(subject, tasks),
     ...block('assumptions of the plan', goal.assumptions).map((text) => `${ASSUMPTIONS_NOTICE}\n${text}`),
@@ -93,6 +96,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ...(isCheck(subject)
       ? []
       : block(`how ${name} ended`, [subject.referral?.reason ?? '', subject.last?.output ?? ''])),
+    ...block('notes on the refused commit', refusals),
     ...failedHooks.flatMap(({ hook, stderr, stdout }) => block(`output of the failed ${hook} hook`, [stdout, stderr])),
     ...block('what the user has said since', [
       ...new Set(messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : []))),

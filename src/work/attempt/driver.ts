@@ -65,6 +65,7 @@ function runRounds(attempt: ActiveAttempt, agent: Agent, preface: string | undef
     .then(() => recoverPass(attempt, passObstacle))
     .then((recovered) => readFacts(recovered, { kind: 'run', last: agent.last }, agent.submitted))
     .then((facts) => runToEnd({ ...facts, passObstacle, hasRetryLeft: agent.hasRetryLeft }, steps, runRound))
+    .then((outcome) => steps.noteRefusal(outcome).then(() => outcome))
     .finally(() => divider.stop());
 }
 

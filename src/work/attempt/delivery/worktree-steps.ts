@@ -4,7 +4,7 @@ import { isGitRefusal } from '#base/shell/git-errors.ts';
 import { adoptOutput } from '#base/state/saved-output.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { clip } from '#base/values/text.ts';
+import { clip, withoutMiddle } from '#base/values/text.ts';
 import { resultAt } from '#consensus/tasks/commands/level.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
@@ -15,6 +15,7 @@ import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { type Conflict, conflictText, joinedMessage, setupText } from '#prompts/feedback.ts';
 import { verifyHeading } from '#views/check-output.ts';
 import { nextInstructionNote } from '#views/instruction-note.ts';
+import { hasSecret } from '#views/secrets.ts';
 import { FailureReader } from '../../checks/failure-reader.ts';
 import { hidesTestOutput } from '../../checks/weakened/find.ts';
 import { readClaims } from '../../executors/results/item-answer.ts';
@@ -44,6 +45,7 @@ import { ignoredNote } from '../endings/unmerged-reasons.ts';
 import { emptyRequest, recordRemarks, recordResult, resultWith, withPartialFix } from '../endings/worktree-ending.ts';
 import { followUpOf } from '../lease/comments.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
+import type { AttemptOutcome } from '../outcome.ts';
 import { reportOfRound } from '../outcome.ts';
 import { keepAgentMs } from '../policy.ts';
 import type { AttemptEffect, AttemptSteps, CommittedChange, RoundReport } from '../steps.ts';
@@ -67,6 +69,8 @@ export class WorktreeSteps implements AttemptSteps {
   #correction: string | undefined;
   /** The latest note about ignored files, which is not repeated. */
   #ignoredNote = '';
+  /** Why the latest commit was refused, if its agent could still fix that. */
+  #refusal = '';
   #longestRoundMs: Millis = 0;
 
   /** `reservedTimeoutMs`: how long to wait for files that another agent has reserved. */
@@ -202,12 +206,20 @@ export class WorktreeSteps implements AttemptSteps {
       createOutputReader: () => new FailureReader(),
     };
     const outcome = await guardCommit(worktree, () => commitTask(worktree, { ...order, confinement, onOutput }));
+    this.#refusal = 'refused' in outcome && !outcome.isFinal ? outcome.refused.trim() : '';
     if (lockFailure !== undefined) return { lockFailure };
     if (!('refused' in outcome)) return outcome;
     requireSpace(worktree, outcome.refused);
     // The feedback is sent only once, so the agent of a retry learns the cause from the note.
     if (outcome.isFinal) await lease.note(clip(outcome.refused, MAX_NOTE_CHARS));
     return outcome;
+  }
+
+  /** Notes the refusal that has ended an attempt, for the planner and the user. The reason has only its first line. */
+  async noteRefusal(outcome: AttemptOutcome): Promise<void> {
+    const lines = this.#refusal.split('\n').filter((line) => !hasSecret(line));
+    if (outcome.kind !== 'failed' || outcome.code !== 'COMMIT_REFUSED' || lines.length < 2) return;
+    await this.#attempt.lease.note(`The commit was refused:\n${withoutMiddle(lines.join('\n'), MAX_NOTE_CHARS / 2)}`);
   }
 
   async listIgnored() {

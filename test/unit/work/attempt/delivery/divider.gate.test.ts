@@ -174,6 +174,49 @@ test.each([
   expect([a.parts, subjects()]).toEqual([undefined, ['Do all']]);
 });
 
+test.each([
+  { why: 'one that is left out has no commit', is: 'partial', parts: [['1-2', 'one']] },
+  { why: 'nor has an open one, although only one other is left', is: 'open', parts: [['1-2', 'one']] },
+  {
+    why: 'one that is half built has its own',
+    is: 'partial',
+    parts: [
+      ['1', 'one'],
+      ['2', 'two'],
+    ],
+  },
+])('an unfinished item: $why', async ({ is, parts }) => {
+  const { asked, coder, swarm } = open();
+  const commits = parts.map(([lines, id]) => ({ message: `Do ${id}`, items: [id], lines }));
+  const work: Script = (execution) => ({
+    ...addLines(execution),
+    output: `ITEM: ${JSON.stringify({ id: 'two', is, reason: 'Too hard.' })}\nDONE`,
+  });
+  const { a } = await swarm.work({ a: coder(() => ({ structured: { commits } }), work) });
+  expect(a.parts).toMatchObject(commits.map(({ items }) => ({ items })));
+  expect(asked.map(({ prompt }) => /left out or are half built.*: (.*)/.exec(prompt)?.[1])).toEqual(['["two"]']);
+});
+
+test('after a hook has refused a commit, the planner reads its output, and has one item left out', async () => {
+  const goal = { criteria, assumptions: [], planner: {}, unfinished: 'skip' };
+  const { coder, swarm } = open({ level: 13, goal });
+  const refusal = `echo linting; echo 'no debugger in a.txt'; echo ${madeUpToken()}; exit 1`;
+  installHooks(swarm.repository, { 'pre-commit': `if grep -q debugger a.txt; then ${refusal}; fi` });
+  let told = '';
+  swarm.scripts.set('replan', ({ prompt }) => {
+    told = prompt;
+    return { structured: { summary: 'Without two.', tasks: [{ id: 'a', title: 'A', prompt: 'Leave out two.' }] } };
+  });
+  const work: Script = ({ cwd }) => {
+    write(cwd, { 'a.txt': told === '' ? 'a\none\ndebugger\n' : 'a\none\n' });
+    return told === '' ? 'DONE' : 'ITEM: {"id": "two", "is": "partial", "reason": "The hook refuses it."}\nDONE';
+  };
+  const commits = [{ message: 'Do one', items: ['one'], lines: '1' }];
+  const { a } = await swarm.work({ a: coder(() => ({ structured: { commits } }), work) });
+  expect(told).toMatch(/have it left out.*linting\nno debugger in a\.txt\n===== END/s);
+  expect(a).toMatchObject({ state: 'completed', parts: [{ items: ['one'] }] });
+});
+
 test('a filtered, a lock, a denied and a binary file have one number each, and held-back content reaches no model', async () => {
   const settings = JSON.stringify({ permissions: { deny: ['Read(private)'] } });
   const { asked, coder, swarm } = open({
