@@ -1,8 +1,9 @@
-/** Continues the conversation of a finished task, or an open item, as a new task. */
+/** Continues the conversation of a finished task, or an open or skipped item, as a new task. */
 
 import { hasCode, ifCode, invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
@@ -28,7 +29,7 @@ import { planItemFollowUp } from './item-follow-up.ts';
 import { receivingRun } from './submit.ts';
 
 export interface FollowUpRequest {
-  /** The finished task or the open item: `RUN/ID` or an unambiguous bare id. */
+  /** The finished task or the item: `RUN/ID` or an unambiguous bare id. */
   readonly task: string;
   /** The next message for the agent, or the answer to the item's question. */
   readonly text: string;
@@ -51,29 +52,32 @@ export interface FollowUp {
  * Adds the follow-up to the run of the finished task, or starts a new run with the same settings if that has ended. A run
  * that needs review is resumed for it, and its other tasks stay as they are.
  *
- * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task or an open item; BAD_INPUT; DUPLICATE_TASK; NOT_RUNNING for
+ * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task or an item that `takesFollowUp`; BAD_INPUT; DUPLICATE_TASK; NOT_RUNNING for
  *   a task without a run whose swarm is down; the errors of starting a run.
  */
 export async function addFollowUp(project: Project, request: FollowUpRequest): Promise<FollowUp> {
   if (request.id?.includes('/'))
     throw new SwarmError('BAD_INPUT', `invalid id ${request.id}: expected an id without a run`);
   const item = await findItem(project, request.task);
-  // A task may have the id of its only item, which then counts while it is open.
+  // A task may have the id of its only item, which then counts while it takes a follow-up.
   const task =
-    item?.item.state === 'open' ? undefined : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
+    item && takesFollowUp(item.item)
+      ? undefined
+      : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
   if (task !== undefined) return followTask(project, task, request);
   invariant(item !== undefined, 'a name that is neither a task nor an item is rejected');
   return followItem(project, item, request);
 }
 
 async function followItem(project: Project, found: FoundItem, request: FollowUpRequest): Promise<FollowUp> {
+  const run = found.ongoing ?? found.run;
   const addition = await planItemFollowUp(found, request);
   try {
-    return await add(project, found.run, { ...addition, base: found.base });
+    return await add(project, run, { ...addition, base: found.base });
   } catch (error) {
     // A run that is landing takes no tasks, and is about to end.
-    if (found.run.record.state !== 'running' || !hasCode(error, 'WRONG_STATE', 'NOT_RUNNING')) throw error;
-    await found.run.wait({});
+    if (run.record.state !== 'running' || !hasCode(error, 'WRONG_STATE', 'NOT_RUNNING')) throw error;
+    await run.wait({});
     return addFollowUp(project, request);
   }
 }

@@ -1,49 +1,50 @@
-/** Continues an open item of a backlog with the user's answer. */
+/** Continues an open item of a backlog with the user's answer, or gives an unmet one another try. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { MAX_LINE_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip, oneLine, withoutMiddle } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { PlannedCriterion, RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { formatAnswerSource, isItemAnswer } from '#consensus/tasks/goal/item.ts';
+import { formatAnswerSource, isItemAnswer, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import { settingsOf } from '#consensus/tasks/goal/proposal.ts';
 import { latestCheck } from '#consensus/tasks/goal/round.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { isRevert } from '#consensus/tasks/task/reverts.ts';
 import { asBlock } from '#prompts/blocks.ts';
-import { listWaitingItems } from '#views/item-report.ts';
 import { planContinuation } from '../prepare/continuation.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { FoundItem } from '../project/items.ts';
 import { findBacklogKey } from '../read/later-items.ts';
 import { checkedFollowUp, followUpId, MAX_QUOTED_CHARS } from './follow-up-task.ts';
+import { listRemovedWork } from './removed-work.ts';
 
 /**
- * Builds what adds the answer to the item's run, or if that has ended, a run that continues it. The new run has all open
- * items, so that further answers can join it.
+ * Builds what adds the answer to the item's run, or if that has ended, a run that continues it. The new run has all items
+ * that take a follow-up, so that further answers can join it.
  *
- * @throws SwarmError WRONG_STATE unless the item is open; BAD_INPUT for the text; the errors of `planContinuation`.
+ * @throws SwarmError WRONG_STATE unless the item takes a follow-up; BAD_INPUT for the text; the errors of `planContinuation`.
  */
 export async function planItemFollowUp(
-  { base, item, run }: FoundItem,
+  found: FoundItem,
   request: { readonly id?: string | undefined; readonly text: string },
 ): Promise<{ readonly spec: TaskSpec; readonly continuation?: PlannedRun }> {
+  const { base, first, item, ongoing: run = found.run } = found;
   const { context, record } = run;
-  checkOpen(item, record.id);
+  checkTakesFollowUp(item, found.run.record.id);
   const tasks = await run.tasks();
   // A check has the defaults of its run, without what a single task has set.
   const model =
-    latestCheck(tasks) ?? tasks.findLast((task) => task.isPrompt && task.role === undefined && !isRevert(task));
+    latestCheck(tasks) ?? tasks.findLast((task) => task.isPrompt && !task.role && !task.takesOut && !isRevert(task));
   const [settings, detail] = model === undefined ? [] : await Promise.all([run.spec(model.id), run.task(model.id)]);
   if (settings == null || record.plannedGoal === undefined)
     throw new SwarmError(
       'WRONG_STATE',
       `run ${record.id} has no task whose settings ${item.id} could take; use "raft-manager plan"`,
     );
-  const earlier = tasks.find((task) => isItemAnswer(task) && item.tasks.includes(task.id));
+  const earlier = (await found.run.tasks()).find((task) => isItemAnswer(task) && item.tasks.includes(task.id));
   const { gate: _gate, ...defaults } = settingsOf(settings as TaskSpec<FullId>);
   const spec = {
     ...defaults,
@@ -57,7 +58,8 @@ export async function planItemFollowUp(
     source: formatAnswerSource(item.id),
     prompt: answerPrompt(item, {
       answer: checkedFollowUp(request.text),
-      earlier: earlier && (await run.spec(earlier.id))?.prompt,
+      earlier: earlier && (await found.run.spec(earlier.id))?.prompt,
+      work: item.state === 'open' ? [] : await listRemovedWork(found),
     }),
   };
   if (!hasEnded(record.state)) return { spec };
@@ -66,9 +68,9 @@ export async function planItemFollowUp(
     { ...spec, ...(spec.worktree && { worktree: { ...spec.worktree, run: base.id } }) },
     base,
   );
-  const goal = goalOfOpenItems(
+  const goal = goalOfFollowUp(
     { ...record.plannedGoal, ...present({ specification: detail?.specification }) },
-    listWaitingItems(record),
+    first.record.goal?.items?.filter(takesFollowUp) ?? [],
   );
   return {
     spec,
@@ -76,8 +78,14 @@ export async function planItemFollowUp(
   };
 }
 
-function checkOpen({ id, state, tasks: [task] }: ItemJson, runId: string): void {
-  if (state === 'open') return;
+function checkTakesFollowUp(item: ItemJson, runId: string): void {
+  if (takesFollowUp(item)) return;
+  const { delivery, id, state } = item;
+  if (delivery === 'to-take-out') {
+    const message = `the work on ${id} has yet to be taken out; see "raft-manager runs show ${runId}", and try again afterwards`;
+    throw new SwarmError('WRONG_STATE', message);
+  }
+  const [task] = item.tasks;
   const verb = state === 'pending' ? 'comment' : 'follow-up';
   const remedy =
     task === undefined ? 'raft-manager plan "GOAL" --out FILE' : `raft-manager task ${verb} ${runId}/${task} TEXT`;
@@ -88,11 +96,21 @@ function checkOpen({ id, state, tasks: [task] }: ItemJson, runId: string): void 
 }
 
 function answerPrompt(
-  { id, reason = '' }: ItemJson,
-  { answer, earlier }: { readonly answer: string; readonly earlier: string | undefined },
+  { evidence, id, reason = '', state }: ItemJson,
+  {
+    answer,
+    earlier,
+    work,
+  }: { readonly answer: string; readonly earlier: string | undefined; readonly work: readonly string[] },
 ): string {
+  const history =
+    state === 'open'
+      ? `It was left open with this question:\n${asBlock('question', reason)}`
+      : `An earlier try stayed unmet, and your worktree has nothing of it.\n${asBlock('why it stayed unmet', [reason, evidence].join('\n').trim())}`;
+  const reuse = `Start from the earlier work, which these commands print, oldest first. Take over what serves ${id} and is right, and no work on other items. If git lacks a commit, do without it.`;
   return [
-    `Do ${id} of the goal, and any other item of this task. It was left open with this question:\n${asBlock('question', reason)}`,
+    `Do ${id} of the goal, and any other item of this task. ${history}`,
+    ...(work.length === 0 ? [] : [[reuse, ...work].join('\n')]),
     `The user has answered, which overrides the goal:\n${answer}`,
     ...(earlier === undefined
       ? []
@@ -101,11 +119,12 @@ function answerPrompt(
 }
 
 /** The goal of a follow-up. Its agents need the text of the whole backlog, but must neither build nor demand the rest. */
-function goalOfOpenItems(goal: RunGoal, open: readonly ItemJson[]): RunGoal {
+function goalOfFollowUp(goal: RunGoal, open: readonly ItemJson[]): RunGoal {
   const ids = open.map(({ id }) => id);
-  const notice = `An earlier run has dealt with the text above. This run only continues ${ids.join(', ')}. Those that the user has not answered stay open. Nothing else is to be built or checked.`;
-  const criteria = open.map(({ id, of, reason, source, title: text }): PlannedCriterion => {
-    const outcome = { is: 'open', ...present({ of: ids.find((other) => other === of), reason }) } as const;
+  const notice = `An earlier run has dealt with the text above. This run only continues ${ids.join(', ')}. Those that the user has not answered stay as they are. Nothing else is to be built or checked.`;
+  const criteria = open.map(({ evidence, id, of, source, state, title: text, reason = evidence }): PlannedCriterion => {
+    const details = { of: ids.find((other) => other === of), reason: reason && clip(reason, MAX_STATEMENT_CHARS) };
+    const outcome = { is: state === 'open' ? 'open' : 'partial', ...present(details) } as const;
     return { id, text, item: { ...present({ source }), outcome } };
   });
   const title = clip(`Open items${goal.title ? `: ${goal.title.replace(/^Open items: /, '')}` : ''}`, MAX_LINE_CHARS);

@@ -148,8 +148,11 @@ async function baseOnForge(
  * or landed elsewhere, or that waits because of its goal.
  */
 export function keepsTarget(context: Pick<RunContext, 'project'>, run: RunJson): boolean {
-  const { goal, into, result, state } = run;
+  const { goal, into, landedPart, queue, result, state } = run;
   if (result?.into != null) return result.into === into;
+  // A backlog whose merged work has all landed, or that has none, brings nothing along.
+  if (goal?.unfinished !== undefined && (isResultEmpty(run) || (landedPart && landedPart.commit === queue?.head)))
+    return true;
   return state === 'finished' && goalStanding(goal).mayLand && withheldTarget(context, run) === undefined;
 }
 
@@ -161,6 +164,7 @@ export function withheldTarget({ project }: Pick<RunContext, 'project'>, run: Ru
   const { follow, goal, into, result, state } = run;
   const { checkedCommit, mayLand } = goalStanding(goal);
   const hasCheckedWork = checkedCommit !== undefined && !isResultEmpty(run);
+  if (goal?.unfinished !== undefined && isResultEmpty(run)) return undefined;
   if (state !== 'finished' || result?.into != null || (mayLand && !hasCheckedWork)) return undefined;
   const isFollowed = follow !== undefined && follow.state !== 'closed';
   return isFollowed || settingsOf(project, run).worktrees?.pullRequest !== undefined ? undefined : (into ?? undefined);

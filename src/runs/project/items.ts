@@ -15,6 +15,10 @@ import type { NamedRun } from './run.ts';
 export interface FoundItem {
   readonly run: NamedRun;
   readonly item: ItemJson;
+  /** The first run of the backlog, whose items have their latest outcomes. */
+  readonly first: NamedRun;
+  /** The unfinished follow-up that has the item too, if there is one. Another try joins it. */
+  readonly ongoing: NamedRun | undefined;
   /** The latest run of the backlog that has changed something, or else its first. Further work builds on its result. */
   readonly base: RunJson;
 }
@@ -34,9 +38,9 @@ export async function findItem(project: Project, name: string): Promise<FoundIte
     first.record,
     runs.map(({ record }) => record),
   );
-  return (
-    item && { run, item, base: followUps.findLast((one) => hasEnded(one.state) && !isResultEmpty(one)) ?? first.record }
-  );
+  const ongoing = runs.find((one) => followUps.includes(one.record) && !hasEnded(one.record.state) && itemIn(one));
+  const base = followUps.findLast((one) => hasEnded(one.state) && !isResultEmpty(one)) ?? first.record;
+  return item && { run, item, first, ongoing, base };
 }
 
 /**

@@ -39,7 +39,9 @@ function itemsSeenFrom(run: RunJson, followUp: RunJson): readonly ItemJson[] {
   const items = followUp.goal?.items ?? [];
   if (hasNothingToLand(followUp) || !hasNothingToLand(run)) return items;
   return items.map((item) =>
-    item.state === 'done' ? { ...item, state: 'pending', reason: 'Its work has not landed.' } : item,
+    item.state === 'done' && item.delivery !== 'landed'
+      ? { ...item, state: 'pending', reason: 'Its work has not landed.' }
+      : item,
   );
 }
 

@@ -49,7 +49,10 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const covering = coveringTasks(criterion, work);
   const withRepairs = (own: readonly TaskJson[]): readonly TaskJson[] =>
     work.filter((task) => own.includes(task) || repairs.get(id)?.has(bareId(task.id)));
-  const tasks = withRepairs(answer === undefined ? covering : [answer]);
+  // Another try of an unmet item does not depend on the repairs of the last one, which may wait or be dropped.
+  const tasks = withRepairs(answer === undefined ? covering : [answer]).filter(
+    (task) => goal.unfinished === undefined || since.includes(task),
+  );
   const isJudged = verdicts !== undefined && (answer === undefined || !isAnswerAfter(answer, verdicts.startedAt));
   const verdict = isJudged ? verdicts.criteria.find((one) => one.id === id && one.text === title) : undefined;
   const claimed = claimedOutcome(findClaim(id, since) ?? (answer === undefined ? item?.outcome : undefined), {
@@ -72,7 +75,8 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const authors = answer === undefined ? tasks : withRepairs([...[...covering, ...answers].filter(hasWorked), answer]);
   const commits = listCommits(id, { state: wasGivenUp ? 'unmet' : state, tasks: authors, work });
   const history = { id, tasks, commits: commits ?? [], claimed: claimed.state, verdict: latest };
-  const { isGivenUp, ...delivery } = findDelivery(history, goal, all);
+  const isCarriedOver = item?.outcome?.is === 'partial' && tasks.length === 0;
+  const { isGivenUp, ...delivery } = findDelivery({ ...history, isCarriedOver }, goal, all);
   const shown =
     delivery.delivery === undefined ? outcome : exemptOutcome({ ...delivery, isGivenUp }, { claimed, latest });
   return { ...named, ...shown, tasks: ids, ...present({ commits }), ...delivery };
@@ -178,7 +182,11 @@ export function withRevertedItems(
     const isReverted =
       item.run === undefined &&
       reverted.some(({ id, partOf }) => (partOf === undefined ? item.tasks.includes(id) : id === item.id));
-    return isReverted && (item.state === 'done' || item.state === 'unmet') ? { ...item, state: 'reverted' } : item;
+    // A user cannot revert what the run has left out or taken out.
+    const isGone = item.delivery === 'skipped' && (item.takenOutBy !== undefined || item.commits === undefined);
+    return isReverted && (item.state === 'done' || (item.state === 'unmet' && !isGone))
+      ? { ...item, state: 'reverted' }
+      : item;
   });
   return marked.map((item) => {
     if (item.state !== 'duplicate') return item;

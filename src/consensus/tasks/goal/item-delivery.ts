@@ -15,6 +15,8 @@ export interface ItemHistory {
   readonly commits: readonly ItemCommit[];
   /** What the agents claim. */
   readonly claimed: ItemJson['state'];
+  /** Whether an earlier run has left it unmet, and the user has not asked for another try. */
+  readonly isCarriedOver: boolean;
   /** The latest verdict on it. */
   readonly verdict: CriterionVerdict | undefined;
 }
@@ -29,7 +31,8 @@ export function findDelivery(item: ItemHistory, goal: RunGoal, all: readonly Tas
   const { removal, revert } = findRemovals(id, all);
   // Without a tester, nobody can find that an item works although a part of it was reverted.
   const isClaimedUnmet = claimed === 'unmet' || revert !== undefined || tasks.some(({ revertedBy }) => revertedBy);
-  const isUnmet = givenUpAt > lastWorkedAt(tasks) || (goal.tester === undefined && isClaimedUnmet);
+  const isUnmet =
+    item.isCarriedOver || givenUpAt > lastWorkedAt(tasks) || (goal.tester === undefined && isClaimedUnmet);
   const isGivenUp = isUnmet && !isRemovalRefused(id, all);
   const delivery = chooseDelivery(item, { all, goal, isGivenUp });
   return {

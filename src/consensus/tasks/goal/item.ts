@@ -75,6 +75,11 @@ export function needsNoWork(state: ItemJson['state'] | ItemOutcome['is']): state
   return state === 'duplicate' || state === 'no-change' || state === 'open';
 }
 
+/** Whether a follow-up can take an item over: it is open, or it is unmet and the result has none of its work. */
+export function takesFollowUp({ delivery, state }: Pick<ItemJson, 'delivery' | 'state'>): boolean {
+  return state === 'open' || (state === 'unmet' && delivery === 'skipped');
+}
+
 /** The `source` of a task that continues an open item with the user's answer. */
 export function formatAnswerSource(itemId: string): string {
   return `item:${itemId}`;
