@@ -2,9 +2,11 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { listIssueSources } from '#base/values/issue-source.ts';
-import { listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
+import { collectItems, listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
+import { type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
 import { listMergedCommits } from '#consensus/tasks/task/division.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { RevertedTask } from '#consensus/tasks/task/worktree.ts';
 import { namesText } from '#views/evidence-text.ts';
@@ -33,16 +35,31 @@ export function selectWork(named: FoundItem | FoundTask, tasks: readonly TaskJso
   return 'item' in named ? selectItem(named, tasks) : selectTask(named, tasks);
 }
 
-/** The commits of a task, except those of items that are reverted already. */
+/** The commits of a task, except those of items that are reverted or taken out already. */
 function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJson[]): RevertTarget {
+  if (task.takesOut !== undefined && task.merged) {
+    const remedy = anotherTry(qualifiedId(task.runId ?? '', task.takesOut[0] ?? ''));
+    throw new SwarmError(
+      'WRONG_STATE',
+      `cannot revert ${task.id}: that would deliver the unmet ${namesText(task.takesOut)}; ${remedy}`,
+    );
+  }
   const items = record?.goal?.items ?? [];
+  // In `items`, a follow-up may have replaced an item with its own.
+  const ofRun = tasks.filter(({ runId }) => runId === task.runId);
+  const merged = record?.plannedGoal === undefined ? [] : collectItems(record.plannedGoal, ofRun);
+  const inResult = withoutTakenOut(merged, ofRun);
+  const hasCommit = (commit: string, some: readonly ItemJson[]): boolean =>
+    some.some((item) => item.commits?.some((one) => one.commit === commit));
   const reverted = new Set(listRevertedItems(task.runId, tasks).map(({ id }) => id));
   const undone = items.flatMap((item) => (reverted.has(item.id) && item.commits?.map(({ commit }) => commit)) || []);
-  const commits = listMergedCommits(task).filter((commit) => !undone.includes(commit));
+  const commits = listMergedCommits(task).filter(
+    (commit) => !undone.includes(commit) && (hasCommit(commit, inResult) || !hasCommit(commit, merged)),
+  );
   if (commits.length === 0 && task.commit !== null && task.merged)
-    throw new SwarmError('WRONG_STATE', `cannot revert ${task.id}: each of its items is reverted already`);
+    throw new SwarmError('WRONG_STATE', `cannot revert ${task.id}: each of its items is reverted or taken out already`);
   const own = items.filter(
-    (item) => item.tasks.includes(bareId(task.id)) && item.state !== 'open' && !reverted.has(item.id),
+    (item) => item.tasks.includes(bareId(task.id)) && !takesFollowUp(item) && !reverted.has(item.id),
   );
   return {
     task,
@@ -54,8 +71,12 @@ function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJs
 }
 
 /** The commits of an item that are still in the result. It is refused if another item has work in one of them. */
-function selectItem({ item, run: { record } }: FoundItem, tasks: readonly TaskJson[]): RevertTarget {
-  const name = qualifiedId(record.id, item.id);
+function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly TaskJson[]): RevertTarget {
+  const name = qualifiedId(record.id, named.id);
+  const ofRun = tasks.filter(({ runId }) => runId === record.id);
+  const items = withoutTakenOut(record.goal?.items ?? [], ofRun);
+  const item = items.find(({ id }) => id === named.id) ?? named;
+  checkNotSkipped(item, { name, tasks: ofRun });
   const all = (item.commits ?? []).flatMap(({ commit, task: id }) => {
     const task = tasks.find((one) => one.id === qualifiedId(record.id, id));
     return task === undefined ? [] : { commit, task };
@@ -67,13 +88,40 @@ function selectItem({ item, run: { record } }: FoundItem, tasks: readonly TaskJs
   const [first] = commits;
   if (first === undefined) throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${whyNoCommit(item)}`);
   for (const { commit, task } of commits) {
-    const others = listSharingItems({ ...item, commits: [{ commit, task: task.id }] }, record.goal?.items ?? []);
+    const others = listSharingItems({ ...item, commits: [{ commit, task: task.id }] }, items);
     if (others.length === 0) continue;
     const cause = `it shares commit ${commit.slice(0, 12)} with ${namesText(others.map(({ id }) => id))}`;
     const remedy = `to revert all of its task, run: raft-manager task revert ${task.id}`;
     throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${cause}; ${remedy}`);
   }
   return { task: first.task, item: item.id, name, dependents: [], commits, sources: listIssueSources([item]) };
+}
+
+/** The `items` of a run with `tasks`, without the commits whose work on them the run has taken out. */
+function withoutTakenOut(items: readonly ItemJson[], tasks: readonly TaskJson[]): readonly ItemJson[] {
+  return items.map((item) =>
+    item.takenOutBy === undefined ? item : { ...item, commits: listKeptCommits(item, tasks) },
+  );
+}
+
+/** Refuses an item that its run, which has `tasks`, has skipped or is taking out. */
+function checkNotSkipped(
+  item: ItemJson,
+  { name, tasks }: { readonly name: string; readonly tasks: readonly TaskJson[] },
+): void {
+  const removal = tasks.find(
+    ({ state, takesOut }) => takesOut?.includes(item.id) && (!isFinished(state) || state === 'failed'),
+  );
+  if (removal !== undefined) {
+    const message = `${name} is already being taken out by ${removal.id}, which is ${removal.state}; see "raft-manager task show ${removal.id}"`;
+    throw new SwarmError('WRONG_STATE', message);
+  }
+  if (item.state === 'unmet' && takesFollowUp(item) && !item.commits?.length)
+    throw new SwarmError('WRONG_STATE', `cannot revert ${name}: the result has none of its work; ${anotherTry(name)}`);
+}
+
+function anotherTry(item: string): string {
+  return `for another try, run: raft-manager task follow-up ${item} TEXT`;
 }
 
 function listRevertedItems(runId: TaskJson['runId'], tasks: readonly TaskJson[]): readonly RevertedTask[] {
