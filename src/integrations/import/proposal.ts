@@ -1,7 +1,7 @@
 /** Asks GitHub what has become of a pull request in which a run has fixed an issue. */
 
 import { z } from 'zod';
-import { queryRepository, repositoryAt } from './github-repository.ts';
+import { queryRepository, type Repository, repositoryAt } from './github-repository.ts';
 import type { Tool } from './tool.ts';
 
 /** The pull request of a run, and the wall clock in ms at which that run ended. */
@@ -21,6 +21,17 @@ export const reopenedSchema = z.object({
 /** Whether a user has reopened an issue after the wall clock time `at`. */
 export function isReopenedAfter({ timelineItems }: z.infer<typeof reopenedSchema>, at: number): boolean {
   return Date.parse(timelineItems.nodes[0]?.createdAt ?? '') > at;
+}
+
+/** Whether a user has reopened an issue after `at`. @throws SwarmError as `queryRepository` */
+export async function wasReopened(
+  gh: Tool,
+  { at, issue, repository }: { readonly at: number; readonly issue: number; readonly repository: Repository },
+): Promise<boolean> {
+  const { error, found } = await queryRepository(gh, repository, `i: issue(number: ${issue}) { ${REOPENED_FIELD} }`);
+  if (found === undefined) throw error;
+  const { data } = reopenedSchema.safeParse(found.i);
+  return data !== undefined && isReopenedAfter(data, at);
 }
 
 const answerSchema = z.object({
