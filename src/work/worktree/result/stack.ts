@@ -3,9 +3,9 @@ import type { Rewrite, StackedWork } from '#consensus/tasks/commands/queue-comma
 import type { ItemDivision } from '#consensus/tasks/task/division.ts';
 import { listMergedCommits, rewriteWork, undividedReason } from '#consensus/tasks/task/division.ts';
 import { type AbortOptions, isMergedInto, type Worktree } from '../../git/place.ts';
-import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
+import { type Commit, type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { quotingSubject } from '../commit/commit-message.ts';
-import { taskTrailer } from '../record/task-commits.ts';
+import { readLog, taskTrailer } from '../record/task-commits.ts';
 import { updateMessage } from './base-commits.ts';
 import { replay, rewritableCommits } from './restack.ts';
 import { stackParts } from './stack-parts.ts';
@@ -131,7 +131,8 @@ async function stackOne(context: Context, tip: Tip, submission: Submission): Pro
 /** Moves the result onto `onto` and adds the work, which has resolved any conflicts between the two. */
 async function stackOnto(context: Context, tip: Tip, submission: Submission, onto: Commit): Promise<Step> {
   const { history, merger } = context;
-  const merged = (await merger.merge(tip, submission.commit)) ?? { tree: tip.tree };
+  const applied = await applyOwnChange(context, submission, { onto, tip });
+  const merged = applied ?? (await merger.merge(tip, submission.commit)) ?? { tree: tip.tree };
   if ('conflicts' in merged) return merged;
   const { tree } = merged;
   const addTo = async (parent: Tip): Promise<Added> =>
@@ -157,6 +158,24 @@ async function stackOnto(context: Context, tip: Tip, submission: Submission, ont
     ...added,
     ...(submission.division && { whyUndivided: `it also merges your commit ${onto.id.slice(0, 12)}` }),
   };
+}
+
+/**
+ * Applies only the task's own change to `tip` and `onto`, if it has started from work that the result no longer has in that form.
+ * A merge would bring that work back after the user has removed it. Undefined if a merge is to be used.
+ */
+async function applyOwnChange(
+  context: Context,
+  { commit, start }: Submission,
+  { onto, tip }: { readonly onto: Commit; readonly tip: Tip },
+): Promise<Merged | undefined> {
+  const { checkout, merger } = context;
+  const lacked = await readLog(checkout.place, [start, `^${tip.id}`, `^${onto.id}`]);
+  if (lacked.every(({ tasks }) => tasks.length === 0) || !(await isMergedInto(checkout.place, onto.id, start)))
+    return undefined;
+  const update = await merger.merge(tip, onto);
+  if (update === undefined || 'conflicts' in update) return undefined;
+  return merger.apply(await commitUpdate(context, { tip, onto, tree: update.tree }), start, commit);
 }
 
 /** Adds a task to `parent` in parts, or as one commit if it has no division or that fails in any way. */

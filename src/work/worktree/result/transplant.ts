@@ -41,8 +41,8 @@ async function copyWork(merger: TreeMerger, { baseTips, work }: Division, onto: 
   // parent would not do: that of a merge has the user's changes.
   const applyWorkUpTo = async (id: string): Promise<Merged | undefined> => {
     const { stdout } = await merger.git(['merge-base', '--all', id, onto, ...baseTips], { exitCodes: [1] });
-    const [base, ...others] = stdout.split('\n').filter((line) => line !== '');
-    return base === undefined || others.length > 0 ? undefined : merger.apply(commitOf(onto), base, commitOf(id));
+    const base = await mergeBases(merger, stdout.match(/\w+/g) ?? []);
+    return base === undefined ? undefined : merger.apply(commitOf(onto), base, commitOf(id));
   };
   const last = work.at(-1);
   const final = last && (await applyWorkUpTo(last.id));
@@ -61,4 +61,20 @@ async function copyWork(merger: TreeMerger, { baseTips, work }: Division, onto: 
     tip = from === entry.id ? copy : await merger.write({ ...commitOf(entry.id), tree, parents: [tip.id, copy.id] });
   }
   return { kind: 'updated', commit: tip.id, rewritten };
+}
+
+/**
+ * A commit that has all of `bases`; undefined if they conflict. There are several if a task that has waited brings back a base
+ * that an earlier landing has left out.
+ */
+async function mergeBases(merger: TreeMerger, [first, ...others]: readonly string[]): Promise<string | undefined> {
+  if (first === undefined || others.length === 0) return first;
+  const commitOf = await merger.read([first, ...others]);
+  let tip: Tip = commitOf(first);
+  for (const other of others) {
+    const merged = await merger.merge(tip, commitOf(other));
+    if (merged === undefined || 'conflicts' in merged) return undefined;
+    tip = await merger.write({ tree: merged.tree, parents: [tip.id, other], message: 'Merge bases\n' });
+  }
+  return tip.id;
 }
