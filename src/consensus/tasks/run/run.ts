@@ -30,6 +30,7 @@ import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { Incident, Reserve, RunPhase, RunRecord } from './run-record.ts';
 import type { LandedPart, RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
+import { awaitsStarter } from './succession.ts';
 
 /** First level with runs. */
 export const RUN_LEVEL = 6;
@@ -285,6 +286,7 @@ function countWork(state: MachineState, { id, plan }: RunRecord): StateCounts | 
 function sharingOf(state: MachineState, run: RunRecord, tasks: readonly TaskRecord[]): SharingJson | undefined {
   const { paused, phase, plan, renewedAt } = run;
   if (plan.sharing === undefined) return undefined;
+  if (awaitsStarter(run)) return { ...plan.sharing, isHostLost: false, isHelped: false, awaitsStarter: true };
   const isHostLost = (phase === 'running' || phase === 'landing') && renewedAt === undefined;
   const hasHelper = [...state.instances.values()].some((one) => one.capacity > 0 && helps(one, run));
   if (phase !== 'running' || !hasHelper) return { ...plan.sharing, isHostLost, isHelped: false };

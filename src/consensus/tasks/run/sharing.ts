@@ -23,6 +23,8 @@ export interface SharingJson extends Sharing {
   readonly isHostLost: boolean;
   /** A task can progress, and a member is there to work on it even without the host. */
   readonly isHelped: boolean;
+  /** Present if a stand-in has stopped it with tasks left, and the starting machine is yet to land the finished part. */
+  readonly awaitsStarter?: true;
 }
 
 /** The part of an instance's registration that decides whose tasks it takes. */

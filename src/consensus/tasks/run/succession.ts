@@ -70,7 +70,17 @@ export function successionOf(swarm: Swarm, run: RunRecord, candidate: Candidate)
   if (phase === 'finished') {
     return isReturning ? { duty: 'deliver', fence, delayMs: 0 } : followingOf(swarm, run, { ...candidate, self });
   }
+  if (isStarter && awaitsStarter(run)) return { duty: 'host', fence, delayMs: 0 };
   if (!isUnderway(run) || (run.renewedAt !== undefined && !isReturning)) return undefined;
+  return takeoverOf(swarm, run, { isStarter, self });
+}
+
+function takeoverOf(
+  swarm: Swarm,
+  run: RunRecord,
+  { isStarter, self }: { readonly isStarter: boolean; readonly self: Instance },
+): Succession | undefined {
+  const { fence } = run;
   const helpers = machinesOf(swarm, (one) => one.capacity > 0 && helps(one, run));
   // A run that no member works for has stopped with its host, as a local run does.
   if (isStarter) return helpers.length === 0 ? undefined : { duty: 'host', fence, delayMs: 0 };
@@ -95,6 +105,15 @@ function followingOf(
   return { duty: 'follow', fence, delayMs: hostLeaseMs(plan) + machines.indexOf(self.machine) * TURN_MS };
 }
 
+/**
+ * Whether a stand-in has closed a backlog with tasks left. It lands nothing, so the starting machine takes the run back, and
+ * closes it again to land the finished part.
+ */
+export function awaitsStarter({ changedIndex, closedIndex, paused, phase, plan }: RunRecord): boolean {
+  const isClosed = phase === 'stopped' && closedIndex === changedIndex && paused === undefined;
+  return isClosed && plan.sharing?.standsInFor !== undefined;
+}
+
 /** An interrupt pauses the run first, so a paused run may be one whose host the user has killed with a second Ctrl-C. */
 function isUnderway({ paused, phase }: RunRecord): boolean {
   return (phase === 'running' || phase === 'landing') && paused === undefined;
@@ -105,8 +124,8 @@ function machinesOf({ instances }: Swarm, counts: (one: Instance) => boolean): r
 }
 
 /**
- * Replaces the host that has `fence`. Unlike `start-run`, it never continues a stopped run, and leaves the plan, the budget and
- * the holds on accounts as they are. The starting machine need not wait for the lease of the host.
+ * Replaces the host that has `fence`. Unlike `start-run`, it continues a stopped run only if that `awaitsStarter`, and leaves the
+ * plan, the budget and the holds on accounts as they are. The starting machine need not wait for the lease of the host.
  */
 export function takeRun(change: Change, command: CommandOf<'take-run'>): TaskResult<'take-run'> {
   const { fence, helpers, host, isStandIn, runId } = command;
@@ -114,7 +133,8 @@ export function takeRun(change: Change, command: CommandOf<'take-run'>): TaskRes
   if (known === undefined) return unknownRun(runId);
   const { reason: _ofFormerHost, ...run } = known;
   const { sharing } = run.plan;
-  if (sharing === undefined || run.fence !== fence || (run.phase !== 'running' && run.phase !== 'landing')) {
+  const isOpen = run.phase === 'running' || run.phase === 'landing' || awaitsStarter(run);
+  if (sharing === undefined || run.fence !== fence || !isOpen) {
     return refuse('STALE_FENCE', `cannot take over run ${runId}: it is ${run.phase} under fence ${run.fence}`);
   }
   if (isStandIn && (run.renewedAt !== undefined || !isUnderway(run))) {

@@ -254,7 +254,8 @@ function shutDown(state: HostState, outcome: HostOutcome): HostTransition {
 /** Continues with a run that still belongs to the user of this machine. */
 function reclaim(state: HostState, found: FoundRun): HostTransition {
   const { run } = found;
-  if (run.endedAt !== null) return enter(state, { kind: 'delivering' }, { kind: 'deliver' });
+  if (run.endedAt !== null && !run.sharing?.awaitsStarter)
+    return enter(state, { kind: 'delivering' }, { kind: 'deliver' });
   return start(fresh({ ...state, origin: { kind: 'takeover', fence: run.fence } }), found);
 }
 

@@ -166,6 +166,13 @@ test.each<Row>([
     steps: `${WORK} (dismiss) shutDown awaitLog deliver: report`,
   },
   {
+    why: 'a host takes back a backlog that its stand-in has stopped, to land the finished part',
+    role: 'shared',
+    alarms: { watch: [REPLACED] },
+    results: { awaitLog: found({ fence: 9, sharing: { standsInFor: 'laptop', awaitsStarter: true }, endedAt: 1 }) },
+    steps: `${WORK} (dismiss) shutDown awaitLog ${WORK} close land finish-run shutDown: report`,
+  },
+  {
     why: 'a host that is replaced while it lands does not finish the run',
     role: 'shared',
     alarms: { land: [REPLACED] },

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import { isSuccessionKnown, SUCCESSION_LEVEL, successionOf } from '#consensus/tasks/run/succession.ts';
 import { WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
@@ -92,6 +93,27 @@ class Swarm extends RunLog {
 const leave = (swarm: Swarm, instanceId: string) =>
   swarm.ok({ kind: 'unregister', instanceId, life: 'first', cause: 'stopped' });
 const EVERYONE = ['alpha: host', 'beta: stand-in', 'gamma: stand-in'];
+
+test.each([
+  { why: 'closed', kind: 'close-run', unfinished: 'skip', isTakenBack: true },
+  { why: 'stopped by the user', kind: 'stop-run', unfinished: 'skip', isTakenBack: false },
+  { why: 'closed, and it waits for all items', kind: 'close-run', isTakenBack: false },
+] as const)('the starting machine takes a backlog back once from a stand-in if it was $why: $isTakenBack', (row) => {
+  const swarm = new Swarm({ level: SKIP_LEVEL });
+  const goal = { criteria: [], assumptions: [], ...('unfinished' in row && { unfinished: row.unfinished }) };
+  swarm.start('r', { plan: { ...PLAN, goal, sharing: { host: 'alpha', helpers: 'joined' } } });
+  const { assigned } = swarm.ok({ kind: 'assign', assignments: [{ taskId: TASK.id, instanceId: 'beta' }] });
+  swarm.ok({ kind: 'fail', taskId: TASK.id, fence: assigned[0]?.fence, next: 'park', reason: 'stuck' });
+  swarm.ok({ kind: row.kind, ...swarm.standIn('beta').held });
+  expect([swarm.duties(), swarm.run('r').sharing?.awaitsStarter ?? false]).toEqual([
+    row.isTakenBack ? ['alpha: host'] : [],
+    row.isTakenBack,
+  ]);
+  expect(swarm.code(swarm.take('gamma'))).toBe('STALE_FENCE');
+  expect(swarm.code(swarm.take('alpha'))).toBe(row.isTakenBack ? 'ok' : 'STALE_FENCE');
+  swarm.apply({ kind: 'close-run', ...swarm.held });
+  expect(swarm.duties()).toEqual([]);
+});
 
 describe('a shared run', () => {
   test.each<{ why: string; story(swarm: Swarm): unknown; duties: readonly string[] }>([
