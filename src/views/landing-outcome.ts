@@ -24,6 +24,10 @@ export interface LandingFacts {
     readonly pullRequest?: { readonly forge?: string; readonly base: string; readonly branch?: string };
     readonly withBase?: boolean | object;
   };
+  /** Whether the run has tasks left. `land` refuses it then, and a resume repeats the landing. */
+  readonly isUnfinished?: boolean;
+  /** The latest part of its backlog that has landed before this landing. */
+  readonly landedPart?: RunJson['landedPart'];
   /** The command that starts following, if the run was asked to follow and has not begun. */
   readonly follow: string | undefined;
   /** What the user must know besides the outcome. Some notices come from the log, so they are text. */
@@ -45,15 +49,22 @@ export type Tally = Readonly<Record<'merged' | 'reverted' | 'total', number>>;
 export type Delivery = Readonly<
   /** `setup` is the script that the user should run, because dependency files have changed. `part`: the commit that has landed, if tasks are left. */
   | { kind: 'landed'; into: string; setup?: string; part?: string }
-  | { kind: 'proposed'; url: string; change: 'opened' | 'updated' | 'found' }
+  | AlreadyLanded
+  /** `merged`: the user has merged the pull request of a part, and the result has no further work. */
+  | { kind: 'proposed'; url: string; change: 'opened' | 'updated' | 'found' | 'merged' }
   | { kind: 'blocked'; step: DeliveryStep; refusal: Refusal }
   | { kind: 'mismatched'; step: DeliveryStep; mismatch: Mismatch; merge: string; agent?: AgentFailure }
   /** The run has no target. `lacked` names the commits that the command `merge` would bring besides the work. */
   | { kind: 'kept'; isComplete: boolean; merge: string; lacked?: string }
   /** The run has a target, but was stopped or cancelled. `hasOpenRepair`: a repair is merged, and may yet be removed. */
-  | { kind: 'stopped'; isCancelled: boolean; hasOpenRepair?: true }
+  | { kind: 'stopped'; isCancelled: boolean; hasOpenRepair?: true; backlog?: StoppedBacklog }
   | { kind: 'empty' }
 >;
+
+/** What keeps a run that skips unfinished items from landing a part. `doubt` says why its goal does. */
+type StoppedBacklog = Readonly<{ hasWorkToLand: boolean; doubt: string | undefined }>;
+
+type AlreadyLanded = Readonly<{ kind: 'already-landed'; into: string; isRecorded: boolean }>;
 
 /** The step at which a delivery has failed: moving a branch, preparing a new pull request or an addition to one, or pushing. */
 export type DeliveryStep = 'branch' | 'open' | 'add' | 'push';
@@ -63,7 +74,7 @@ export type AgentFailure = Readonly<{ kind: 'unavailable'; reason: string } | { 
 
 /** What a landing has found out about a result that it does not deliver, because it is gone or not due. */
 export type Finding = Readonly<
-  | { kind: 'already-landed'; into: string; isRecorded: boolean }
+  | AlreadyLanded
   | { kind: 'on-other-branch'; branch: string }
   /** `landedOn` is the branch that has since lost the result. */
   | { kind: 'deleted'; landedOn?: string }

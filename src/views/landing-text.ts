@@ -9,6 +9,17 @@ import { setupLines } from './run-result.ts';
 
 const MAX_NAMED_FILES = 5;
 
+/** The refusals whose advice works only for a run that has ended. */
+const FOR_ENDED_RUNS: readonly Refusal['kind'][] = [
+  'base-needed',
+  'pull-branch-lost',
+  'pull-branch-moved',
+  'result-fails',
+  'target-deleted',
+];
+
+const REST_FOLLOWS = ': the finished part has landed, and the rest follows when it is done';
+
 interface LandFlags {
   readonly into?: string | undefined;
   readonly pr?: boolean;
@@ -29,7 +40,8 @@ export function landCommand(runId: string, { into, pr }: LandFlags = {}): string
 export function landingLines(outcome: LandingOutcome): string[] {
   const { by, follow, kind, notices } = outcome;
   const toFollow = by === 'user' && kind === 'proposed' && follow !== undefined ? [`to follow it: ${follow}`] : [];
-  return [...reconciledLines(outcome), ...notices, ...outcomeLines(outcome), ...lateSetupLines(outcome), ...toFollow];
+  const before = [...reconciledLines(outcome), ...notices, ...earlierPartLines(outcome)];
+  return [...before, ...outcomeLines(outcome), ...lateSetupLines(outcome), ...toFollow];
 }
 
 /** The message of the error with which `land` fails. Unlike a report, it starts with the outcome. */
@@ -53,9 +65,16 @@ export function landingError(outcome: Failed): string {
 
 /** Says why the result was not shown to meet the goal of its run. */
 export function goalDoubt(goal: RunJson['goal']): string {
+  if (goal?.items?.some(({ delivery }) => delivery === 'to-take-out')) return 'the result has work on an unmet item';
   if (goal?.check == null) return 'the goal was not checked';
   if (!goal.criteria.every(isPassing)) return 'the goal was not met in its latest check';
   return `the goal was met in ${goal.check.commit.slice(0, 12)}, but the result has changed since`;
+}
+
+/** Names the part that has landed earlier, for an outcome that would otherwise read as if nothing had. */
+function earlierPartLines({ kind, landedPart }: LandingOutcome): readonly string[] {
+  if (landedPart === undefined || !['blocked', 'mismatched', 'stopped'].includes(kind)) return [];
+  return [`an earlier part of the run has landed on ${landedPart.into}`];
 }
 
 function reconciledLines({ reconciled }: LandingFacts): readonly string[] {
@@ -73,7 +92,7 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
   const { result } = outcome;
   switch (outcome.kind) {
     case 'landed':
-      return [mergedText(outcome.tally, outcome.into), ...setupLines(outcome)];
+      return [`${mergedText(outcome.tally, outcome.into)}${outcome.part ? REST_FOLLOWS : ''}`, ...setupLines(outcome)];
     case 'proposed':
       return [mergedText(outcome.tally, result), proposedText(outcome)];
     case 'blocked':
@@ -96,7 +115,8 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
     case 'empty':
       return ['nothing was merged'];
     case 'already-landed':
-      return [`already merged into ${outcome.into}`];
+      if (outcome.landedPart === undefined) return [`already merged into ${outcome.into}`];
+      return [`the finished part has landed on ${outcome.into}, and nothing else is left to land`];
     case 'on-other-branch':
       return [`it has landed on ${outcome.branch}; to merge that branch: git merge ${shellWord(outcome.branch)}`];
     case 'deleted':
@@ -108,6 +128,7 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
 }
 
 function proposedText({ change, url }: OutcomeOf<'proposed'>): string {
+  if (change === 'merged') return `${requestName(url)} ${url} is merged, and has all the work`;
   const text = `${change} ${requestName(url)} ${url}`;
   if (change === 'found') return `${text} (its description is unchanged; reopen it if it is closed)`;
   return change === 'updated' && isMergeRequest(url) ? `${text} (its description does not list the new work)` : text;
@@ -118,7 +139,8 @@ function mergedText({ merged, reverted, total }: Tally, branch: string): string 
 }
 
 function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
-  const { hasOpenRepair, isCancelled, result, run, tally, target } = outcome;
+  const { backlog, hasOpenRepair, isCancelled, result, run, tally, target } = outcome;
+  if (backlog?.hasWorkToLand === false) return ['nothing was merged since'];
   const missed = target.pullRequest
     ? `no ${requestName(target.pullRequest)} was opened or updated`
     : `${target.into} was not updated`;
@@ -127,7 +149,9 @@ function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
   const work = `the merged work${hasOpenRepair ? ', with a repair that has not passed a goal check' : ''}`;
   if (isCancelled) return [`${fact}: the run was cancelled`, `to land ${work}: ${land}`];
   const advice = `to land only ${work}: raft-manager runs cancel ${run.id} && ${land}`;
-  return [`${fact}: the run lands when it finishes`, advice];
+  const when =
+    backlog === undefined ? 'the run lands when it finishes' : 'what is finished lands when the run continues';
+  return [`${fact}: ${backlog?.doubt ?? when}`, advice];
 }
 
 function recordedLines(outcome: OutcomeOf<'recorded'>): readonly string[] {
@@ -139,7 +163,16 @@ function recordedLines(outcome: OutcomeOf<'recorded'>): readonly string[] {
 }
 
 function explain(outcome: Failed): Explanation {
-  if (outcome.kind === 'blocked') return explainRefusal(outcome.refusal, outcome);
+  if (outcome.kind === 'blocked') {
+    const { isUnfinished, refusal, run } = outcome;
+    if (!isUnfinished || !FOR_ENDED_RUNS.includes(refusal.kind)) return explainRefusal(refusal, outcome);
+    const [reason, ...advice] = explainRefusal(refusal, { ...outcome, isUnfinished: false });
+    return [
+      reason,
+      `first finish the run, or give up its remaining tasks: raft-manager runs cancel ${run.id}`,
+      ...advice,
+    ];
+  }
   const { agent, by, mismatch } = outcome;
   const [reason, merge] = [mismatchText(mismatch), `to merge the result: ${outcome.merge}`];
   if (agent?.kind === 'failed') {
@@ -158,7 +191,7 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
   const retry = retryCommand(facts);
   switch (refusal.kind) {
     case 'interrupted': {
-      const command = by === 'host' || by === 'stand-in' ? `raft-manager runs resume ${run.id}` : retry;
+      const command = by === 'host' || by === 'stand-in' ? resumeCommand(facts) : retry;
       return [refusal.reason ?? 'interrupted', `to continue: ${command}`];
     }
     case 'error':
@@ -174,7 +207,7 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
     case 'cancelled':
       return ['the run was cancelled', `to land the merged work: ${retry}`];
     case 'goal-open':
-      return [goalDoubt(refusal.goal), `to land it as it is: ${retry}`];
+      return [goalDoubt(refusal.goal), `to ${facts.isUnfinished ? 'check it again' : 'land it as it is'}: ${retry}`];
     case 'goal-outdated':
       return [
         `the goal was met in ${refusal.checked.slice(0, 12)}, but the target or the result has changed since`,
@@ -269,8 +302,14 @@ function filesText(files: readonly string[]): string {
   return `${files.slice(0, MAX_NAMED_FILES).join(', ')}${more}`;
 }
 
+function resumeCommand({ run }: LandingFacts): string {
+  return `raft-manager runs resume ${run.id}`;
+}
+
 /** The command that lands the run with its stored options, and then follows it if it was asked to. */
-function storedCommand({ follow, run }: LandingFacts): string {
+function storedCommand(facts: LandingFacts): string {
+  const { follow, isUnfinished, run } = facts;
+  if (isUnfinished) return resumeCommand(facts);
   return follow === undefined ? landCommand(run.id) : `${landCommand(run.id)} && ${follow}`;
 }
 
@@ -287,6 +326,7 @@ function targetCommand({ run, target: { into, pullRequest } }: LandingFacts): st
 
 /** The command that repeats this landing, with the options that the run does not store. */
 function retryCommand(facts: LandingFacts): string {
+  if (facts.isUnfinished) return resumeCommand(facts);
   const { into = null, pullRequest, withBase } = facts.target;
   const land = pullRequest === undefined && into === facts.run.into ? landCommand(facts.run.id) : targetCommand(facts);
   return withFollowing(facts, typeof withBase === 'boolean' ? `${land} --${withBase ? '' : 'no-'}with-base` : land);

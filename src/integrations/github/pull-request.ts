@@ -79,7 +79,8 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     const head = open?.headRefName ?? branch;
     const tip = open?.headRefOid ?? commit;
     const hasRepairs = work.isFollowed === true && tip !== commit && (await isAncestor(place, commit, tip));
-    if (!hasRepairs) await publish(place, { commit, confirm, prePush, ref: `refs/heads/${head}`, remote, signal });
+    const push = { commit, confirm, expected: open === undefined ? work.replaces : undefined, prePush, remote, signal };
+    if (!hasRepairs) await publish(place, { ...push, ref: `refs/heads/${head}` });
     const describe = (before: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
       const title = titleOf(tasks, work.goal);

@@ -19,6 +19,8 @@ export interface PullRequestWork extends Work {
   readonly baseTip?: string | undefined;
   /** The pull request that the run has recorded at its previous landing. */
   readonly recordedUrl?: string | undefined;
+  /** The tip of the run's branch in the remote, if its pull request is merged, so that the push may overwrite it. */
+  readonly replaces?: string | undefined;
   /** False skips the user's pre-push hook. */
   readonly prePush?: boolean | undefined;
   /** The pull request has been followed, so it may have the result and further commits. */

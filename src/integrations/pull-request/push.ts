@@ -16,7 +16,7 @@ interface Push {
   readonly commit: string;
   /** The full name of the branch in the remote. */
   readonly ref: string;
-  /** An ancestor of `commit` that must be the tip of the branch, so that one which was reset or deleted meanwhile is not restored. */
+  /** The commit that must be the tip of the branch, so that one which was reset or deleted meanwhile is not restored. */
   readonly expected?: string | undefined;
   /** The push options, which follow those of the user. */
   readonly options?: readonly string[];

@@ -53,7 +53,8 @@ export async function cancelRun(run: NamedRun, by: string): Promise<RunJson> {
 /** Tells the user of a landing that the log had decided before the cancel. A replaced host may have completed it, or still do so. */
 async function warnOfLanding({ warn }: RunContext, store: RunStore): Promise<void> {
   const { landing } = (await store.queue()) ?? {};
-  if (landing === undefined) return;
+  // The user knows of a part that has landed.
+  if (landing === undefined || landing.to === (await store.run()).landedPart?.commit) return;
   warn(
     `the landing of commit ${landing.to.slice(0, 12)} had already begun, so ${landing.into} may have it despite the cancel`,
   );

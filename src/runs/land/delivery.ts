@@ -2,12 +2,16 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { hasWorkToLand } from '#consensus/tasks/goal/scope.ts';
+import { hasWorkToLand, isAtRest } from '#consensus/tasks/goal/scope.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
+import { isFinal } from '#consensus/tasks/run/completion.ts';
+import { hasEnded as hasRunEnded } from '#consensus/tasks/run/run.ts';
+import type { LandedPart, RunResult } from '#consensus/tasks/run/run-result.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { AgentFailure, Blocker, Delivery, LandingOutcome } from '#views/landing-outcome.ts';
-import { countReverted } from '#views/run-result.ts';
+import { goalDoubt } from '#views/landing-text.ts';
+import { countReverted, setupLines } from '#views/run-result.ts';
 import { currentBranch } from '#work/git/branches.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
@@ -39,7 +43,7 @@ export async function landResult(
   ending: RunEnding,
   preparation: Preparation = { notices: [] },
 ): Promise<LandingOutcome> {
-  const { by, context, hasEnded, port, run, store, worktrees } = options;
+  const { by, context, hasEnded, run, store, worktrees } = options;
   const shown = new Set(hasEnded ? (await store.queue())?.notices : []);
   const tasks = await store.tasks();
   const { notices, value } = await deliver(options, { ending, preparation, tasks });
@@ -49,13 +53,38 @@ export async function landResult(
     total: tasks.filter(({ abandoned, role, takesOut }) => (role ?? takesOut) === undefined && !abandoned).length,
   };
   const delivery = value.kind === 'mismatched' ? { ...value, ...present({ agent: preparation.agent }) } : value;
-  const outcome = { ...factsOf(by.kind, run, worktrees), ...delivery, tally };
+  const { landedPart, state } = await store.run();
+  const isUnfinished = ending !== 'complete' && !hasRunEnded(state);
+  const outcome = { ...factsOf(by.kind, run, worktrees), isUnfinished, landedPart, ...delivery, tally };
   const record = recordOf(outcome);
-  const machine = outcome.kind === 'landed' && run.sharing ? port.machineName() : undefined;
-  if (record !== undefined) await store.recordResult({ ...record, ...present({ machine }) });
+  if (record !== undefined) await recordResult(options, record);
   const logged = validNotices((await store.queue()) ?? { notices: [] }).filter((one) => !shown.has(one));
   const warnings = hasEnded && outcome.kind === 'landed' ? await goalWarnings(context, await store.run()) : [];
   return { ...outcome, notices: [...new Set([...logged, ...preparation.notices, ...notices, ...warnings])] };
+}
+
+/**
+ * Records the finished part of a backlog if the target has it and the log does not know: after a crash, or a merge by hand.
+ * Returns notices for the user.
+ */
+export async function recordLandedPart(options: StepOptions): Promise<readonly string[]> {
+  const { by, port, run, store, worktrees } = options;
+  const { into, pullRequest } = worktrees;
+  const commit = run.queue?.head;
+  if (run.goal?.unfinished === undefined || !goalStanding(run.goal).mayLand || by.kind === 'stand-in') return [];
+  if (commit === undefined || into === undefined || pullRequest !== undefined) return [];
+  const [tasks, tip] = [await store.tasks(), await port.tipOf(worktrees, into)];
+  if (isFinal(tasks) || !hasWorkToLand(tasks) || tip === undefined) return [];
+  if (!(await port.isMergedInto(worktrees, commit, tip))) return [];
+  const setup = present({ setup: await setupAfter(options, { into, previousTip: tip }).catch(ifSwarmError) });
+  await recordResult(options, { part: { into, commit }, ...setup });
+  return setupLines({ into, ...setup });
+}
+
+/** Records `result`, and for a shared run the machine in whose clone it has landed. */
+function recordResult({ port, run, store }: StepOptions, result: RunResult): Promise<void> {
+  const machine = run.sharing && (result.into ?? result.part) !== undefined ? port.machineName() : undefined;
+  return store.recordResult({ ...result, ...present({ machine }) });
 }
 
 /** The head of the result and the tip of the branch `into`, as one text. It changes when either of them moves. */
@@ -73,8 +102,17 @@ async function deliver(options: StepOptions, closed: ClosedRun): Promise<Noted<D
   const { ending, tasks } = closed;
   const { into, pullRequest } = options.worktrees;
   const hasMerged = tasks.some(({ merged }) => merged);
-  const { goal } = await options.store.run();
-  const hasFinishedPart = goal?.unfinished !== undefined && hasWorkToLand(tasks) && goalStanding(goal).mayLand;
+  const run = await options.store.run();
+  const { goal, landedPart } = run;
+  const isOver = ending === 'complete' || hasRunEnded(run.state);
+  // The branch has had all the work, and must not get it again if the user has removed it.
+  if (isOver && landedPart !== undefined && !hasWorkToLand(tasks) && isTargetOf(landedPart, options))
+    return {
+      notices: [],
+      value: { kind: 'already-landed', into: landedPart.into, isRecorded: run.result?.into != null },
+    };
+  const hasFinishedPart =
+    goal?.unfinished !== undefined && hasWorkToLand(tasks) && isAtRest(run, tasks) && goalStanding(goal).mayLand;
   const isAborted = options.signal.aborted;
   const destination = destinationOf({ ending, hasFinishedPart, hasMerged, into, isAborted, pullRequest });
   if (destination === 'branch' && into !== undefined) return deliverToBranch(options, into, closed);
@@ -82,6 +120,12 @@ async function deliver(options: StepOptions, closed: ClosedRun): Promise<Noted<D
   if (proposal !== undefined) return proposal;
   const notices = await syncBranches(options);
   return { notices, value: hasMerged ? await undelivered(options, closed) : { kind: 'empty' } };
+}
+
+/** Whether this landing is to the branch and the clone that have received `part`, and the user does not ask for it again. */
+function isTargetOf({ into, machine }: LandedPart, { port, worktrees }: StepOptions): boolean {
+  const isSameClone = machine === undefined || machine === port.machineName();
+  return isSameClone && into === worktrees.into && worktrees.pullRequest === undefined && worktrees.withBase !== true;
 }
 
 async function deliverToBranch(
@@ -114,7 +158,7 @@ async function setupAfter(
   const tip = await port.tipOf(worktrees, into);
   // The target may be new, or have the result already, as after a crash.
   const hasMoved = previousTip !== undefined && previousTip !== tip;
-  const [from, to] = hasMoved ? [previousTip, tip] : [run.base, (await store.queue())?.head];
+  const [from, to] = hasMoved ? [previousTip, tip] : [run.landedPart?.commit ?? run.base, (await store.queue())?.head];
   if (from === null || to === undefined) return undefined;
   return port.neededSetup({ from, repository: worktrees.repository, to }, store);
 }
@@ -123,7 +167,7 @@ async function setupAfter(
 async function undelivered(options: StepOptions, { ending, tasks }: ClosedRun): Promise<Delivery> {
   const { port, store, worktrees } = options;
   const { into, pullRequest, run } = worktrees;
-  const open = tasks.find((task) => isLandingTask(task) && task.state !== 'completed');
+  const open = tasks.find((task) => isLandingTask(task) && !isFinal([task]));
   if (open !== undefined && into !== undefined && ending === 'incomplete') {
     const merge = await port.mergeCommand(worktrees, into, resultBranch(run));
     return { kind: 'blocked', step: 'branch', refusal: { kind: 'task-open', task: open.id, state: open.state, merge } };
@@ -131,7 +175,13 @@ async function undelivered(options: StepOptions, { ending, tasks }: ClosedRun): 
   if (into !== undefined || pullRequest !== undefined) {
     const { fallback, head } = (await store.queue()) ?? {};
     const repair = fallback !== undefined && fallback.head !== head && ({ hasOpenRepair: true } as const);
-    return { kind: 'stopped', isCancelled: (await store.run()).state === 'cancelled', ...repair };
+    const { goal, state } = await store.run();
+    const isHeld = goal?.unfinished !== undefined && ending === 'incomplete' && !goalStanding(goal).mayLand;
+    const backlog = goal?.unfinished && {
+      hasWorkToLand: hasWorkToLand(tasks),
+      doubt: isHeld ? goalDoubt(goal) : undefined,
+    };
+    return { kind: 'stopped', isCancelled: state === 'cancelled', ...repair, ...present({ backlog }) };
   }
   const lacked = await lackedByCheckout(options).catch(ifSwarmError);
   return {

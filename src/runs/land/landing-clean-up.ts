@@ -40,7 +40,8 @@ export async function cleanUpAfter(
       .map(({ path, reason }) => plain(`kept ${path}: ${reason}`));
   const unfinished = new Set(isNeeded ? [run] : []);
   const remote = settingsOf(options.context.project, options.run).worktrees?.remote;
-  const superseded = supersededBranches(remote === undefined ? [] : tasks);
+  // A part that has landed is the user's, who may have rewritten it since.
+  const superseded = supersededBranches(tasks.filter(({ isLanded }) => remote !== undefined || isLanded));
   const remains: string[] = [];
   const lines = await cleanWorktrees(repository, { run, resumable, superseded, unfinished })
     .then(async (cleaned) => {

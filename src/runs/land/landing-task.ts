@@ -17,7 +17,7 @@ import { settingsOf } from '../record/settings.ts';
 import { isLandingTask } from '../result/result-work.ts';
 import { reworkSettings, whyNoPrompts } from './rework.ts';
 
-/** The most landing tasks that one run gets. */
+/** The most landing tasks that one run gets, or one part of a backlog. */
 const MAX_TASKS = 3;
 const MAX_OUTPUT_CHARS = 16 * 1024;
 const MAX_LIST_CHARS = 8 * 1024;
@@ -67,7 +67,7 @@ export async function planLandingTask(
 
 /** Why a running run gets no further landing task; undefined if it may get one. */
 export function whyNoMoreTasks(tasks: readonly TaskJson[]): string | undefined {
-  const earlier = tasks.filter(isLandingTask);
+  const earlier = tasks.filter((task) => isLandingTask(task) && !task.isLanded);
   const check = latestCheck(tasks);
   const dropped = check?.state === 'cancelled' ? check : earlier.find(({ state }) => state !== 'completed');
   if (dropped !== undefined) return `task ${dropped.id} was dropped`;

@@ -5,13 +5,15 @@ import { hasWorkToLand, isAtRest } from '#consensus/tasks/goal/scope.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isMismatch, type LandingOutcome } from '#views/landing-outcome.ts';
+import { fetchBase } from '../result/landing-base.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
-import { commitsOf, landResult, type Preparation } from './delivery.ts';
+import { commitsOf, landResult, type Preparation, recordLandedPart } from './delivery.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
 import type { RunEnding } from './landing-outcome.ts';
 import { attempt, type LanderOptions, type StepOptions, stepOptionsOf } from './landing-steps.ts';
 import { planLandingTask, whyNoMoreTasks } from './landing-task.ts';
-import { bringUpToDate, catchUpWithPullBranch } from './result-update.ts';
+import { mayHaveMergedPart } from './merged-parts.ts';
+import { bringUpToDate, catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
 export class Lander {
   readonly #options: StepOptions;
@@ -19,6 +21,11 @@ export class Lander {
 
   constructor(options: LanderOptions) {
     this.#options = stepOptionsOf(options);
+  }
+
+  /** Records a part that the target has received unnoticed. Call it before a resumed run merges further work. */
+  async recover(): Promise<void> {
+    this.#remember({ notices: await recordLandedPart(this.#options) });
   }
 
   /** Lets tasks that are parked on a failing base continue, if the user has committed a fix. */
@@ -67,14 +74,20 @@ async function updateBeforeClosing(
 ): Promise<Preparation & { readonly task?: TaskSpec }> {
   const { context, run, signal, store, worktrees } = options;
   if (!(await needsUpdate(options, tasks))) return { notices: [] };
-  const into = worktrees.pullRequest === undefined ? worktrees.into : undefined;
+  const { pullRequest } = worktrees;
+  const into = pullRequest === undefined ? worktrees.into : undefined;
   const { notices, value } = await attempt(options, async (result) => {
+    if (pullRequest !== undefined && mayHaveMergedPart(options))
+      return prepareProposal(result, {
+        base: await fetchBase(worktrees, pullRequest, signal),
+        isFinal: isFinal(tasks),
+      });
     if (into === undefined) return catchUpWithPullBranch(result, { signal, start: run.base });
     const commits = await commitsOf(options, into);
     return { kind: 'tried', commits, blocker: await bringUpToDate(result, into) } as const;
   });
-  const found = { notices, ...(value.kind === 'tried' && { tried: value }) };
-  const blocker = value.kind === 'tried' ? value.blocker : value;
+  const found = { notices, ...(value?.kind === 'tried' && { tried: value }) };
+  const blocker = value?.kind === 'tried' ? value.blocker : value;
   if (!isMismatch(blocker) || signal.aborted) return found;
   const task = whyNoMoreTasks(tasks) ?? (await planLandingTask(blocker, { context, run: await store.run(), store }));
   if (typeof task === 'string') return { ...found, agent: { kind: 'unavailable', reason: task } };
@@ -85,12 +98,14 @@ async function updateBeforeClosing(
 async function needsUpdate(options: StepOptions, tasks: readonly TaskJson[]): Promise<boolean> {
   const { by, run, signal, store, worktrees } = options;
   const { into, pullRequest } = worktrees;
-  if (signal.aborted || !tasks.some(({ merged }) => merged)) return false;
-  if (!isFinal(tasks) && !(hasWorkToLand(tasks) && isAtRest(await store.run(), tasks))) return false;
+  if (signal.aborted || !hasWorkToLand(tasks)) return false;
+  if (!isFinal(tasks) && !isAtRest(await store.run(), tasks)) return false;
   // A repair of defects is checked by itself first, so that it can still be removed, and is not blamed for new commits.
   if ((await store.queue())?.fallback !== undefined) return false;
-  if (pullRequest !== undefined) return pullRequest.branch !== undefined;
+  if (pullRequest !== undefined) return pullRequest.branch !== undefined || mayHaveMergedPart(options);
   // No user has asked for the run in the clone of a stand-in, so its branches say nothing about the run.
   if (into === undefined || by.kind === 'stand-in') return false;
+  // The user may have removed a part from the target.
+  if (tasks.some(({ isLanded }) => isLanded)) return true;
   return ![undefined, run.base].includes(await options.port.tipOf(worktrees, into));
 }

@@ -8,6 +8,7 @@ import { isUnanswered } from '#swarm/client/lost-quorum.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
+import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { fetchBase } from '../result/landing-base.ts';
@@ -15,6 +16,7 @@ import { continuedRuns, describedWork } from '../result/result-work.ts';
 import type { RunEnding } from './landing-outcome.ts';
 import { proposalRefusal } from './landing-rule.ts';
 import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
+import { findMergedBranch, mayHaveMergedPart } from './merged-parts.ts';
 import { catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
 const INTERRUPTED: Blocker = { kind: 'interrupted' };
@@ -45,14 +47,18 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
   const { context, signal, store, worktrees } = options;
   const { notices, value } = await attempt(options, async (held) => {
     const base = await fetchBase(worktrees, plan, signal);
+    const url = mayHaveMergedPart(options) ? options.run.result?.pullRequest : undefined;
+    if (url != null && base !== undefined && (await hasLandedIn(worktrees, (await held.read()).head, base.commit)))
+      return { kind: 'proposed', change: 'merged', url } as const;
     const blocker = await prepareProposal(held, { base, isFinal: ending === 'complete' });
-    return (
-      blocker ?? ({ kind: 'ready', baseCommits: await baseLackedBy(options, base), baseTip: base?.commit } as const)
-    );
+    if (blocker !== undefined) return blocker;
+    const replaces = await findMergedBranch(options, base?.commit);
+    return { kind: 'ready', baseCommits: await baseLackedBy(options, base), baseTip: base?.commit, replaces } as const;
   });
+  if (value.kind === 'proposed') return { notices, value };
   if (value.kind !== 'ready') return { notices, value: await failedAt('open', value, options) };
   if (signal.aborted) return { notices, value: await failedAt('open', INTERRUPTED, options) };
-  const { baseCommits, baseTip } = value;
+  const { baseCommits, baseTip, replaces } = value;
   const { prePush, repository, root, run } = worktrees;
   const place = { repository, root, run, head: (await store.queue())?.head };
   const included = baseCommits.length > 0 ? [`the result includes ${lackedText(baseCommits, plan.base)}`] : [];
@@ -63,6 +69,7 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     baseTip,
     isFollowed: follow !== undefined,
     recordedUrl: result?.pullRequest ?? undefined,
+    replaces,
     place,
     plan,
     prePush,

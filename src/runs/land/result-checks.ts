@@ -28,23 +28,30 @@ interface PassedChecks {
 /**
  * Runs every check on `commit`, and stops at the first failure that blocks. A later task may have made the check of an
  * earlier one obsolete, so a check that also fails on the result before its update does not block. The check of the
- * last task always blocks, or a broken tool would excuse all of them.
+ * last task always blocks, or a broken tool would excuse all of them. The user may have undone a part that has landed, so
+ * its check does not block if it also fails on `target`.
  *
  * @throws as `HeldResult.verify`.
  */
-export async function verifyAll(result: HeldResult, commit: string): Promise<FailedCheck | PassedChecks> {
-  const { checks } = await result.work();
+export async function verifyAll(
+  result: HeldResult,
+  { commit, target }: { readonly commit: string; readonly target: string | undefined },
+): Promise<FailedCheck | PassedChecks> {
+  const { checks, landedChecks } = await result.work();
   const notices: string[] = [];
   let flaky: string | undefined;
   for (const check of checks) {
     const verdict = await result.verify(commit, check);
     if (verdict.kind === 'passed' && verdict.notice !== undefined) notices.push(verdict.notice);
-    if (verdict.kind !== 'failed') flaky ??= verdict.flaky;
-    else if (check === checks[0] || (await verdictBefore(result, check)) !== 'failed') return { ...verdict, check };
-    else {
-      const subject = `the verify of task ${bareId(check.id)} fails, as it did before the result was updated`;
-      notices.push(`${subject}: ${verdict.reason}`);
+    if (verdict.kind !== 'failed') {
+      flaky ??= verdict.flaky;
+      continue;
     }
+    if (check === checks[0]) return { ...verdict, check };
+    const isUndone = target && landedChecks.has(check) && (await result.verify(target, check)).kind === 'failed';
+    if (!isUndone && (await verdictBefore(result, check)) !== 'failed') return { ...verdict, check };
+    const comparison = isUndone ? 'does on the target' : 'did before the result was updated';
+    notices.push(`the verify of task ${bareId(check.id)} fails, as it ${comparison}: ${verdict.reason}`);
   }
   return { kind: checks.length === 0 ? 'unchecked' : 'passed', flaky, notices };
 }
@@ -81,7 +88,7 @@ async function resultBeforeUpdates(result: HeldResult): Promise<string | undefin
     : (await result.read()).head;
   const start = await startOf(result);
   if (head === undefined || start === undefined) return undefined;
-  const division = await result.port.divideResult(place, { head, target: start }, work);
+  const division = await result.port.divideResult(place, { head, target: start }, { ...work, landed: new Set() });
   if (division.base.length === 0) return head;
   const copy = await transplant(place, division, start);
   return copy.kind === 'updated' ? copy.commit : undefined;

@@ -65,8 +65,9 @@ export async function prepareProposal(
 ): Promise<Blocker | undefined> {
   const discarded = await discardedBase(result, base);
   if (discarded === undefined && result.edit === undefined) return undefined;
-  // The unfinished tasks would bring the commit back.
-  if (discarded !== undefined && !isFinal) return { kind: 'base-discarded', commits: discarded };
+  // The unfinished tasks would bring the commit back. A part that was merged must be left out all the same.
+  const isTooEarly = !isFinal && !(await result.work()).landed?.size;
+  if (discarded !== undefined && isTooEarly) return { kind: 'base-discarded', commits: discarded };
   const onto = discarded === undefined ? undefined : base;
   const update = await updateOnce(result, { onto, isStale: async () => false });
   if (update.kind === 'contained') return { kind: 'landed-without-base', branch: onto?.name };
@@ -199,7 +200,7 @@ async function accept(
   if (commit === head && verified && !isPartlyChecked) return ready;
   if (omitted !== undefined) result.say(`updating the result without ${omitted.text}`);
   else if (commit !== start) result.say(`${onto?.name} has new commits; updating the result`);
-  const verdict = await verifyAll(result, commit);
+  const verdict = await verifyAll(result, { commit, target: onto?.commit });
   if (await isStale()) return { kind: 'stale' };
   const moved = commit !== start || isPartlyChecked ? onto : undefined;
   if (verdict.kind === 'failed') {

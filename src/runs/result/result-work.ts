@@ -1,5 +1,6 @@
 /** What a result consists of according to the log: the tasks of its run, and of the runs that it continues. */
 
+import { otherMachine } from '#base/shell/machine-name.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { withFollowUp, withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
@@ -23,6 +24,8 @@ export interface ResultWork extends Authorship {
   readonly origin: Pick<RunJson, 'base' | 'id'>;
   /** One task for each distinct `verify`, directory and environment. The task that was merged last comes first. */
   readonly checks: readonly TaskSpec[];
+  /** Those of `checks` that only tasks of landed parts have. */
+  readonly landedChecks: ReadonlySet<TaskSpec>;
   /** Whether an agent has adapted the result to new commits on its target. */
   readonly isReconciled: boolean;
 }
@@ -41,13 +44,18 @@ export async function readResultWork(context: ReadContext, store: RunStore): Pro
   const runs = [...continued, run.id];
   // A continuing run starts at a commit of the result, which is not the user's.
   const onUserCommits = done.filter((one) => one.run.id === runs[0] || one.spec.worktree?.base !== one.run.base);
+  // The target in another clone never had a part, and a result without further work is delivered as a whole.
+  const inParts = merged.filter((one) => one.task.isLanded && otherMachine(one.run.landedPart?.machine) === undefined);
+  const landed = inParts.length < merged.length ? inParts : [];
   return {
     runs,
     origin: done.at(-1)?.run ?? run,
     taskCommits: new Set(merged.flatMap(({ task }) => task.commit ?? [])),
     bases: new Set(onUserCommits.flatMap(({ spec }) => spec.worktree?.base ?? [])),
+    landed: new Set(landed.flatMap((one) => [one.task.commit ?? [], one.run.landedPart?.commit ?? []].flat())),
     checks: distinctChecks([...merged, ...done].map(({ spec }) => spec)),
-    isReconciled: done.some(({ task }) => isLandingTask(task)),
+    landedChecks: new Set(landed.map(({ spec }) => spec)),
+    isReconciled: done.some(({ task }) => isLandingTask(task) && !task.isLanded),
   };
 }
 

@@ -195,7 +195,8 @@ export function landRun(change: Change, { hostFence, result, runId }: CommandOf<
   if (run === undefined) return unknownRun(runId);
   // A user may have landed the cancelled run meanwhile, and the failure of its host must not replace that.
   if (hostFence !== undefined && run.phase === 'cancelled' && result.error !== undefined) return accept({ runId });
-  putRun(change, { ...run, result, ...present({ landedPart: result.part }) }, 'landed');
+  const landedPart = result.part && { ...result.part, ...present({ machine: result.machine }) };
+  putRun(change, { ...run, result, ...present({ landedPart }) }, 'landed');
   if (result.part !== undefined) markLanded(change, runId, result.part);
   return accept({ runId });
 }

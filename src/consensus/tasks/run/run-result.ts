@@ -4,6 +4,8 @@ export interface LandedPart {
   readonly into: string;
   /** The head of the result when it landed. */
   readonly commit: string;
+  /** The machine whose clone has that branch. Only of a shared run; the log copies it from `RunResult.machine`. */
+  readonly machine?: string;
 }
 
 /** The outcome of an attempt to land a run. */

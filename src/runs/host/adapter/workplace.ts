@@ -266,6 +266,7 @@ export class RealWorkplace implements Workplace {
     const landing = await loadLanding();
     const lander = worktrees && new landing.Lander({ by, context, onEvent, run, signal, store, worktrees });
     this.#landing = lander && { lander, store };
+    await lander?.recover();
   }
 
   #saveOrder(tasks: readonly TaskSpec[]): void {

@@ -16,6 +16,8 @@ export interface Authorship {
   readonly taskCommits: ReadonlySet<string>;
   /** The user's commits from which tasks started. */
   readonly bases: ReadonlySet<string>;
+  /** The commits of the parts that have landed earlier. They are the user's now, and count as base. */
+  readonly landed?: ReadonlySet<string>;
 }
 
 /** The commits of a result that a target lacks. */
@@ -43,15 +45,19 @@ function isUpdate({ parents: [, merged], subject }: LogEntry): boolean {
 export async function divideResult(
   place: Repository,
   { head, target }: { readonly head: string; readonly target: string },
-  { bases, runs, taskCommits }: Authorship,
+  { bases: starts, landed = new Set(), runs, taskCommits }: Authorship,
 ): Promise<Division> {
   const log = await readLog(place, ['--topo-order', head, `^${target}`]);
   const entries = new Map(log.map((entry) => [entry.id, entry]));
   const isOfTask = (entry: LogEntry): boolean =>
     taskCommits.has(entry.parents[1] ?? entry.id) || runs.some((run) => isCommitOfRun(entry, run));
+  const landedMerges = log.filter((entry) => isTaskMerge(entry) && landed.has(entry.parents[1] ?? ''));
+  const inParts = withAncestors(log, [...landed, ...landedMerges.map(({ id }) => id)]);
+  const bases = new Set([...starts, ...landed]);
 
   const firstParents: LogEntry[] = [];
-  for (let entry = entries.get(head); entry && !bases.has(entry.id); entry = entries.get(entry.parents[0] ?? '')) {
+  for (let entry = entries.get(head); entry !== undefined; entry = entries.get(entry.parents[0] ?? '')) {
+    if (bases.has(entry.id) || inParts.has(entry.id)) break;
     firstParents.push(entry);
   }
   // A restack moves the result onto commits that the log does not record, so its first task marks where it begins.
@@ -63,11 +69,17 @@ export async function divideResult(
   const candidates = [chain[0]?.parents[0] ?? '', ...updates.flatMap(({ parents }) => parents.slice(1)), ...bases];
   const baseTips = [...new Set(candidates)].filter((id) => entries.has(id));
 
-  const inBase = new Set(baseTips);
-  // Children precede their parents, so one pass finds all ancestors.
-  for (const { id, parents } of log) if (inBase.has(id)) for (const parent of parents) inBase.add(parent);
+  const inBase = withAncestors(log, baseTips);
   const base = log.filter(({ id }) => inBase.has(id));
-  return { work: chain.filter((entry) => !isUpdate(entry)), base, baseTips, isEntangled: base.some(isOfTask) };
+  const isEntangled = base.some((entry) => isOfTask(entry) && !inParts.has(entry.id));
+  return { work: chain.filter((entry) => !isUpdate(entry)), base, baseTips, isEntangled };
+}
+
+/** `tips` and their ancestors in `log`. Children precede their parents there, so one pass finds all. */
+function withAncestors(log: readonly LogEntry[], tips: readonly string[]): ReadonlySet<string> {
+  const found = new Set(tips);
+  for (const { id, parents } of log) if (found.has(id)) for (const parent of parents) found.add(parent);
+  return found;
 }
 
 const MAX_NAMED_COMMITS = 10;

@@ -144,6 +144,7 @@ class SimulatedWorkplace implements Workplace {
       await waitOutOutage(() => process.reachRemote('open'), wait);
     }
     this.#lander = await openLander(process, { ...this.#options, by: duty === 'stand-in' ? duty : 'host', store });
+    await this.#lander?.recover();
   }
 
   async push(commit: string): Promise<void> {

@@ -61,6 +61,8 @@ export interface Plan {
   /** Default: `main`. Null: the run has no target. */
   readonly into?: string | null;
   readonly goal?: RunGoal;
+  /** Further settings of every task. */
+  readonly worktree?: Pick<WorktreeSpec, 'history' | 'maxFileBytes' | 'setup'>;
   /** The run was asked to follow its pull request. */
   readonly follow?: true;
   /** Of the workers in the settings. Default: one that takes prompts. */
@@ -154,7 +156,7 @@ export class MergedRun {
   worktree({ directory, verify = this.#plan.verify ?? 'true' }: Omit<MergedTask, 'files'> = {}): WorktreeSpec {
     const command = verify === null ? undefined : `echo "verifying ${directory ?? '.'}"; ${verify}`;
     const remote = this.#settings.worktrees?.remote;
-    return { run: 'r1', base: this.base, ...present({ directory, remote, verify: command }) };
+    return { run: 'r1', base: this.base, ...this.#plan.worktree, ...present({ directory, remote, verify: command }) };
   }
 
   /** Leaves the commit, the refs and the log entries of a merged task, at a fraction of the cost of an attempt. */
@@ -212,6 +214,7 @@ export class MergedRun {
       if (agent === undefined) throw new Error(`unexpected task: ${task.title}`);
       await this.work(task, agent);
     }
+    await options.beforeClose?.();
     const [client, held] = [this.#connect(), this.#held];
     const ending = endingOf({ isComplete: await closeOrStop(client, held), isHalted: false });
     const outcome = await lander.cleanUp(await lander.land(ending), ending);
@@ -317,7 +320,9 @@ export class MergedRun {
   }
 }
 
-interface HostOptions {
+export interface HostOptions {
+  /** Called when the result is up to date, where a host has the goal checked. */
+  beforeClose?(): unknown;
   /** Does the tasks that landing asks for. */
   readonly agent?: Script;
   readonly signal?: AbortSignal;
