@@ -156,7 +156,8 @@ async function cancelAction(name: string | undefined, options: ReachOptions): Pr
   const { cancelRun } = await import('#runs/act/cancel.ts');
   const project = await projectToChange(options);
   const run = await cancelRun(await project.runFor('cancel', name), claimantName(undefined));
-  const hasWork = run.branch !== null && run.counts.completed > 0 && run.result?.into == null;
+  const hasLanded = run.result?.into != null || (run.queue != null && run.queue.head === run.landedPart?.commit);
+  const hasWork = run.branch !== null && run.counts.completed > 0 && !hasLanded;
   const { thenFollow } = await import('#runs/read/following.ts');
   const command = thenFollow(`${ownCommand()} land ${run.id}`, run, ownCommand());
   const land = hasWork ? [`to land the tasks that were completed: ${command}`] : [];
