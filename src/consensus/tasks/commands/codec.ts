@@ -179,7 +179,7 @@ const runPlan = record<command.RunPlan>(
     sharing,
   },
 );
-const part = record<LandedPart>({ into: text, commit: text });
+const part = record<Omit<LandedPart, 'machine'>>({ into: text, commit: text });
 const runResult = record<RunResult>(
   {},
   { into: text, pullRequest: text, error: text, setup: text, machine: text, part },

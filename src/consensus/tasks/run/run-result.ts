@@ -13,7 +13,7 @@ export interface RunResult {
   /** The branch that now contains the result. */
   readonly into?: string;
   /** Present instead of `into` if tasks are left. Since level 13. */
-  readonly part?: LandedPart;
+  readonly part?: Omit<LandedPart, 'machine'>;
   /** The machine whose clone has that branch. Only of a shared run; since level 7. */
   readonly machine?: string;
   /** The URL of the pull request. */
