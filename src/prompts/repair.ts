@@ -67,8 +67,6 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const failedHooks = (subject.last?.hooks ?? []).filter(
     ({ outcome }) => outcome === 'failed' || outcome === 'timed-out',
   );
-  const remarks = subject.notes.flatMap(({ isAnswer, text }) => (isAnswer ? [] : text));
-  const refusals = subject.last?.code === 'COMMIT_REFUSED' ? remarks.slice(-1) : [];
   const opening = {
     criteria:
       'A tester has run the result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair the findings in the block "defects", with tests. The tester then checks all criteria again.',
@@ -96,7 +94,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ...(isCheck(subject)
       ? []
       : block(`how ${name} ended`, [subject.referral?.reason ?? '', subject.last?.output ?? ''])),
-    ...block('notes on the refused commit', refusals),
+    ...refusalBlocks(subject),
     ...failedHooks.flatMap(({ hook, stderr, stdout }) => block(`output of the failed ${hook} hook`, [stdout, stderr])),
     ...block('what the user has said since', [
       ...new Set(messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : []))),
@@ -110,6 +108,12 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ...specialistParagraphs(agents),
     ...runtimeParagraphs(runtimes),
   ].join('\n\n');
+}
+
+/** The note with the output of a hook, if a refused commit has ended the task. */
+function refusalBlocks({ last, notes }: TaskRecord): readonly string[] {
+  const note = last?.code === 'COMMIT_REFUSED' ? notes.findLast(({ isAnswer }) => !isAnswer) : undefined;
+  return block('latest note on the task', [note?.text ?? '']);
 }
 
 /** A criterion with its verdict, or with what keeps the planner from working on its item. */

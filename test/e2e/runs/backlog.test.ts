@@ -51,7 +51,7 @@ async function night(...flags: readonly string[]) {
 }
 
 test('the done items of a backlog land, and two answers to the open ones land in one further run', async () => {
-  const { answer, backlog, ended } = await night();
+  const { again, answer, backlog, ended } = await night();
   const { project, repository } = backlog;
   expect(ended.exitCode, ended.stdout + ended.stderr).toBe(1);
   expect(ended.stderr).toMatch(/skipped: acme\/app#5 was opened by stranger.*add: --issue 5/s);
@@ -78,6 +78,13 @@ test('the done items of a backlog land, and two answers to the open ones land in
   expect((await backlog.command('runs', 'show', run.id)).stdout).toContain('3 of 4 done, 1 needed no work\n');
   expect((await backlog.command('status')).stdout).not.toContain('open item');
   expect(backlog.github.issues).toEqual(ISSUES);
+
+  backlog.changeGithub(({ issues }) => Object.assign(issues[1], { reopenedAt: '2999-01-01T00:00:00Z' }));
+  expect((await again()).stderr.match(/#\d has landed on main|add: .*/g)).toEqual([
+    '#1 has landed on main',
+    '#3 has landed on main',
+    'add: --issue 5 --issue 1 --issue 3',
+  ]);
 });
 
 test('an answer that needs no change does not keep the next one from landing', async () => {

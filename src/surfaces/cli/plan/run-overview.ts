@@ -27,7 +27,7 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
     ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
     targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }, worktrees?.pullRequest),
     ...(run.goal?.unfinished
-      ? [['items', 'the finished ones land without the others (unfinished: skip)'] as const]
+      ? [['backlog', 'finished items land without the others (unfinished: skip)'] as const]
       : []),
     ...(run.settings.follow ? [['follow', followText(run)] as const] : []),
   ];

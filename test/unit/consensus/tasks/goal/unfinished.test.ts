@@ -7,6 +7,8 @@ import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { repairMessage } from '#prompts/repair.ts';
+import { followUpSpec } from '#runs/act/follow-up-task.ts';
+import { selectWork } from '#runs/act/revert-target.ts';
 import { planRemoval } from '#runs/host/removal-task.ts';
 import { supportedGoal } from '#runs/record/unattended-keys.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
@@ -415,4 +417,46 @@ test('below level 13 the key is dropped with a warning, and the items stay', asy
     { waitMs: 0, warn: (text) => warnings.push(text) },
   );
   expect([supported, warnings]).toEqual([goal, [expect.stringContaining('`unfinished: skip` requires log level 13')]]);
+});
+
+/** The commits that the revert of a task or an item would undo, or why it is refused. */
+function revertOf(night: Night, name: string): readonly string[] | string {
+  const [record, tasks] = [night.run('r'), [...night.machine.tasks.values()].map(toJson)];
+  const [task, item] = [tasks.find(({ id }) => id === `r/${name}`), record.goal.items.find(({ id }) => id === name)];
+  try {
+    return selectWork({ run: { record }, ...(task ? { task } : { item }) }, tasks).commits.map(({ commit }) => commit);
+  } catch (error) {
+    return error.message;
+  }
+}
+
+test('a revert leaves alone what was taken out, and a follow-up has only its own work', async () => {
+  const night = withUnmetItem({ planner: undefined });
+  const spec = await night.addRemoval();
+  expect(revertOf(night, 'i2')).toContain('already being taken out by r/take-out');
+  night.deliver('take-out');
+  for (const name of ['i2', 'take-out']) expect(revertOf(night, name)).toContain('task follow-up r/i2 TEXT');
+  expect(revertOf(night, 'a')).toEqual(night.commitsOf('i1'));
+  const task = night.tasks.find(({ id }) => id === 'take-out');
+  const { worktree } = followUpSpec({ history: '', spec, task }, { id: 'more', text: 'More.' });
+  expect(worktree).not.toHaveProperty('takesOut');
+
+  night.add('again', {}, { source: 'item:i2' });
+  night.deliver('again');
+  expect(revertOf(night, 'i2')).toEqual(night.commitsOf('i2').slice(1));
+  expect(night.judge()).toContain('i2');
+});
+
+test('a follow-up run neither judges nor repairs an unmet item until the user asks for another try', () => {
+  const carried = { id: 'old', text: 'old', item: { outcome: { is: 'partial', reason: 'It rounds down.' } } };
+  const night = new Night({ criteria: [...CRITERIA, carried] });
+  for (const name of ['a', 'b']) night.deliver(name);
+  expect([night.judge(), night.items, night.mayLand]).toEqual([
+    'i1 i2 i3 docs of-b',
+    'done done done unmet/skipped',
+    true,
+  ]);
+  night.add('again', {}, { source: 'item:old' });
+  night.deliver('again');
+  expect(night.judge()).toContain('old');
 });
