@@ -4,7 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ifSwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { type ClientIdentity, ClusterClient, DEFAULT_TIMEOUT_MS, expectRunning } from '#swarm/client/client.ts';
 import { hostOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import type { Notice } from '#swarm/port.ts';
@@ -112,7 +113,7 @@ export function pollRun(
   const isPrivate = run.log.kind === 'private';
   return run.log.keepOpen(async () => {
     try {
-      for (let { record } = run; record?.state === 'running' && record.settledIndex <= after; ) {
+      for (let { record } = run; record && isBusy(run.context, record) && record.settledIndex <= after; ) {
         await delay(RUN_POLL_MS, undefined, { signal });
         if (mayHaveChanged(record)) record = await run.refresh();
       }
@@ -121,6 +122,13 @@ export function pollRun(
       if (!isPrivate && signal?.aborted !== true) throw error;
     }
   });
+}
+
+/** Whether a run is running, or has stopped and its host on this machine has yet to land the finished part of its backlog. */
+function isBusy({ project }: ReadContext, { goal, into, key, landedPart, queue, state }: RunJson): boolean {
+  if (state === 'running') return true;
+  const hasPart = goal?.unfinished !== undefined && into !== null && landedPart?.commit !== queue?.head;
+  return hasPart && !hasEnded(state) && goalStanding(goal).mayLand && hostOf(runFolderOf(project, key)) !== undefined;
 }
 
 /** Polls the swarm, and throws when no node responds. A response from any node is enough, even without a quorum. */
