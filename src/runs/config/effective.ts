@@ -39,6 +39,7 @@ const PLAN_DEFAULTS: Partial<Record<ProjectKey, string>> = {
   into: 'the current branch',
   review: '{when: findings} after a second pass, or else true',
   secondPass: 'usually true',
+  unfinished: 'skip',
   workspace: 'worktree',
 };
 

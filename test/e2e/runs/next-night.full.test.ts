@@ -35,7 +35,8 @@ test('the next night skips the issues of a waiting run, and skipped items get an
   expect(run).toMatchObject({ state: 'needs-review', goal: { unfinished: 'skip' } });
 
   repository.commit({ 'raft-manager.yaml': 'unfinished: wait\n' });
-  expect((await backlog.command('config')).stdout).toMatch(/unfinished\W+wait/);
+  await backlog.command('trust', 'raft-manager.yaml');
+  expect((await backlog.command('config')).stdout).toMatch(/^unfinished +raft-manager.yaml +wait$/m);
   const next = await backlog.command(...plan, '--issue', '4', '--out', `${project.folder}/next.yaml`);
   expect(next.stderr.match(/#\d is in the unfinished run.*/g).sort()).toEqual(
     [1, 4].map((at) => expect.stringMatching(`#${at} .*: raft-manager review --run ${run.id}`)),
