@@ -93,8 +93,9 @@ export function listKeptCommits(
   const [revertedAt, takenOutAt] = [revert?.submittedIndex ?? 0, removal?.submittedIndex ?? 0];
   return commits.filter((commit) => {
     const { finishedIndex, isLanded, revertedBy } = findTask(commit.task, all) ?? {};
-    // The run never takes out what has landed.
-    return revertedBy === undefined && (finishedIndex ?? Infinity) > Math.max(revertedAt, isLanded ? 0 : takenOutAt);
+    // The run never takes out what has landed, but work and its removal land together.
+    const removedAt = Math.max(revertedAt, isLanded && !removal?.isLanded ? 0 : takenOutAt);
+    return revertedBy === undefined && (finishedIndex ?? Infinity) > removedAt;
   });
 }
 

@@ -312,6 +312,20 @@ test('without a tester, the rest of an item is taken out when one of its tasks i
   expect([night.items, night.mayLand]).toEqual(['reverted/to-take-out', false]);
 });
 
+test('work that has landed together with its removal does not return when the item is tried again', async () => {
+  const night = new Night({ tester: undefined });
+  night.hold('b');
+  night.deliver('a', { parts: ['i1', 'i2'], claims: [{ id: 'i2', is: 'partial' }] });
+  await night.addRemoval();
+  night.deliver('take-out');
+  night.landPart();
+  night.add('again', {}, { source: 'item:i2' });
+  night.hold('again');
+  night.ok({ kind: 'retry', taskId: 'r/b' });
+  night.deliver('b');
+  expect([night.items, night.mayLand]).toEqual(['done/landed pending/skipped done', true]);
+});
+
 test('an item that was left out needs neither a removal nor another check', () => {
   const night = withUnmetItem({ planner: undefined }, ['i1']);
   expect([night.items, night.close(), night.land()]).toEqual(['done unmet/skipped done', 'landing', 'ok']);
