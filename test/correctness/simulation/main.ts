@@ -3,12 +3,13 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { SEED } from '../../support/seed.ts';
+import { simulateBacklog } from './backlog/simulation.ts';
 import { simulateMachines } from './machines/simulation.ts';
 import { simulateQueue } from './merge-queue/simulation.ts';
 import { type SimulationReport, simulate } from './simulation.ts';
 import { SteeringStats } from './steering-stats.ts';
 
-const USAGE = `usage: npm run suite sim -- [--instances | --quorum | --queue | --outages | --machines | --hosts] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
+const USAGE = `usage: npm run suite sim -- [--instances | --quorum | --queue | --outages | --machines | --hosts | --backlog] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
 
   --seeds N     how many seeds to live through (default 1000)
   --start S     the first of them (default: TEST_SEED, or 1)
@@ -20,9 +21,10 @@ const USAGE = `usage: npm run suite sim -- [--instances | --quorum | --queue | -
   --queue       the merge queue on a model of git
   --outages     the same, with outages of the model API, registries, remotes and disks
   --machines    a shared run whose members get broken agents, a broken verify, holds, or a dead host
-  --hosts       a shared run whose machines die, return and are cut off, while the target moves and the user intervenes`;
+  --hosts       a shared run whose machines die, return and are cut off, while the target moves and the user intervenes
+  --backlog     a backlog with bad items, whose finished ones land while the user decides on the rest`;
 
-const MODES = ['instances', 'quorum', 'queue', 'outages', 'machines', 'hosts'] as const;
+const MODES = ['instances', 'quorum', 'queue', 'outages', 'machines', 'hosts', 'backlog'] as const;
 
 type Options = NonNullable<ReturnType<typeof parse>>;
 
@@ -53,20 +55,24 @@ async function main(args: readonly string[]): Promise<number> {
 
 /** Lives through every `workers`-th seed, up to the first failure. */
 async function live(options: Options, onLived: (lived: Lived) => void): Promise<void> {
-  const { hosts, instances, machines, minutes, outages, queue, quorum, seeds, start, trace, worker, workers } = options;
+  const { minutes, seeds, start, worker, workers } = options;
   const deadline = performance.now() + 60_000 * minutes;
   const before = process.cpuUsage();
   for (let seed = start + worker; seed < start + seeds && performance.now() < deadline; seed += workers) {
-    const print = trace ? { print: (line: string) => console.log(line) } : {};
-    const report = await (machines || hosts
-      ? simulateMachines({ seed, isNight: hosts, ...print })
-      : queue || outages
-        ? simulateQueue({ seed, hasOutages: outages, ...print })
-        : simulate({ seed, instances, steered: quorum, ...print }));
+    const report = await simulateSeed(options, seed);
     const { system, user } = process.cpuUsage(before);
     onLived({ report, cpuMs: (system + user) / 1000 });
     if (report.failure !== undefined) return;
   }
+}
+
+function simulateSeed(options: Options, seed: number): Promise<SimulationReport> {
+  const { backlog, hosts, instances, machines, outages, queue, quorum, trace } = options;
+  const print = trace ? { print: (line: string) => console.log(line) } : {};
+  if (backlog) return simulateBacklog({ seed, ...print });
+  if (machines || hosts) return simulateMachines({ seed, isNight: hosts, ...print });
+  if (queue || outages) return simulateQueue({ seed, hasOutages: outages, ...print });
+  return simulate({ seed, instances, steered: quorum, ...print });
 }
 
 /** One process a core. The first failure ends all. */
@@ -150,13 +156,14 @@ function parse(args: readonly string[]) {
         outages: { type: 'boolean', default: false },
         machines: { type: 'boolean', default: false },
         hosts: { type: 'boolean', default: false },
+        backlog: { type: 'boolean', default: false },
         instances: { type: 'boolean', default: false },
         // Set for the processes that this one starts.
         worker: { type: 'string', default: '0' },
         workers: { type: 'string' },
       },
     });
-    const { hosts, instances, machines, outages, queue, quorum, trace } = values;
+    const { backlog, hosts, instances, machines, outages, queue, quorum, trace } = values;
     const start = Number(values.seed ?? values.start);
     const minutes = Number(values.minutes ?? Number.POSITIVE_INFINITY);
     const usual = values.minutes === undefined ? 1_000 : Number.MAX_SAFE_INTEGER - start;
@@ -175,6 +182,7 @@ function parse(args: readonly string[]) {
       instances,
       machines,
       hosts,
+      backlog,
       worker: Number(values.worker),
       workers,
     };

@@ -1,10 +1,13 @@
 /** A model of an agent behind the real `AgentRounds`. It learns what to fix only from the text of its feedback. */
 
+import { present } from '#base/values/present.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { isStop } from '#definitions/agents/final-message.ts';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import type { Effect, PlannedTask } from './plan.ts';
 import type { SimulatedLease } from './simulated-lease.ts';
+import type { Agents } from './world.ts';
 
 const BASE_FAILS = 'in the same way without your changes';
 const DONE = { outcome: 'completed', exitCode: 0, reason: undefined, output: '', durationMs: 0 } as const;
@@ -31,7 +34,7 @@ async function work(lease: SimulatedLease, name: string, feedback: string | unde
   const refused = setting.host.faults?.agentFailure();
   if (refused !== undefined) return refused;
   const start = repository.merge(await lease.head(), spec.base);
-  const effect = revised(lease.worktree.effect, planned.isStubborn ? '' : (feedback ?? ''));
+  const { effect = {}, result } = write(lease, { feedback, start });
   const changesNothing = lease.worktree.draft === undefined && leavesFiles(planned, feedback ?? '');
   const change = { ...effect, name, taskId: claim.taskId, verify: planned.verify };
   if (!changesNothing) lease.worktree.draft = { start, change: { ...change, isPartial: true } };
@@ -47,8 +50,19 @@ async function work(lease: SimulatedLease, name: string, feedback: string | unde
     worktree.hasAsked = true;
     return { ...DONE, result: { status: 'question', summary: 'which one?' } };
   }
+  const ended = { ...DONE, ...present({ result }) };
+  if (isStop(result)) return ended;
   if (!changesNothing) Object.assign(worktree, { effect, draft: { start, change } });
-  return DONE;
+  return ended;
+}
+
+function write(
+  { claim, planned, setting, worktree }: SimulatedLease,
+  { feedback = '', start }: { readonly feedback: string | undefined; readonly start: string },
+): Partial<ReturnType<Agents['code']>> {
+  const record = setting.machine.tasks.get(claim.taskId);
+  const coded = record && setting.world.agents?.code(record, start);
+  return coded ?? { effect: revised(worktree.effect, planned.isStubborn ? '' : feedback) };
 }
 
 function isOwnFailure(feedback: string): boolean {

@@ -1,6 +1,7 @@
 /** Runs the real loop and state machine of an attempt, on a model of its worktree and of its agent. */
 
 import { hasCode } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
 import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { runToEnd } from '#work/attempt/loop.ts';
@@ -20,10 +21,12 @@ export function modelAttempts(setting: Setting): AttemptRunner {
     if (attempt.record.spec.role === undefined) return runInWorktree(setting, attempt);
     if (host.faults !== undefined) return host.faults.role(host)(attempt);
     const readHead = async () => (await attempt.queues.logOf(QUEUE).read()).view?.head ?? world.repository.base;
-    return roleAttempt(world, host, { ...attempt, readHead });
+    const readTasks = () => [...setting.machine.tasks.values()];
+    return roleAttempt(world, host, { ...attempt, readHead, readTasks });
   };
+  const withUsage = (outcome: AttemptOutcome) => ({ ...outcome, ...present({ usage: world.agents?.usage }) });
   return (attempt) =>
-    run(attempt).catch((error: unknown): AttemptOutcome => {
+    run(attempt).then(withUsage, (error: unknown): AttemptOutcome => {
       if (!attempt.signal.aborted && !hasCode(error, 'STALE_FENCE', 'STOPPED')) setting.world.fail(error);
       return attempt.signal.reason === 'stopping' ? { kind: 'handed-back', reason: '' } : { kind: 'lost' };
     });

@@ -46,9 +46,9 @@ export function countUnmet({ plan, repository }: World, commit: string): number 
   return Math.max(0, (plan.unmetCriteria ?? 0) + count('user-') - count(FIX));
 }
 
-/** Undefined unless the planner or a host has added the task. */
-export function addedTask({ id, spec }: TaskRecord): PlannedTask | undefined {
-  if (!id.includes(FIX) && !id.endsWith(ANSWER) && spec.source !== LANDING_SOURCE) return undefined;
+/** Undefined unless the planner or a host has added the task, or `World.agents` do it. */
+export function addedTask({ agents }: World, { id, spec }: TaskRecord): PlannedTask | undefined {
+  if (!agents && !id.includes(FIX) && !id.endsWith(ANSWER) && spec.source !== LANDING_SOURCE) return undefined;
   const effect = spec.source === LANDING_SOURCE ? { fixes: TARGET_TEST } : {};
   return { id: bareId(id), verify: spec.worktree?.verify, dependsOn: [], effect, isStubborn: false, isLate: false };
 }
@@ -58,6 +58,7 @@ interface RoleAttempt {
   readonly record: TaskRecord;
   readonly signal: AbortSignal;
   readHead(): Promise<string>;
+  readTasks(): readonly TaskRecord[];
 }
 
 /** Both agents sometimes fail. The tester's worker may claim success wrongly, and the planner may propose nonsense. */
@@ -65,8 +66,10 @@ export async function roleAttempt(world: World, host: Host, attempt: RoleAttempt
   const { chance } = world;
   const { name, subject = '' } = attempt.record.spec.role ?? {};
   const commit = await attempt.readHead();
+  const consulted = world.agents?.consult(attempt.record, { commit, tasks: attempt.readTasks() });
   for (let step = 0; step < 4; step++) await host.step(MAX_AGENT_MS / 4, attempt.signal);
   attempt.signal.throwIfAborted();
+  if (consulted !== undefined) return consulted;
   if (chance.happens(0.1))
     return { kind: 'failed', next: chance.pick(['retry', 'final'] as const), reason: 'no answer' };
   const done = { status: 'done', summary: '' } as const;

@@ -111,6 +111,7 @@ export class QueueLedger {
     const recalled = recalledBy(command);
     if (recalled !== undefined) this.#submitted.delete(recalled);
     if (events.length === 0) return;
+    this.#followAbandonment();
     this.#checkTasks();
     if (command.kind === 'report-capacity') this.#checkReleased(command);
     for (const { taskId } of events.filter((event) => event.type === 'task').filter((event) => this.#isNewWork(event)))
@@ -231,6 +232,15 @@ export class QueueLedger {
     if (isRight[code] !== true || (isBaseRed === true && inherited.length === 0)) {
       throw new Violation('Blame', `${change.name} got ${code}; it fails [${failures}], the head [${inherited}]`);
     }
+  }
+
+  /** The head may return to an earlier one, if that loses only the work of an abandoned repair. */
+  #followAbandonment(): void {
+    const { repository } = this.#world;
+    const { head = this.#head } = this.#machine().queues.get(QUEUE) ?? {};
+    if (head === this.#head || !this.#heads.has(head)) return;
+    const lost = repository.changesOf(this.#head).filter((change) => !repository.changesOf(head).includes(change));
+    if (lost.every(({ taskId }) => taskId !== undefined && this.#task(taskId).abandoned)) this.#head = head;
   }
 
   #checkTasks(): void {

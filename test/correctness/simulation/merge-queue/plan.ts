@@ -3,6 +3,7 @@
 import type { Millis } from '#base/values/ids.ts';
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
+import type { Edit } from '../backlog/files.ts';
 import { drawOutages, OUTAGE_KINDS, type PlannedOutage } from '../outages.ts';
 
 /** What a change does to the files and to the tests of its task's `verify`. */
@@ -26,6 +27,10 @@ export interface Effect {
   readonly earlierTests?: 'pass' | 'fail';
   /** It weakens a check, so a user or a reviewer must accept it. */
   readonly weakens?: true;
+  /** What it does for a backlog. */
+  readonly edits?: readonly Edit[];
+  /** Present if the queue divides it into one commit for each of its edits. */
+  readonly isDivided?: true;
 }
 
 /** `verify` runs all tests of `main`, none of `other`, and only the earlier ones of `filtered`. */

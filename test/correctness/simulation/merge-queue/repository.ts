@@ -1,5 +1,5 @@
 /** A model of git: a commit is the list of the changes that it contains. */
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rewrite, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
 import { type Effect, MAIN_VERIFY } from './plan.ts';
 
 export interface Change extends Effect {
@@ -88,6 +88,18 @@ export class Repository {
   /** Unlike git, it adds a change that is already there a second time, so that a repeated merge shows. */
   commit(parent: string, change: Change): string {
     return this.#write({ parents: [parent], changes: [...this.changesOf(parent), change] });
+  }
+
+  /** As `commit`, but each edit of a divided change gets a commit. The last one stands for the task. */
+  commitParts(parent: string, change: Change): StackedWork {
+    const { edits = [], isDivided, name } = change;
+    if (!isDivided) return { commit: this.commit(parent, change) };
+    let commit = parent;
+    const parts = edits.map((edit, at) => {
+      commit = this.commit(commit, at === edits.length - 1 ? change : { name: `${name} part ${at}`, edits: [edit] });
+      return { commit, items: edit.item === undefined ? [] : [edit.item] };
+    });
+    return { commit, parts };
   }
 
   contains(commit: string, ancestor: string): boolean {

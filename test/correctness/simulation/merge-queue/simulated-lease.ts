@@ -58,7 +58,7 @@ export class SimulatedLease {
 
   constructor(setting: Setting, { changes, fence, queues, record, signal }: AssignedTask) {
     const { host, machine, world } = setting;
-    const planned = world.plan.tasks.find(({ id }) => id === bareId(record.id)) ?? addedTask(record);
+    const planned = world.plan.tasks.find(({ id }) => id === bareId(record.id)) ?? addedTask(world, record);
     const spec = record.spec.worktree;
     if (planned === undefined || spec === undefined) throw new Error(`${record.id} is not in the plan`);
     const [claim, log] = [{ taskId: record.id, fence }, queues.logOf(QUEUE)];

@@ -183,12 +183,20 @@ export class ModelSteps implements AttemptSteps {
     return isBaseNew && repository.contains(commit, spec.base) ? { onto: spec.base } : {};
   }
 
-  async enqueue({ requested: given, work }: AttemptEffect<'enqueue'>) {
+  async enqueue({ requested: given, round: { result }, work }: AttemptEffect<'enqueue'>) {
     const lease = this.#lease;
     const { capacity, claim, inbox, log, signal } = lease;
     const { file = claim.taskId, waiver: tests } = this.#world.repository.changeOf(given.commit);
     const requested = { ...present({ files: this.#world.plan.hasRepairTurns && [file], tests }), ...given };
-    const fields = { ...claim, output: '', hooks: [], work, requested, commentsUpTo: inbox.upTo };
+    const fields = {
+      ...claim,
+      output: '',
+      hooks: [],
+      work,
+      requested,
+      commentsUpTo: inbox.upTo,
+      ...present({ result }),
+    };
     await capacity.endChecks();
     const { index } = await lease.persist(() => log.execute({ kind: 'enqueue', ...fields, hasPostHook: true }));
     for (;;) {

@@ -58,8 +58,9 @@ export class ModelWorkspace implements MergeWorkspace {
     for (const { taskId, work } of batch.requests) {
       const file = repository.conflictOf(commit, work.commit);
       if (file === undefined) {
-        commit = repository.commit(commit, repository.changeOf(work.commit));
-        stacked.push({ taskId, commit });
+        const added = repository.commitParts(commit, repository.changeOf(work.commit));
+        commit = added.commit;
+        stacked.push({ taskId, ...added });
       } else conflicts.push({ taskId, files: [file] });
     }
     const isEmpty = stacked.length === 0 && conflicts.length > 0;

@@ -2,12 +2,16 @@
 
 import type { Clock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
+import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import type { AttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { Outages } from '../outages.ts';
-import type { QueuePlan } from './plan.ts';
+import type { Effect, QueuePlan } from './plan.ts';
 import type { Repository } from './repository.ts';
 
 export interface World {
@@ -16,10 +20,22 @@ export interface World {
   readonly chance: Chance;
   readonly repository: Repository;
   readonly outages: Outages;
+  /** Replaces the agents that the plan describes. */
+  readonly agents?: Agents;
   /** Counts an event, and adds it to the trace. */
   note(who: string, event: string, details?: () => string): void;
   /** Ends the simulation after the current event. */
   fail(error: unknown): void;
+}
+
+/** Models of agents that read their task and the files, for a run whose tasks no plan can foresee. */
+export interface Agents {
+  /** One round of a coder on the commit `start`. Without an effect, it stops with `result`. */
+  code(task: TaskRecord, start: string): { effect?: Effect; result: AgentResult };
+  /** The attempt of a tester or a planner on the result `commit`. `tasks` are those in the replica of its worker. */
+  consult(task: TaskRecord, result: { commit: string; tasks: readonly TaskRecord[] }): AttemptOutcome;
+  /** What each attempt uses. */
+  readonly usage: Usage;
 }
 
 /** What is broken on the machine of a worker. */

@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { SEED } from '../../../support/seed.ts';
+import { type BacklogPlan, type Item, planTasks } from './plan.ts';
+import { expectBacklogSeed } from './seeds.ts';
+
+const RANDOM_SEEDS = 8;
+
+/** A plan without faults, in which item `iN` belongs to task `tN` unless it says otherwise. */
+function calmPlan(given: readonly Partial<Item>[], more: Partial<BacklogPlan> = {}): Partial<BacklogPlan> {
+  const items = given.map(
+    (item, at): Item => ({ id: `i${at}`, tasks: [`t${at}`], rightAfter: 'build', obstacles: {}, ...item }),
+  );
+  const calm = { budget: undefined, crashRate: 0, decisionRate: 0, docs: undefined, faultRate: 0, stormMs: 0 };
+  return { ...calm, divisionRate: 0, hasPlanner: false, hasTester: true, items, tasks: planTasks(items), ...more };
+}
+
+test.each([
+  {
+    why: 'a task waits',
+    plan: calmPlan([{}, { obstacles: { build: 'question' } }], { docs: ['t0', 't1'] }),
+    events: ['first landing of a part', 'docs met'],
+  },
+  {
+    why: 'an unmet item shares its commit',
+    plan: calmPlan([{}, { rightAfter: 'user', tasks: ['t0'] }]),
+    events: ['removal from a shared commit', 'unmet item taken out'],
+  },
+  {
+    why: 'an item needs a blocked one',
+    plan: calmPlan([{}, { rightAfter: 'untestable' }, { needs: { item: 'i1', isEntangled: true } }]),
+    events: ['blocked item taken out', 'revert conflicts', 'item goes with another'],
+  },
+  {
+    why: 'only claims decide',
+    plan: calmPlan([{}, { rightAfter: 'user', tasks: ['t0'] }], { divisionRate: 1, hasTester: false }),
+    events: ['clean revert'],
+  },
+])('the good items land if $why', async ({ events, plan }) => {
+  expect(await expectBacklogSeed(SEED, plan)).toEqual(expect.arrayContaining(events));
+});
+
+test.each(Array.from({ length: RANDOM_SEEDS }, (_, at) => SEED + at))(
+  'despite faults and decisions, what is finished lands, and nothing else: seed %i',
+  async (seed) => {
+    await expectBacklogSeed(seed);
+  },
+);
