@@ -63,4 +63,4 @@ test('the next night skips the issues of a waiting run, and skipped items get an
   expect(project.read('prompt-item-2-follow-up')).toContain('read item-2');
   const { goal } = JSON.parse((await backlog.command('runs', 'show', run.id, '--json')).stdout).run;
   expect(goal.items.map(({ state }) => state)).toEqual(['done', 'done', 'unmet', 'done']);
-}, 600_000);
+});

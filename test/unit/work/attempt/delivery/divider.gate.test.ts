@@ -197,6 +197,28 @@ test.each([
   expect(asked.map(({ prompt }) => /left out or are half built.*: (.*)/.exec(prompt)?.[1])).toEqual(['["two"]']);
 });
 
+test('an item that is reported as left out loses its share of a commit, although the changed lines stay the same', async () => {
+  const { coder, swarm } = open({ agents: 2 });
+  const isMerged = new Promise<void>((resolve) => {
+    swarm.beforeCommand = ({ kind }) => void (kind === 'record-merge' && resolve());
+  });
+  const divide: Script = async ({ prompt }) => {
+    const items = prompt.includes('half built') ? ['one'] : ['one', 'two'];
+    return isMerged.then(() => ({ structured: { commits: [{ message: 'Do it', items, lines: '1-2' }] } }));
+  };
+  const work: Script = (execution, round) => {
+    if (round === 1) return addLines(execution);
+    write(execution.cwd, { 'a.txt': 'a\nother\none\ntwo\n' });
+    return 'ITEM: {"id": "two", "is": "partial", "reason": "Too hard."}\nDONE';
+  };
+  const other: Script = ({ cwd }) => {
+    write(cwd, { 'a.txt': 'a\nother\n' });
+    return 'DONE';
+  };
+  const { a } = await swarm.work({ a: coder(divide, work), b: other });
+  expect(a.parts).toMatchObject([{ items: ['one'] }]);
+});
+
 test('after a hook has refused a commit, the planner reads its output, and has one item left out', async () => {
   const goal = { criteria, assumptions: [], planner: {}, unfinished: 'skip' };
   const { coder, swarm } = open({ level: 13, goal });
