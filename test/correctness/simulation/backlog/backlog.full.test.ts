@@ -15,7 +15,7 @@ const EVENTS = [
   ...['approve task', 'retry task', 'answer task', 'drop task', 'resume', 'revert', 'revert of landed work'],
   ...['follow-up after a removal', 'commit between two landings', 'restacked', 'landing task'],
   ...['crash before advance', 'crash before record', 'crash between two landings', 'interrupt', 'kill', 'tester fails'],
-  ...['budget raised', 'landed within the budget', 'held by the budget'],
+  ...['budget raised', 'held by the budget'],
 ];
 
 const seen = new Set<string>();

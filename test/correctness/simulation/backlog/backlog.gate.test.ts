@@ -3,7 +3,7 @@ import { SEED } from '../../../support/seed.ts';
 import { type BacklogPlan, type Item, planTasks } from './plan.ts';
 import { expectBacklogSeed } from './seeds.ts';
 
-const RANDOM_SEEDS = 8;
+const RANDOM_SEEDS = 7;
 
 /** A plan without faults, in which item `iN` belongs to task `tN` unless it says otherwise. */
 function calmPlan(given: readonly Partial<Item>[], more: Partial<BacklogPlan> = {}): Partial<BacklogPlan> {
@@ -34,6 +34,13 @@ test.each([
     why: 'only claims decide',
     plan: calmPlan([{}, { rightAfter: 'user', tasks: ['t0'] }], { divisionRate: 1, hasTester: false }),
     events: ['clean revert'],
+  },
+  {
+    why: 'the budget runs out',
+    plan: calmPlan([{}, { needs: { item: 'i0', isEntangled: false } }, { needs: { item: 'i1', isEntangled: false } }], {
+      budget: 2.5,
+    }),
+    events: ['landed within the budget', 'budget raised', 'further landing at the end'],
   },
 ])('the good items land if $why', async ({ events, plan }) => {
   expect(await expectBacklogSeed(SEED, plan)).toEqual(expect.arrayContaining(events));

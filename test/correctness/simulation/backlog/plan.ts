@@ -37,7 +37,7 @@ export interface BacklogPlan extends QueuePlan {
   readonly cure: 'works' | 'breaks' | 'waits';
   /** Probability that a task with several items gets a commit for each. */
   readonly divisionRate: number;
-  /** How many attempts the first budget pays for. Absent: there is none. */
+  /** How many attempts of coders the first budget pays for. Absent: there is none. */
   readonly budget?: number | undefined;
   /** Probabilities, while there are faults: of a host's crash at each step, and of an action of the user at each look. */
   readonly crashRate: number;
@@ -72,7 +72,7 @@ export function drawBacklog(chance: Chance): BacklogPlan {
     ...(hasDocs && { docs: [...new Set([chance.pick(names), ...chance.some(names, 0.6)])] }),
     cure: chance.pick(['works', 'works', 'breaks', 'waits'] as const),
     divisionRate: chance.pick([0, 0.7, 1]),
-    ...(chance.happens(0.3) && { budget: chance.integer(3, 16) }),
+    ...(chance.happens(0.3) && { budget: chance.integer(1, 5) + 0.5 }),
     faultRate: chance.pick([0, 0, 0.01]),
     crashRate: chance.pick([0, 0.02, 0.05]),
     decisionRate: chance.pick([0, 0.15, 0.3, 0.3]),

@@ -32,7 +32,9 @@ const MAX_LOOK_MS: Millis = 2_000;
 const MAX_FAULT_MS: Millis = 2 * LEASE_MS;
 /** The rests after which the user causes no more faults, so that every run finishes. */
 const MAX_STORMS = 3;
+/** What an attempt of a coder uses, and what one uses that judges, plans or removes work. */
 const TOKENS_PER_ATTEMPT = 1_000;
+const TOKENS_PER_CHECK = 100;
 /** How much more often a host crashes just before and after it moves the target. */
 const LANDING_CRASH_FACTOR = 8;
 /** The short steps of a host in which a decision can outdate what it has read. */
@@ -64,7 +66,11 @@ class BacklogRun implements Scenario {
     const agents: Agents = {
       code: (record, start) => code(this.#backlog, record, start),
       consult: (record, result) => consult(this.#backlog, { ...result, record }),
-      usage: { ...NO_USAGE, turns: 1, outputTokens: TOKENS_PER_ATTEMPT },
+      usageOf: ({ spec }) => ({
+        ...NO_USAGE,
+        turns: 1,
+        outputTokens: spec.role || spec.worktree?.takesOut ? TOKENS_PER_CHECK : TOKENS_PER_ATTEMPT,
+      }),
     };
     const world = { ...plain, agents };
     this.#backlog = new Backlog(world, plan);

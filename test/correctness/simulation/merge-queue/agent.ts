@@ -1,5 +1,6 @@
 /** A model of an agent behind the real `AgentRounds`. It learns what to fix only from the text of its feedback. */
 
+import { ifSwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
@@ -23,8 +24,17 @@ export function modelAgent(lease: SimulatedLease): (message: string | undefined)
   );
   return async (message) => {
     await lease.pause('runAgent');
-    return rounds.run(message);
+    const result = await rounds.run(message);
+    await reportUsage(lease);
+    return result;
   };
+}
+
+/** Logs the usage before the work is merged, as a real attempt does. The end of the attempt repeats a report that is lost. */
+async function reportUsage({ claim, log, setting: { machine, world } }: SimulatedLease): Promise<void> {
+  const record = machine.tasks.get(claim.taskId);
+  const usage = record && world.agents?.usageOf(record);
+  if (usage !== undefined) await log.execute({ kind: 'report-usage', ...claim, usage }).catch(ifSwarmError);
 }
 
 /** One call of the agent. It works on the current head, and its files are incomplete until it has finished. */

@@ -24,12 +24,18 @@ export function modelAttempts(setting: Setting): AttemptRunner {
     const readTasks = () => [...setting.machine.tasks.values()];
     return roleAttempt(world, host, { ...attempt, readHead, readTasks });
   };
-  const withUsage = (outcome: AttemptOutcome) => ({ ...outcome, ...present({ usage: world.agents?.usage }) });
+  const withUsage = (outcome: AttemptOutcome, { record }: AssignedTask): AttemptOutcome => ({
+    ...outcome,
+    ...present({ usage: world.agents?.usageOf(record) }),
+  });
   return (attempt) =>
-    run(attempt).then(withUsage, (error: unknown): AttemptOutcome => {
-      if (!attempt.signal.aborted && !hasCode(error, 'STALE_FENCE', 'STOPPED')) setting.world.fail(error);
-      return attempt.signal.reason === 'stopping' ? { kind: 'handed-back', reason: '' } : { kind: 'lost' };
-    });
+    run(attempt).then(
+      (outcome) => withUsage(outcome, attempt),
+      (error: unknown): AttemptOutcome => {
+        if (!attempt.signal.aborted && !hasCode(error, 'STALE_FENCE', 'STOPPED')) setting.world.fail(error);
+        return attempt.signal.reason === 'stopping' ? { kind: 'handed-back', reason: '' } : { kind: 'lost' };
+      },
+    );
 }
 
 async function runInWorktree(setting: Setting, assigned: AssignedTask): Promise<AttemptOutcome> {

@@ -34,8 +34,8 @@ export interface Agents {
   code(task: TaskRecord, start: string): { effect?: Effect; result: AgentResult };
   /** The attempt of a tester or a planner on the result `commit`. `tasks` are those in the replica of its worker. */
   consult(task: TaskRecord, result: { commit: string; tasks: readonly TaskRecord[] }): AttemptOutcome;
-  /** What each attempt uses. */
-  readonly usage: Usage;
+  /** What an attempt of the task uses. */
+  usageOf(task: TaskRecord): Usage;
 }
 
 /** What is broken on the machine of a worker. */
