@@ -5,7 +5,7 @@ import { oneLine } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
-import { listWords, needsNoWork } from '#consensus/tasks/goal/item.ts';
+import { isLeftOut, listWords, needsNoWork, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { findingRating } from './finding-text.ts';
 import { isTakenOut } from './removed-work.ts';
@@ -42,11 +42,6 @@ export function isClaimed({ evidence, state }: ItemJson): boolean {
 /** The open items of a run that no follow-up has taken over. */
 export function listWaitingItems({ goal }: Pick<RunJson, 'goal'>): readonly ItemJson[] {
   return (goal?.items ?? []).filter(({ run, state }) => state === 'open' && run === undefined);
-}
-
-/** Whether the result goes on without an unmet item, which a follow-up can give another try. */
-export function isLeftOut({ delivery, state }: ItemJson): boolean {
-  return state === 'unmet' && delivery === 'skipped';
 }
 
 interface RowContext {
@@ -96,7 +91,7 @@ export function listItemRows(items: readonly ItemJson[], context: RowContext): r
 function toRow(item: ItemJson, context: RowContext): ReportItem {
   const { commits, evidence, id, reason, run = context.runId, state, title } = item;
   const details = new Set(state === 'open' ? [reason] : [reason, evidence]);
-  const needsUser = state === 'open' || isLeftOut(item) || context.waits?.get(item) !== undefined;
+  const needsUser = takesFollowUp(item) || context.waits?.get(item) !== undefined;
   return {
     label: id,
     text: title,

@@ -3,13 +3,13 @@
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { type ItemJson, listWords } from '#consensus/tasks/goal/item.ts';
+import { type ItemJson, isLeftOut, listWords } from '#consensus/tasks/goal/item.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { ReportedTask } from './report-item.ts';
 
 /** Whether the run has removed the work on an item, and nothing has replaced it. */
-export function isTakenOut({ delivery, state, takenOutBy }: ItemJson): boolean {
-  return takenOutBy !== undefined && delivery === 'skipped' && state === 'unmet';
+export function isTakenOut(item: ItemJson): boolean {
+  return item.takenOutBy !== undefined && isLeftOut(item);
 }
 
 /** `tasks` without those that take items out, and those that have merged nothing but work on such items. */

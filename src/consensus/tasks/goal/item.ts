@@ -75,9 +75,14 @@ export function needsNoWork(state: ItemJson['state'] | ItemOutcome['is']): state
   return state === 'duplicate' || state === 'no-change' || state === 'open';
 }
 
+/** Whether the result goes on without an unmet item. */
+export function isLeftOut({ delivery, state }: Pick<ItemJson, 'delivery' | 'state'>): boolean {
+  return state === 'unmet' && delivery === 'skipped';
+}
+
 /** Whether a follow-up can take an item over: it is open, or it is unmet and the result has none of its work. */
-export function takesFollowUp({ delivery, state }: Pick<ItemJson, 'delivery' | 'state'>): boolean {
-  return state === 'open' || (state === 'unmet' && delivery === 'skipped');
+export function takesFollowUp(item: Pick<ItemJson, 'delivery' | 'state'>): boolean {
+  return item.state === 'open' || isLeftOut(item);
 }
 
 /** The `source` of a task that continues an open item with the user's answer. */

@@ -2,6 +2,7 @@
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { counted, firstItems } from '#base/values/text.ts';
+import { isLeftOut } from '#consensus/tasks/goal/item.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf } from '#consensus/tasks/task/decision.ts';
@@ -13,7 +14,7 @@ import { endingLines as agentLines, namesText } from '#views/evidence-text.ts';
 import { followNeedsUser, followSummary } from '#views/follow.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { resumeArguments } from '#views/interruption.ts';
-import { isLeftOut, listWaitingItems } from '#views/item-report.ts';
+import { listWaitingItems } from '#views/item-report.ts';
 import { labelledLines } from './evidence.ts';
 import { checkHints } from './goal.ts';
 import { lastLines, noColours, type TableOptions, width } from './table.ts';
