@@ -47,6 +47,7 @@ function withTask(pair: string): string {
 const VALUES = [
   'findings',
   'gitlab',
+  'skip',
   ...['null', 'true', 'false', '""', '" "', '[]', '{}', '[[]]', '[null]', '[""]', '[a]', '[a, a]', '[1, true]'],
   ...['-1', '0', '1', '1.5', '"1"', '99', '100', '101', '10000', '10001', '604800', '604801', '1e6', '1e12', '1e13'],
   ...[
