@@ -219,6 +219,9 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
       return [
         `it has new commits, and task ${refusal.task} is ${refusal.state}`,
         `to merge the result: ${refusal.merge}`,
+        ...(refusal.state === 'cancelled'
+          ? []
+          : [`after that merge: raft-manager task drop ${run.id}/${refusal.task}`]),
       ];
     case 'target-fails':
       return [

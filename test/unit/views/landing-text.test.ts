@@ -238,7 +238,7 @@ test.each<{ why: string; refusal: Refusal; text: readonly [reason: string, ...ad
   {
     why: 'the task that reconciles is unfinished',
     refusal: { kind: 'task-open', task: 'land', state: 'parked', merge: 'MERGE' },
-    text: ['it has new commits, and task land is parked', TO_MERGE],
+    text: ['it has new commits, and task land is parked', TO_MERGE, 'after that merge: raft-manager task drop r1/land'],
   },
   {
     why: 'the target fails by itself',

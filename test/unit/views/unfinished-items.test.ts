@@ -94,6 +94,14 @@ test('a summary gives the reason of a task once, and only names the done items a
   expect(text).toContain('[done] i50 (aaaaaaaa), i51 (aaaaaaaa)');
 });
 
+test('a part that did not land is named with its cause, also by a watch and by the agenda', () => {
+  const result = { into: null, pullRequest: null, error: 'main was not updated: a.txt is in the way' };
+  const report = morning({ items: [done('i1'), ...WAITING], run: { landedPart: undefined, result } });
+  const agenda = agendaLines({ runs: [report.run], waiting: [report.tasks[2]] }, VIEW).join('\n');
+  for (const text of [SURFACES.summary(report), agenda])
+    expect(text).toMatch(/did not land: main was not.*runs\s+resume\s+r\b/s);
+});
+
 const QUEUED = { state: 'queued', merged: false };
 const SPENT = { budget: { ...RUN.budget, maxCostUsd: 5, exhausted: '$5 of $5' } };
 

@@ -185,8 +185,15 @@ export function runNeed(
 /** What waits, and the arguments of the command that deals with it. */
 type Step = Readonly<Record<'args' | 'text', string>>;
 
-function whyStopped({ budget: { exhausted }, reason }: RunJson): string | undefined {
-  return reason ?? (exhausted === null ? undefined : `the budget is exhausted: ${exhausted}`);
+function whyStopped({ budget: { exhausted }, goal, id, reason, result }: RunJson): string | undefined {
+  const error = goal?.unfinished !== undefined && goalStanding(goal).mayLand ? result?.error : undefined;
+  const causes = [
+    reason ?? (exhausted === null ? [] : `the budget is exhausted: ${exhausted}`),
+    error == null
+      ? []
+      : `its finished items did not land: ${error}. Fix that, then decide on a task or run "raft-manager runs resume ${id}"`,
+  ];
+  return causes.flat().join('; ') || undefined;
 }
 
 function resumeStep(run: RunJson): Step | undefined {

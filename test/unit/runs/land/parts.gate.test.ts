@@ -130,7 +130,9 @@ describe('a part that cannot land', () => {
     const backlog = await backlogRun();
     const { run } = backlog;
     run.commit({ 'a.txt': 'user\n' });
-    expect((await backlog.host({ agent: () => '' })).lines.at(-2)).toContain('and task land is');
+    expect((await backlog.host({ agent: () => '' })).lines.join('\n')).toMatch(
+      /and task land is.*task drop \S+\/land$/s,
+    );
     run.git('merge', '--quiet', '--no-edit', '--strategy-option=ours', RESULT);
     expect((await backlog.resume('drop', 'land')).record).toMatchObject({ part: { into: 'main' } });
   });
