@@ -8,7 +8,7 @@ import { capitalized, visible } from './format.ts';
 import { dialog } from './state.ts';
 import { StatusLabel } from './status-label.tsx';
 
-export function GoalList({ heading, isFolded, items }: ReportList): JSX.Element | null {
+export function GoalList({ heading, isFolded, items }: Omit<ReportList, 'key'>): JSX.Element | null {
   if (items.length === 0) return null;
   // Only the start of a long list is in view.
   const sorted = items.toSorted((one, other) => Number(one.status === 'met') - Number(other.status === 'met'));
