@@ -24,7 +24,9 @@ export function historyCommands(): Command[] {
       .addHelpText('after', '\nExample:\n  raft-manager task diff parser')
       .action(showDiff),
     new Command('follow-up')
-      .description("continue a finished task's conversation, or an open or skipped item, as a new task, and print its id")
+      .description(
+        "continue a finished task's conversation, or an open or skipped item, as a new task, and print its id",
+      )
       .argument('<id>', 'id of the task or item, or RUN/ID')
       .argument('<text>', 'the next message for the agent, or the answer; "-" reads standard input')
       .option('--id <id>', 'id of the new task (default: ID-follow-up)')

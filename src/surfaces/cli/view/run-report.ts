@@ -95,7 +95,6 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
  */
 function outcomeLines(report: ReportParts & StoppedRun, detail: Detail, options: ReportOptions): readonly string[] {
   const { coordinator, run, tasks, term } = report;
-  const { exhausted, reserve } = run.budget;
   const { columns = DEFAULT_COLUMNS, delay, paint = noColours, showsCluster } = options;
   const listed = canProgress(tasks) ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
   const rows = detail.hasTable && run.goal?.items === undefined ? listed : [];
@@ -107,8 +106,7 @@ function outcomeLines(report: ReportParts & StoppedRun, detail: Detail, options:
     paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
     `${summaryOf(report)}${uncountedText(rows)}${cluster}`,
     ...incidentFacts(incidentsOf(run)).map(([heading, text]) => plain(`${heading}: ${text}`)),
-    // While the reserve is what stops the run, the advice to resume it says so.
-    ...(reserve === undefined || reserve.reason === exhausted ? [] : [`budget: ${reserve.reason}`]),
+    ...reserveLines(run),
     ...(delay === undefined ? [] : [plain(delay)]),
     ...(report.landing === undefined ? [] : [landedPartText(run) ?? []].flat().map(plain)),
     ...deliveryLines(
@@ -117,6 +115,11 @@ function outcomeLines(report: ReportParts & StoppedRun, detail: Detail, options:
     ),
     ...closingLines(run, tasks),
   ];
+}
+
+/** Says that coders have stopped early. Empty while that is what stops the run, because the advice to resume it says so. */
+function reserveLines({ budget: { exhausted, reserve } }: RunJson): readonly string[] {
+  return reserve === undefined || reserve.reason === exhausted ? [] : [`budget: ${reserve.reason}`];
 }
 
 /** Whether the summary is that of a backlog and must fit a screen. Its items and findings then get the room of the rest. */
