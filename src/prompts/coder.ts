@@ -3,11 +3,11 @@
 import type { BareId, Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { asData, asPath, withoutMiddle } from '#base/values/text.ts';
-import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { Note } from '#consensus/tasks/task/note.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
 import { CONCERN_LABEL } from './findings.ts';
+import { goalForTask } from './goal-text.ts';
 import { coderItemRules } from './items.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, type SandboxFacts, sandboxLimits } from './passages.ts';
 import { repairParagraphs } from './repair-task.ts';
@@ -224,17 +224,8 @@ export function taskMessage(brief: CoderBrief, reader: Reader): string {
 
 /** The plan around the task and the style of commits, each as a labelled line after the notices that explain them. */
 function backgroundLines(brief: CoderBrief, reader: Reader): readonly string[] {
-  const {
-    assumptions,
-    criteria,
-    dependencies,
-    goal: text,
-    unresolvedReviews,
-    otherTasks,
-    specification,
-    worktree,
-  } = brief;
-  const goal = wholeGoal({ specification, text });
+  const { assumptions, criteria, dependencies, unresolvedReviews, otherTasks, worktree } = brief;
+  const goal = goalForTask(brief);
   const parts = present({
     assumptions,
     'recent-subjects': worktree?.recentSubjects?.length ? worktree.recentSubjects : undefined,

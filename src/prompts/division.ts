@@ -11,6 +11,8 @@ export const DIVISION_RULES: readonly string[] = [
 
 /** What the model is shown. */
 export interface DivisionBrief {
+  /** The goal, with the text of the items. */
+  readonly goal: string | undefined;
   readonly items: readonly Pick<TaskItem, 'id' | 'source' | 'title'>[];
   /** The ids of those that may have no line in the diff. */
   readonly unfinished: readonly string[];
@@ -35,10 +37,12 @@ const FIELDS = `Answer with "commits", a list in the order of the commits. Each 
 - "items": the ids of its items
 - "lines": its numbers, such as "1-40,77"`;
 
-export function divisionMessage({ diff, items, message, rejected, subjects, unfinished }: DivisionBrief): string {
+export function divisionMessage(brief: DivisionBrief): string {
+  const { diff, goal, items, message, rejected, subjects, unfinished } = brief;
   const optional = items.flatMap(({ id }) => (unfinished.includes(id) ? id : []));
   return [
     INSTRUCTION,
+    ...(goal === undefined ? [] : [asBlock('what the items ask for', goal)]),
     items.map(({ id, source, title }) => `item: ${asData({ id, title, source })}`).join('\n'),
     ...(optional.length === 0 ? [] : [`${UNFINISHED} ${asData(optional)}`]),
     asBlock('recent subjects', subjects.join('\n')),

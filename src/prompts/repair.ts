@@ -4,12 +4,12 @@ import { asPath, shortened } from '#base/values/text.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { bySeverity, isOpenFinding, isTriedAgain, needsRepair } from '#consensus/tasks/findings/finding.ts';
 import { collectItems, readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
-import { type GoalJson, verdictWord } from '#consensus/tasks/goal/goal.ts';
+import { type GoalJson, isPassing, verdictWord } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { canLeaveOutItem, purposeOf, withoutStuckItems } from '#consensus/tasks/goal/referral.ts';
+import { listRelatedItems } from '#consensus/tasks/goal/related-items.ts';
 import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
-import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { verdictsIn } from '#consensus/tasks/goal/status.ts';
 import { verdictOf } from '#consensus/tasks/goal/verdict.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
@@ -18,6 +18,7 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { findingsBlock } from './findings.ts';
+import { goalForItems } from './goal-text.ts';
 import { LEAVE_OUT_ITEM, REPAIR_ITEMS } from './items.ts';
 import {
   ASSUMPTIONS_NOTICE,
@@ -58,7 +59,8 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const work = tasks.filter(({ spec }) => spec.role === undefined);
   const items = collectItems(goal, tasks.map(toJson));
   const repairable = (isCheck(subject) ? withoutStuckItems(goal, tasks) : goal).criteria.map(({ id }) => id);
-  const criteria = verdictsIn(goal, check).map((verdict) =>
+  const verdicts = verdictsIn(goal, check);
+  const criteria = verdicts.map((verdict) =>
     describeCriterion(verdict, { item: items.find(({ id }) => id === verdict.id), repairable, subject }),
   );
   const messages = tasks.filter((task) => task === subject || isCheck(task)).flatMap(({ notes }) => notes);
@@ -67,6 +69,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const failedHooks = (subject.last?.hooks ?? []).filter(
     ({ outcome }) => outcome === 'failed' || outcome === 'timed-out',
   );
+  const failed = verdicts.filter((one) => repairable.includes(one.id) && one.status !== 'unchecked' && !isPassing(one));
   const opening = {
     criteria:
       'A tester has run the result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair the findings in the block "defects", with tests. The tester then checks all criteria again.',
@@ -79,7 +82,11 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ...block('comments of the reviewer', subject.unresolvedReview?.comments.map(commentText) ?? []).map(
       (text) => `${UNRESOLVED_REVIEW_NOTICE}\n${text}`,
     ),
-    ...block('goal', [wholeGoal(goal) ?? ''], Number.POSITIVE_INFINITY),
+    ...block(
+      'goal',
+      [goalForItems(goal, listQuotedItems(subject, { failed, items, tasks })) ?? ''],
+      Number.POSITIVE_INFINITY,
+    ),
     ...block('criteria', criteria),
     ...(items.length === 0 ? [] : [REPAIR_ITEMS]),
     ...(purpose === 'task' && canLeaveOutItem(subject, { goal, tasks }) ? [LEAVE_OUT_ITEM] : []),
@@ -108,6 +115,32 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ...specialistParagraphs(agents),
     ...runtimeParagraphs(runtimes),
   ].join('\n\n');
+}
+
+/** The ids of the items whose text the planner needs: those of a failed task, or what a check has found. Undefined without items. */
+function listQuotedItems(
+  subject: TaskRecord,
+  {
+    failed,
+    items,
+    tasks,
+  }: {
+    readonly failed: GoalJson['criteria'];
+    readonly items: readonly ItemJson[];
+    readonly tasks: readonly TaskRecord[];
+  },
+): readonly string[] | undefined {
+  if (items.length === 0) return undefined;
+  if (!isCheck(subject)) {
+    const own = items.filter((item) => item.tasks.includes(bareId(subject.id))).map(({ id }) => id);
+    return listRelatedItems(items, { own, texts: [subject.spec.prompt ?? ''] });
+  }
+  const defects = collectFindings(tasks.map(toJson)).filter(needsRepair);
+  const texts = [
+    ...failed.map(({ evidence, text }) => `${text} ${evidence}`),
+    ...defects.map(({ summary }) => summary),
+  ];
+  return listRelatedItems(items, { own: failed.map(({ id }) => id), texts });
 }
 
 /** The note with the output of a hook, if a refused commit has ended the task. */

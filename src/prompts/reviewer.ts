@@ -3,7 +3,6 @@
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import { FINDING_LEVEL, type Finding } from '#consensus/tasks/findings/finding.ts';
-import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { AgentResult, EarlierTests, Hold } from '#consensus/tasks/task/evidence.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -12,6 +11,7 @@ import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText } from './blocks.ts';
 import { CONCERN_LABEL, findingsBlock } from './findings.ts';
+import { goalForTask } from './goal-text.ts';
 import { claimParagraphs } from './items.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, COMMENTS_NOTICE } from './passages.ts';
 import { repairParagraphs } from './repair-task.ts';
@@ -67,6 +67,7 @@ export interface ReviewBrief {
     | 'unresolvedReviews'
     | 'otherTasks'
     | 'prompt'
+    | 'quotedItems'
     | 'repair'
     | 'run'
     | 'specification'
@@ -142,7 +143,7 @@ const DUTIES = {
 /** Builds the one message that a reviewer receives: the task, the checks, the diff and the rules for the verdict. */
 export function reviewMessage(brief: ReviewBrief): string {
   const { checkout, diff, order, restored, task } = brief;
-  const goal = wholeGoal({ specification: task.specification, text: task.goal });
+  const goal = goalForTask(task);
   const restoredNote = `These files configure agents, so the checkout has the user's versions. The task's changes to them are in the diff: ${asData(restored.slice(0, MAX_LISTED_PATHS))}`;
   return [
     // These are the same for all reviews of a run, so they come first, for the prompt cache.

@@ -7,7 +7,7 @@ import { isConcern } from '#consensus/tasks/findings/released.ts';
 import type { Criterion, GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { verdictWord } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
+import { listRelatedItems } from '#consensus/tasks/goal/related-items.ts';
 import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
@@ -15,6 +15,7 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { messagesTo, resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { ANSWERS_FIELD, FINDINGS_FIELD, findingsBlock } from './findings.ts';
+import { goalForItems } from './goal-text.ts';
 import { exemptItemParagraphs, testerItemParagraphs } from './items.ts';
 import {
   ASSUMPTIONS_NOTICE,
@@ -78,7 +79,7 @@ export function testerRules(sandbox: SandboxFacts | undefined): readonly string[
 export function testerMessage(brief: TesterBrief): string {
   const { checkout, goal, record, restored } = brief;
   const { base, directory, setup, verify } = record.spec.worktree ?? {};
-  const goalText = wholeGoal(goal);
+  const goalText = goalForItems(goal, listQuotedItems(brief));
   return [
     `Check each criterion in ${asPath(checkout)}, a checkout of the result.`,
     directory && `Commands run in its directory ${asPath(directory)}.`,
@@ -110,6 +111,14 @@ export function testerMessage(brief: TesterBrief): string {
   ]
     .filter(Boolean)
     .join('\n\n');
+}
+
+/** The ids of the items whose text a tester needs. It looks for remains of those that were taken out. Undefined without items. */
+function listQuotedItems({ criteria, findings, items }: TesterBrief): readonly string[] | undefined {
+  if (items.length === 0) return undefined;
+  const own = [...criteria, ...items.filter(({ takenOutBy }) => takenOutBy !== undefined)].map(({ id }) => id);
+  const wishes = criteria.filter(({ id }) => !items.some((item) => item.id === id)).map(({ text }) => text);
+  return listRelatedItems(items, { own, texts: [...wishes, ...findings.map(({ summary }) => summary)] });
 }
 
 /** The paragraphs about the other testers; none if there are no others. */

@@ -1,15 +1,18 @@
 /** What the surfaces say about the items of a backlog. Users and agents wrote the texts, so each surface escapes them. */
 
 import { present } from '#base/values/present.ts';
-import { oneLine } from '#base/values/text.ts';
+import { listText, oneLine } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
 import { isLeftOut, listWords, needsNoWork, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { readUndividedReason } from '#consensus/tasks/task/division.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { findingRating } from './finding-text.ts';
 import { isTakenOut } from './removed-work.ts';
-import type { ReportItem } from './report-item.ts';
+import type { ReportedTask, ReportItem } from './report-item.ts';
 import type { ItemWait } from './waiting-items.ts';
 
 /** The states in the order of a report: what needs attention comes first. */
@@ -17,6 +20,9 @@ const STATES: readonly ItemJson['state'][] = ['open', 'unmet', 'reverted', 'pend
 
 /** The most done items whose titles a shortened list keeps. */
 const MAX_DONE_TITLES = 40;
+
+/** The most items that a row about a shared commit names. */
+const MAX_NAMED_ITEMS = 3;
 
 /** The items by outcome, such as `11 of 16 done, 2 needed no work, 3 need you`. */
 export function countItems(items: readonly ItemJson[]): string {
@@ -125,6 +131,17 @@ function outcomeText(item: ItemJson, { marksLanded, waits }: RowContext): string
   ]
     .filter(Boolean)
     .join('');
+}
+
+/** One row for each task whose items share its commit because the division has failed, with the reason. */
+export function listUndividedRows(items: readonly ItemJson[], tasks: readonly ReportedTask[]): readonly ReportItem[] {
+  return tasks.filter(isInResult).flatMap(({ commit, id, notes, parts }) => {
+    const reason = parts === undefined ? readUndividedReason(notes) : undefined;
+    const sharing = items.filter(({ commits }) => commits?.some((one) => one.commit === commit)).map((item) => item.id);
+    if (reason === undefined || sharing.length < 2) return [];
+    const text = `${listText(sharing, MAX_NAMED_ITEMS)} could not be divided: ${reason}`;
+    return { label: bareId(id), text, isUrgent: true };
+  });
 }
 
 /** Why an item without commits has none, as a clause. */

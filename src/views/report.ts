@@ -19,7 +19,7 @@ import {
 } from './finding-text.ts';
 import { messagedTasks, plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
-import { formatCommits, listItemRows } from './item-report.ts';
+import { formatCommits, listItemRows, listUndividedRows } from './item-report.ts';
 import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
 import { markOf, type ReportedTask, type ReportItem } from './report-item.ts';
 import { isCheckedEarlier } from './run-result.ts';
@@ -38,6 +38,7 @@ export interface ReportSection {
     | 'items'
     | 'open-items'
     | 'closed'
+    | 'undivided'
     | 'unchecked'
     | 'unmet';
   /** The heading, in lower case. That of a folded section has the number of its items. */
@@ -120,6 +121,7 @@ export function reportParts(
       ...section('abandoned', 'repairs that are not in the result', abandonedRepairs(tasks)),
       ...section('behavior', `changes for existing users${age}`, group('behavior')),
       ...section('instructions', 'changed instructions for agents', changedInstructions(kept)),
+      ...section('undivided', 'items that share a commit', listUndividedRows(items, kept)),
       ...section('serious', 'serious older faults', group('serious')),
     ],
     unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),

@@ -5,11 +5,13 @@ import {
   MAX_CRITERIA,
   MAX_DEPENDENCIES,
   MAX_ITEMS,
-  MAX_SPECIFICATION_CHARS,
+  MAX_LARGE_SPECIFICATION_BYTES,
   MAX_STATEMENT_CHARS,
 } from '#base/limits/tasks.ts';
+import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
 import type { AgentChoice, PlannedCriterion, TaskRole, WrittenCriterion } from '#consensus/tasks/goal/goal.ts';
+import { hasLargeSpecification } from '#consensus/tasks/goal/specification.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import * as agentTypes from './agent-value-types.ts';
 import { findItemErrors, ITEM_SCHEMA, readItem } from './item-key.ts';
@@ -132,12 +134,26 @@ export function roleKeys(role: TaskRole['name']): Keys {
   };
 }
 
+const LONG_TEXT = types.text(MAX_LARGE_SPECIFICATION_BYTES);
+
+/** A text that fits into one command of the log, in any script. */
+const SPECIFICATION: typeof LONG_TEXT = {
+  ...LONG_TEXT,
+  read(entry, problems, entries) {
+    const specification = LONG_TEXT.read(entry, problems, entries);
+    const bytes = hasLargeSpecification({ specification }) ? Buffer.byteLength(specification ?? '') : 0;
+    if (bytes <= MAX_LARGE_SPECIFICATION_BYTES) return specification;
+    const message = `\`${entry.key}\` has more than ${MAX_LARGE_SPECIFICATION_BYTES / KIB} KiB; split it into several runs`;
+    return reject(entry.value, message, problems);
+  },
+};
+
 export const GOAL = {
   title: { type: types.LINE, description: 'A short name for the run in reports. Tasks do not inherit it.' },
   specification: {
-    type: types.text(MAX_SPECIFICATION_CHARS),
+    type: SPECIFICATION,
     description:
-      'The requirements in full. Every agent receives them with the `goal`, and a part that was not built counts as an unmet criterion.',
+      'The requirements in full. Every agent receives them with the `goal`, but of GitHub issues only its own. A part that was not built counts as an unmet criterion.',
     page: 'reference/goal.md#specifications',
     aliases: ['spec'],
     isFreeText: true,

@@ -1,6 +1,12 @@
 /** Passes the specification of a run to a swarm that may have members of an earlier release. */
-import { MAX_LINE_CHARS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
-import { SPECIFICATION_LEVEL, withoutSpecification } from '#consensus/tasks/goal/specification.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS, MAX_SPECIFICATION_CHARS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
+import {
+  hasLargeSpecification,
+  SPECIFICATION_LEVEL,
+  withoutSpecification,
+} from '#consensus/tasks/goal/specification.ts';
 import { asBlock } from '#prompts/blocks.ts';
 import type { Swarm } from '#swarm/port.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
@@ -9,6 +15,8 @@ import { settledLevel } from '../record/unattended-keys.ts';
 /**
  * Returns the run in a form that the log can store. Below `SPECIFICATION_LEVEL`, the specification becomes an attachment:
  * nothing holds the result to it there, but the prompts of the tasks refer to it.
+ *
+ * @throws SwarmError LEVEL_TOO_LOW if it is too long for the swarm.
  */
 export async function withSupportedSpecification(
   log: Pick<Swarm, 'query'>,
@@ -17,8 +25,14 @@ export async function withSupportedSpecification(
 ): Promise<PlannedRun> {
   const { attachments = '', goal, resumedIn } = run;
   if (goal?.specification === undefined) return run;
-  const level = await settledLevel(log, { ...wait, wanted: SPECIFICATION_LEVEL });
-  if (level >= SPECIFICATION_LEVEL) return run;
+  const isLarge = hasLargeSpecification(goal);
+  const wanted = isLarge ? SKIP_LEVEL : SPECIFICATION_LEVEL;
+  const level = await settledLevel(log, { ...wait, wanted });
+  if (level >= wanted) return run;
+  if (isLarge) {
+    const message = `a \`specification\` of more than ${MAX_SPECIFICATION_CHARS} characters requires log level ${wanted}, but the swarm is at level ${level}; upgrade all members, or plan fewer issues with --limit`;
+    throw new SwarmError('LEVEL_TOO_LOW', message);
+  }
   warn(
     `the \`specification\` will not be checked, and later edits of it reach no agent: that requires log level ${SPECIFICATION_LEVEL}, and the swarm is at level ${level}`,
   );

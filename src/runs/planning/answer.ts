@@ -6,7 +6,6 @@ import { MAX_ITEMS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
-import { areasOf } from '#consensus/tasks/goal/areas.ts';
 import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import { ITEM_OUTCOMES, needsNoWork } from '#consensus/tasks/goal/item.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
@@ -142,15 +141,6 @@ function toCriterion({
     ...(area && { area }),
     ...((item || claim) && { item: present({ outcome: claim }) }),
   };
-}
-
-/** The error for a plan with more areas than agents. A revision may keep as many as the user's file has. */
-export function areaErrors(
-  { criteria }: GoalSummary,
-  { agents, earlier }: { readonly agents: number; readonly earlier: GoalSummary | undefined },
-): readonly string[] {
-  const [count, limit] = [areasOf(criteria).length, Math.max(agents, areasOf(earlier?.criteria).length)];
-  return count > limit ? [`the criteria have ${count} areas; use at most ${limit}, because each needs an agent`] : [];
 }
 
 function checkPlan(

@@ -55,11 +55,12 @@ import { loadProjectFile } from '../config/project-file.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
-import { areaErrors, goalSchema, readGoalAnswer } from './answer.ts';
+import { goalSchema, readGoalAnswer } from './answer.ts';
 import { chooseClient, choosePlanner, type PlannerSource, plannerNotices, REQUESTED } from './choose-planner.ts';
 import { removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
+import { writeIssueFiles } from './issue-files.ts';
 import type { Backlog } from './issues.ts';
 import { readBacklog, withIssues } from './issues.ts';
 import { planChecks } from './plan-checks.ts';
@@ -69,6 +70,7 @@ import { plannerConfinement } from './planner-sandbox.ts';
 import { projectChoice, readPlan, summaryToRevise } from './read-plan.ts';
 import { checkedText, type Objective, readObjective, withReplies, withRevision } from './specification.ts';
 import { taskLimits, withAllowedLimits } from './task-limits.ts';
+import { withTesterAreas } from './tester-areas.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
 
@@ -297,7 +299,7 @@ async function consult(
   let mayAsk = planning.ask !== undefined && revise === undefined;
   let clarified: Objective | undefined;
   const message = planningMessage({
-    request,
+    request: await writeIssueFiles(request, cwd),
     isProgram: isPlainProgram(planner),
     mayAsk,
     abilities: await coderAbilities({ ...planning, ...coders }),
@@ -319,13 +321,11 @@ async function consult(
     const answer = readGoalAnswer(result, { commandIds, mayAsk });
     if (!('plan' in answer)) return answer;
     const { tasks: answered, ...said } = answer.plan;
-    const summary = withIssues(said, { backlog: planning.backlog, earlier: settings.runGoal?.criteria });
+    const named = withIssues(said, { backlog: planning.backlog, earlier: settings.runGoal?.criteria });
+    const summary = 'errors' in named ? named : withTesterAreas(named, { agents, earlier: settings.runGoal });
     if ('errors' in summary) return summary;
     const { tasks, warnings } = withAllowedLimits(answered, { ...limits, earlier: earlierTasks });
-    const errors = [
-      ...assignmentErrors(tasks, offer, (id) => earlierTasks.find((task) => task.id === id)?.agent),
-      ...areaErrors(summary, { agents, earlier: settings.runGoal }),
-    ];
+    const errors = assignmentErrors(tasks, offer, (id) => earlierTasks.find((task) => task.id === id)?.agent);
     if (errors.length > 0) return { errors };
     const changed = withTasks(withKeys(start.text, present({ ...clarified, ...summary })), tasks, model);
     const checked = validate(planning, changed.text);

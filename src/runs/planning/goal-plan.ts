@@ -24,6 +24,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly label?: readonly string[];
   /** Adds these GitHub issues as items, regardless of their authors. */
   readonly issue?: readonly number[];
+  /** The most issues to plan, oldest first. Default, and at most: 100. */
+  readonly limit?: number;
   /** The executor of the tasks, which the file then names. Default: the installed client. */
   readonly executor?: ExecutorName;
   /** The model of the tasks, and of a planner with the same executor. */

@@ -11,11 +11,11 @@ import {
   MAX_FINDING_REPORTS,
   MAX_GOAL_CHARS,
   MAX_ITEMS,
+  MAX_LARGE_SPECIFICATION_BYTES,
   MAX_LINE_CHARS,
   MAX_NOTE_CHARS,
   MAX_PATTERN_CHARS,
   MAX_REVIEW_COMMENT_CHARS,
-  MAX_SPECIFICATION_CHARS,
   MAX_STATEMENT_CHARS,
   MAX_TASK_FILES,
   MAX_WORK_CHARS,
@@ -74,7 +74,7 @@ const plannedItem = z.strictObject({ source: line.exactOptional(), outcome: outc
 
 export const runGoal = z.strictObject({
   text: z.string().min(1).max(MAX_GOAL_CHARS).exactOptional(),
-  specification: z.string().min(1).max(MAX_SPECIFICATION_CHARS).exactOptional(),
+  specification: z.string().min(1).max(MAX_LARGE_SPECIFICATION_BYTES).exactOptional(),
   title: line.exactOptional(),
   criteria: z
     .array(

@@ -15,7 +15,7 @@ import {
 } from '../goal/goal.ts';
 import { ITEM_LEVEL } from '../goal/item.ts';
 import { SEVERITY_LEVEL } from '../goal/severity.ts';
-import { withoutSpecification } from '../goal/specification.ts';
+import { hasLargeSpecification, withoutSpecification } from '../goal/specification.ts';
 import { unbuiltParts } from '../goal/verdict.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
@@ -129,7 +129,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
-  if (usesSkipping(command)) return SKIP_LEVEL;
+  if (usesLevel13Fields(command)) return SKIP_LEVEL;
   if (usesItems(command) || usesParts(command)) return ITEM_LEVEL;
   if (usesLevel11Fields(command)) return FINDING_LEVEL;
   if (usesLevel10Fields(command)) return AREA_LEVEL;
@@ -147,8 +147,9 @@ export function hasWorktreeKey(command: TaskCommand, key: keyof WorktreeSpec): b
   return command.kind === 'revise' && command.task.worktree?.[key] !== undefined;
 }
 
-function usesSkipping(command: TaskCommand): boolean {
-  if (command.kind === 'start-run') return command.plan.goal?.unfinished !== undefined;
+function usesLevel13Fields(command: TaskCommand): boolean {
+  if (command.kind === 'start-run')
+    return command.plan.goal?.unfinished !== undefined || hasLargeSpecification(command.plan.goal);
   return command.kind === 'land-run' ? 'part' in command.result : hasWorktreeKey(command, 'takesOut');
 }
 

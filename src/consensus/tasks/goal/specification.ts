@@ -1,5 +1,5 @@
 /** The specification of a run: the text that belongs to its goal, but that the log stores once instead of in each task. */
-import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
+import { MAX_GOAL_CHARS, MAX_SPECIFICATION_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import type { RunGoal } from './goal.ts';
 
@@ -26,11 +26,16 @@ export function isContainedIn(text: string, goal: Pick<RunGoal, 'specification' 
   return text.split(STORED_NOTICE).every((part) => whole.includes(part.trim()));
 }
 
-/** The goal as an agent reads it: its text and then its specification. An excerpt that adds nothing is left out. */
-export function wholeGoal({
-  specification,
-  text,
-}: { readonly [Key in 'specification' | 'text']?: string | undefined }): string | undefined {
+/** The two texts of a goal. */
+export type GoalTexts = { readonly [Key in 'specification' | 'text']?: string | undefined };
+
+/** Whether a specification is too long for the log below `SKIP_LEVEL`. */
+export function hasLargeSpecification({ specification = '' }: GoalTexts = {}): boolean {
+  return specification.length > MAX_SPECIFICATION_CHARS;
+}
+
+/** The whole goal: its text and then its specification. An excerpt that adds nothing is left out. */
+export function wholeGoal({ specification, text }: GoalTexts): string | undefined {
   if (text === undefined || specification === undefined) return text ?? specification;
   const isRepeated = isExcerpt(text) && isContainedIn(text, { specification });
   return isRepeated ? specification : `${text}\n\n${specification}`;

@@ -7,7 +7,8 @@ import { collectFindings, findingsOfTask } from '../findings/collect.ts';
 import { bySeverity, type Finding, isOpenFinding, needsRepair, readFindingIds } from '../findings/finding.ts';
 import { readFollowUp } from '../goal/collect-items.ts';
 import { hasItems, LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
-import { needsNoWork } from '../goal/item.ts';
+import { type ItemJson, needsNoWork } from '../goal/item.ts';
+import { listRelatedItems } from '../goal/related-items.ts';
 import { toGoalJson } from '../goal/status.ts';
 import { unresolvedTasks } from '../goal/unresolved-review.ts';
 import type { PlanContext, ResultMessage, TaskItem } from '../task/planned.ts';
@@ -54,6 +55,8 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
   });
   const goal = runId === undefined ? undefined : runs.get(runId)?.plan.goal;
   const baseMessages = baseMessagesOf(task, machine);
+  const items = listRunItems(task, machine);
+  const repair = task.replannedFor && repairFor(task, machine);
   return present({
     baseMessages: baseMessages.length === 0 ? undefined : baseMessages,
     goal: spec.goal,
@@ -62,12 +65,13 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
       MAX_TOTAL_CHARS,
       goal?.criteria.filter((one) => !one.item && concernsTask(one, task, machine)).map(textOf),
     ),
-    items: listTaskItems(task, machine),
+    items: listTaskItems(task, machine, items),
+    quotedItems: items && listQuotedItems(task, { items, repair }),
     assumptions: within(MAX_TOTAL_CHARS, goal?.assumptions),
     otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),
     dependencies: dependencies.length === 0 ? undefined : dependencies,
     unresolvedReviews: task.replannedFor && unresolvedReviewsFor(task, machine),
-    repair: task.replannedFor && repairFor(task, machine),
+    repair,
   });
 }
 
@@ -133,13 +137,33 @@ function concernsResult({ replannedFor, spec }: TaskRecord): boolean {
   return (replannedFor ?? spec.role) !== undefined || spec.source === LANDING_SOURCE;
 }
 
+/** The items of a task's run. Undefined for a shell command, and if the goal is no backlog. */
+function listRunItems({ runId = '', spec }: TaskRecord, machine: TaskMachine): readonly ItemJson[] | undefined {
+  const goal = machine.runs.get(runId)?.plan.goal;
+  if (spec.prompt === undefined || goal === undefined || !hasItems(goal)) return undefined;
+  return toGoalJson(goal, machine.tasksOfRun(runId), undefined).items ?? [];
+}
+
+/** The ids of the items that a task does, and of those that its prompt, its defects or a user's messages name. */
+function listQuotedItems(
+  { id, notes, spec }: TaskRecord,
+  { items, repair }: { readonly items: readonly ItemJson[]; readonly repair: PlanContext['repair'] },
+): readonly string[] {
+  const own = items.filter(({ tasks }) => tasks.includes(bareId(id))).map((item) => item.id);
+  const messages = notes.filter(({ isAnswer }) => isAnswer).map(textOf);
+  const defects = repair?.defects.map(({ summary }) => summary) ?? [];
+  return listRelatedItems(items, { own, texts: [spec.title, spec.prompt ?? '', ...messages, ...defects] });
+}
+
 /** The items that concern a task. Undefined for a shell command, and if the goal of its run is no backlog. */
-export function listTaskItems(task: TaskRecord, machine: TaskMachine): readonly TaskItem[] | undefined {
-  const goal = machine.runs.get(task.runId ?? '')?.plan.goal;
-  if (task.spec.prompt === undefined || goal === undefined || !hasItems(goal)) return undefined;
-  const tasks = machine.tasksOfRun(task.runId ?? '');
-  const others = tasks.filter(({ id }) => id !== task.id);
-  return (toGoalJson(goal, tasks, undefined).items ?? [])
+export function listTaskItems(
+  task: TaskRecord,
+  machine: TaskMachine,
+  items = listRunItems(task, machine),
+): readonly TaskItem[] | undefined {
+  if (items === undefined) return undefined;
+  const others = machine.tasksOfRun(task.runId ?? '').filter(({ id }) => id !== task.id);
+  return items
     .filter((item) => concernsResult(task) || item.tasks.includes(bareId(task.id)))
     .map((item) => {
       const { id, of, source, state, title } = item;

@@ -14,6 +14,8 @@ export interface PlanContext {
   readonly criteria?: readonly string[];
   /** The items that concern this task, which `criteria` leaves out. Present, possibly empty, if the goal is a backlog. */
   readonly items?: readonly TaskItem[];
+  /** The ids of the items whose issues its prompts quote in full. Absent if the goal is no backlog, so that all of it is quoted. */
+  readonly quotedItems?: readonly string[];
   /** What the plan takes for granted. */
   readonly assumptions?: readonly string[];
   /** The titles of the first 50 other tasks for the same goal, except `dependencies`. Absent if there are none. */
@@ -28,7 +30,7 @@ export interface PlanContext {
   readonly repair?: { readonly base: string; readonly defects: readonly Finding[] };
 }
 
-/** The plan around a task, without the other fields of `task`. */
+/** The plan around a task for a function or a claimant, which gets the whole goal. Omits the other fields of `task`. */
 export function planContextIn(task: PlanContext): PlanContext {
   const { assumptions, baseMessages, criteria, dependencies, goal, unresolvedReviews, otherTasks, specification } =
     task;

@@ -1,10 +1,11 @@
 import { type Command, Option } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_ITEMS } from '#base/limits/tasks.ts';
 import { EXECUTOR_NAMES } from '#definitions/agents/executor-name.ts';
 import { fieldOf, keysOf } from '#definitions/task-file/fields.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { withKeyFlags } from '../key-flags.ts';
-import { collect, collectIssueNumbers, parseExecutor, parseTime, withPlace } from '../options.ts';
+import { collect, collectIssueNumbers, parseExecutor, parseInteger, parseTime, withPlace } from '../options.ts';
 import type { PlanFlags } from '../plan/plan-flags.ts';
 import { planGoal } from '../plan/plan-goal.ts';
 import { withRunFlags } from '../run-flags.ts';
@@ -55,6 +56,7 @@ export function definePlan(command: Command): void {
       collect,
     )
     .option('--issue <number>', 'work on this GitHub issue, regardless of its author (repeatable)', collectIssueNumbers)
+    .option('--limit <n>', `maximum number of issues, oldest first (default: ${MAX_ITEMS})`, parseInteger(1, MAX_ITEMS))
     .option('--out <file>', 'task file to write', 'plan.yaml')
     .option('--force', 'overwrite the task file if it exists')
     .addOption(

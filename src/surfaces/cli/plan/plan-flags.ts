@@ -15,6 +15,7 @@ export interface PlanFlags extends RunFlags, Omit<PlanOptions, 'into'> {
   readonly from?: string;
   readonly label?: readonly string[];
   readonly issue?: readonly number[];
+  readonly limit?: number;
   readonly out: string;
   /** Whether `out` is only the default. */
   readonly isDefaultOut: boolean;

@@ -31,7 +31,8 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   if (checks === undefined) return;
   const into = await targetOf(file.invocation);
   const keys = pickFields(keysOf('plan'), present({ ...given, ...checks, into }));
-  const request = present({ goal, from: given.from, label: given.label, issue: given.issue, ...keys });
+  const { from, issue, label, limit } = given;
+  const request = present({ goal, from, issue, label, limit, ...keys });
   if (given.run) return planAndRun(request, file);
   const plan = await draft(request, file.invocation).catch(reportInterrupt);
   if (plan === undefined) return;
@@ -64,6 +65,8 @@ function checkUsage(goal: string | undefined, flags: PlanFlags): void {
       'the goal is empty; specify one, e.g. raft-manager plan "Add a CSV export", or --from SPEC.md',
     );
   }
+  if (flags.limit !== undefined && (flags.label ?? flags.issue) === undefined)
+    throw new SwarmError('BAD_INPUT', '--limit counts GitHub issues; add --label, or omit it');
   if (flags.run && !flags.yes && !hasTerminal(flags)) {
     throw new SwarmError(
       'BAD_INPUT',

@@ -8,6 +8,7 @@ import type { TaskItem } from '#consensus/tasks/task/planned.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { DivisionBrief } from '#prompts/division.ts';
 import { DIVISION_RULES, divisionMessage } from '#prompts/division.ts';
+import { goalForTask } from '#prompts/goal-text.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { openInspector } from '../../checks/held/screen.ts';
 import { filtersOf } from '../../git/attributes.ts';
@@ -83,6 +84,7 @@ export async function askForParts(
   const [{ message = '' } = {}] = await readMessages(attempt.worktree.place, ['--max-count=1', commit]);
   const finish = await openMessageChecks(attempt, order, message);
   let brief: DivisionBrief = {
+    goal: goalForTask(await attempt.lease.task()),
     diff,
     items,
     unfinished,

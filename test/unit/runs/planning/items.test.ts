@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest';
-import { readGithub } from '#integrations/import/github.ts';
 import { readGoalAnswer } from '#runs/planning/answer.ts';
 import { withIssues } from '#runs/planning/issues.ts';
-import { ghWith } from '../../integrations/import/github-answers.ts';
 
 const TASKS = [{ id: 'a', prompt: 'Do it.' }];
 const item = (id: string, more: object = {}) => ({ id, text: 'A wish', item: true, coveredBy: ['a'], ...more });
@@ -36,28 +34,19 @@ test('without a task, planning ends with each reason and the way to continue', (
   );
 });
 
-test('more than 100 items are refused, and not sent back to be shortened', async () => {
+test('more than 100 items are refused, and not sent back to be shortened', () => {
   const numbers = Array.from({ length: 101 }, (_, at) => at + 1);
   expect(read({ criteria: numbers.map((at) => item(`i${at}`)), tasks: TASKS }).refusal).toContain(
     'plan one part at a time',
   );
-  const calls: string[] = [];
-  const gh = ghWith(
-    numbers.map((number) => ({ number })),
-    calls,
-  );
-  await expect(readGithub(gh, { numbers: [], label: ['x'], maxIssues: 100 }, () => [])).rejects.toThrow(
-    'a further --label',
-  );
-  expect(calls.join()).not.toContain('graphql');
 });
 
 test('every issue is an item with its own title and source, also after a revision', () => {
   const items = [7, 8].map((at) => ({ id: `item-${at}`, text: `Issue ${at}`, item: { source: `acme/app#${at}` } }));
   const criteria = items.map(({ id }) => ({ id, text: 'Other words' }));
-  expect(withIssues({ criteria: criteria.slice(1) }, { backlog: { items } }).errors).toEqual([
+  expect(withIssues({ criteria: criteria.slice(1) }, { backlog: { items, remarks: [] } }).errors).toEqual([
     expect.stringContaining('item-7'),
   ]);
-  expect(withIssues({ criteria }, { backlog: { items } }).criteria).toEqual(items);
+  expect(withIssues({ criteria }, { backlog: { items, remarks: [] } }).criteria).toEqual(items);
   expect(withIssues({ criteria: criteria.slice(1) }, { earlier: items }).criteria).toEqual(items.slice(1));
 });

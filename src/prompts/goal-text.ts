@@ -1,0 +1,68 @@
+/** The part of a goal that an agent reads. Only the sections of GitHub issues are cut; any other goal stays one text. */
+
+import { findLargestShare } from '#base/values/shares.ts';
+import { asPath, clip, counted } from '#base/values/text.ts';
+import { type GoalTexts, wholeGoal } from '#consensus/tasks/goal/specification.ts';
+import type { PlanContext } from '#consensus/tasks/task/planned.ts';
+import { type IssueSection, splitGoal } from './issue-text.ts';
+
+/** The text of all issues in the planner's message, in UTF-16 code units: about 16,000 tokens. */
+const MAX_PLANNED_ISSUE_CHARS = 64 * 1024;
+/** The least of an issue that the planner gets, which has room for the heading and the longest title. */
+const MIN_START_CHARS = 500;
+
+const isSection = (part: IssueSection | string): part is IssueSection => typeof part !== 'string';
+
+/**
+ * The general text of a goal with the user's answers and revisions, the issues with these `ids` and those that they need,
+ * and the titles of the others. Without `ids`, it is the whole goal.
+ */
+export function goalForItems(goal: GoalTexts, ids: readonly string[] | undefined): string | undefined {
+  const whole = wholeGoal(goal);
+  if (whole === undefined || ids === undefined) return whole;
+  const parts = splitGoal(whole);
+  const sections = parts.filter(isSection);
+  const kept = new Set(sections.flatMap(({ id, needs }) => (ids.includes(id) ? [id, ...needs] : [])));
+  const titles = new Set(sections.flatMap(({ id, title }) => (kept.has(id) ? [] : `> ${id}: ${title}`)));
+  if (titles.size === 0) return whole;
+  const others = ['Of the other issues, only the titles are here:', ...titles].join('\n');
+  return parts
+    .flatMap((part) => {
+      if (!isSection(part)) return part;
+      return [...(kept.has(part.id) ? [part.text] : []), ...(part === sections.at(-1) ? [others] : [])];
+    })
+    .join('\n\n');
+}
+
+/** The goal as the coder of a task, its second pass, its reviewer and its division read it. */
+export function goalForTask(task: Pick<PlanContext, 'goal' | 'quotedItems' | 'specification'>): string | undefined {
+  return goalForItems({ specification: task.specification, text: task.goal }, task.quotedItems);
+}
+
+/** A goal for the planner's message, and the files to which it refers, by name. */
+export interface PlannerGoal {
+  readonly text: string;
+  readonly files: ReadonlyMap<string, string>;
+}
+
+/** Cuts the longest issues of a large backlog to their start. Each of those names a file in `folder` that has all of it. */
+export function goalForPlanner(goal: string, folder: string): PlannerGoal {
+  const parts = splitGoal(goal);
+  const sections = parts.filter(isSection);
+  const sizes = sections.map(({ text }) => text.length);
+  const share = Math.max(MIN_START_CHARS, findLargestShare(sizes, MAX_PLANNED_ISSUE_CHARS));
+  const long = sections.filter(({ text }) => text.length > share);
+  const startOf = ({ id, text }: IssueSection): string => {
+    const comments = text.slice(share).match(/^A comment by /gm)?.length;
+    const rest = `${text.length - share} more characters${comments ? ` with ${counted(comments, 'comment')}` : ''}`;
+    return `${clip(text, share).trimEnd()}\n[${rest}: ${asPath(`${folder}/${id}.md`)}]`;
+  };
+  const texts = parts.map((part) => {
+    if (!isSection(part)) return part;
+    return long.includes(part) ? startOf(part) : part.text;
+  });
+  return {
+    text: long.length === 0 ? goal : texts.join('\n\n'),
+    files: new Map(long.map(({ id, text }) => [`${id}.md`, text])),
+  };
+}
