@@ -26,8 +26,8 @@ export interface Selection {
   readonly limit?: number;
   /** Also read the comments of people with write access. */
   readonly withComments?: boolean;
-  /** Refuse a larger selection before its issues are read. */
-  readonly maxIssues?: number;
+  /** Of more issues than GitHub lists for a label, read the oldest instead of the newest. */
+  readonly isOldestFirst?: boolean;
 }
 
 /** Reads the pull requests in which the runs of this clone have fixed issues, by the source of the issue. */
@@ -53,10 +53,6 @@ export async function readGithub(
   const wanted = [
     ...new Set([...selection.numbers, ...(isListed ? await listIssues(gh, path, selection, warnings) : [])]),
   ];
-  if (wanted.length > (selection.maxIssues ?? Infinity)) {
-    const message = `${wanted.length} issues match, and the limit is ${selection.maxIssues}; narrow the selection with a further --label, or name issues with --issue`;
-    throw new SwarmError('BAD_INPUT', message);
-  }
   const known = knownIn(path).map(Number).filter(Number.isInteger);
   const numbers = [...new Set([...wanted, ...known])];
   const issues = await fetchIssues(gh, repository, { ...selection, numbers }, warnings);
@@ -143,7 +139,8 @@ async function listIssues(
   // One more than is needed shows whether the list is complete.
   const requested = Math.min(limit, MAX_TASKS_PER_SUBMISSION) + 1;
   // With `--name=value`, a value that starts with "-" is not parsed as an option.
-  const filters = Object.entries({ assignee, milestone, state, limit: requested }).flatMap(([name, value]) =>
+  const search = selection.isOldestFirst ? 'sort:created-asc' : undefined;
+  const filters = Object.entries({ assignee, milestone, search, state, limit: requested }).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}=${value}`],
   );
   const labels = label.map((name) => `--label=${name}`);
