@@ -31,7 +31,7 @@ export async function measure(project: Project, run: (project: Project) => Promi
 }
 
 /** The proportional set size, which counts shared pages once: proc_pid_smaps(5). */
-function megabytesOf({ folder }: Project): number {
+export function megabytesOf({ folder }: Project): number {
   const isOurs = ([program, script = '', ...args]: readonly string[]): boolean =>
     program === process.execPath && script.endsWith('main.js') && args.some((arg) => arg.startsWith(folder));
   return readdirSync('/proc')

@@ -16,6 +16,7 @@ export const BENCHMARKS: NamedCommands = {
   },
   hook: { about: 'a Claude Code hook against a bare start of Node', command: tsx('bench/plugin-hook.ts') },
   idle: { about: 'start, CPU time and memory of an idle swarm', command: tsx('bench/idle.ts') },
+  issues: { about: 'prompts, CPU time and memory for 10 and 100 issues', command: tsx('bench/issues.ts') },
   limit: { about: 'the minimal pipeline of durable commits', command: tsx('bench/limit/main.ts'), skipsBuild: true },
   machines: { about: 'one run on several machines', command: tsx('bench/machines.ts') },
   parsers: { about: 'the costliest mutated input of each parser', command: tsx('bench/parsers.ts'), skipsBuild: true },
