@@ -12,13 +12,14 @@ import {
   hostilePlan,
   type IndependentTasks,
   independentTasks,
+  longBacklogPlan,
   shortPlan,
   typicalPlan,
 } from './plan/workloads.ts';
 
 /**
  * `npm run bench plan [-- --baseline PATH] [SECTION...]`: the time from `run` to verified work, against its ideal, a plain
- * serial queue and another built checkout. All sections take about 30 minutes without a baseline.
+ * serial queue and another built checkout. All sections take about 35 minutes without a baseline.
  */
 
 const USUAL: IndependentTasks = { tasks: 24, agents: 8, work: 10, setup: 1, verify: 5 };
@@ -36,6 +37,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   hostile: { workload: hostilePlan(), others: SERIAL },
   typical: { workload: typicalPlan(), others: SERIAL },
   backlog: { workload: backlogPlan() },
+  long: { workload: longBacklogPlan() },
   counts: { workload: countsOnlyPlan(), others: SERIAL },
   usual: { workload: independentTasks(USUAL), others: SERIAL },
   few: { workload: independentTasks({ ...USUAL, failEvery: 8 }) },

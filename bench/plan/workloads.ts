@@ -109,6 +109,79 @@ export function backlogPlan(): Workload {
   };
 }
 
+/** The tasks of `longBacklogPlan`: the seconds of the coder and its second pass together, and what they do to an existing test. */
+const LONG_BACKLOG = [
+  { seconds: 29, edit: 'reword' },
+  { seconds: 22, edit: 'add' },
+  { seconds: 35, edit: 'outdate' },
+  { seconds: 25, edit: 'reword' },
+  { seconds: 32, edit: 'reword' },
+  { seconds: 21, edit: 'reword' },
+  { seconds: 27, edit: 'add' },
+  { seconds: 36, edit: 'outdate' },
+  { seconds: 24, edit: 'reword' },
+  { seconds: 31, edit: 'reword' },
+  { seconds: 23, edit: 'add' },
+  { seconds: 33, edit: 'outdate' },
+  { seconds: 28, edit: 'reword' },
+] as const;
+
+/**
+ * A backlog of 13 independent tasks for four agents on a project with slow tests, at a fourteenth of the real durations: 140 s for
+ * `verify`, and 300 to 500 s for a coder and its second pass. Each task adds a test to an existing file. Seven also reword a line
+ * of it, and three outdate its test, so they are held and reviewed.
+ *
+ * In the ideal, the agents take the tasks in order without a pause, and nothing waits for a turn: each task is merged after a run of
+ * its earlier tests, its review if it is held, and one `verify`.
+ */
+export function longBacklogPlan(): Workload {
+  const [agents, review, verify] = [4, 4, 10];
+  const tasks = LONG_BACKLOG.map((task, at) => ({ ...task, ...taskOf(at + 1) }));
+  const freeAt = Array.from({ length: agents }, () => 0);
+  const mergedAt = tasks.map(({ edit, seconds }) => {
+    const start = Math.min(...freeAt);
+    freeAt[freeAt.indexOf(start)] = start + seconds;
+    return start + seconds + verify + (edit === 'outdate' ? review : 0) + verify;
+  });
+  const cases = tasks.map(({ edit, id, seconds }) => `${id}) seconds=${seconds} edit=${edit} ;;`);
+  return {
+    tasks: tasks.map(({ dependsOn, id }) => ({ id, dependsOn })),
+    agents,
+    idealSeconds: Math.max(...mergedAt),
+    secondPass: true,
+    outdatesTests: true,
+    // `node --test` would start a process for each file, which adds to the duration.
+    verify: `${COUNT_VERIFY}; sleep ${verify}; node -e 'for (const name of fs.readdirSync("test")) require("./test/" + name)'`,
+    scripts: {
+      agent: `
+        case $TASK_ID in ${cases.join(' ')} esac
+        if grep -qx '# Second pass' "$1"; then
+          sleep $((seconds / 3))
+          echo '// repaired' >>"$TASK_ID.js"
+        else
+          sleep $((seconds - seconds / 3))
+          case $edit in
+            reword) sed -i s/assert.equal/assert.strictEqual/ "test/$TASK_ID.test.js" ;;
+            outdate) sed -i s/before/after/ "$TASK_ID.js" "test/$TASK_ID.test.js" ;;
+          esac
+          echo "exports.added = 'right';" >>"$TASK_ID.js"
+          echo "test('new $TASK_ID', () => assert.equal(require('../$TASK_ID.js').added, 'right'));" >>"test/$TASK_ID.test.js"
+        fi
+        echo DONE`,
+      reviewer: approvingReviewer(review),
+    },
+    writeBase(project) {
+      for (const { id } of tasks) {
+        project.write(`${id}.js`, "exports.value = 'before';\n");
+        project.write(
+          `test/${id}.test.js`,
+          `${TEST_IMPORTS}test('${id}', () => assert.equal(require('../${id}.js').value, 'before'));\n`,
+        );
+      }
+    },
+  };
+}
+
 /**
  * Eight tasks at once under a runner that prints only counts. Each adds a test to an existing file of a suite that `verify` does
  * not run, so no count grows. The ideal is one round of work and one `verify`.
