@@ -368,8 +368,8 @@ function waitingIn({ requests }: QueueView): readonly RequestView[] {
 }
 
 /**
- * Identifies one wait of a batch. In the last stage, a new wait begins whenever a task enters or leaves its checks. Before that
- * stage, new tasks could prolong the wait without end, so only the first request counts.
+ * Identifies one wait of a batch. In the last stage, a new wait begins whenever a task enters or leaves its checks, until
+ * the batch is full. Before that stage, another task may depend on the batch, so only the first request counts.
  */
 function waitKey({ checking = [], lastStage }: QueueView, waiting: readonly RequestView[]): string {
   return [waiting[0]?.index, ...(lastStage ? checking.map(({ taskId }) => taskId) : [])].join();

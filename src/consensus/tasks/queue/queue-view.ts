@@ -44,7 +44,7 @@ export interface QueueView extends QueueRecord, MachinesView {
   /** Tasks whose agents have finished, and whose checks are under way. */
   readonly checking?: readonly CheckedTask[];
   /**
-   * Present if all tasks of the run have started, so that none needs the next head. Release 0.7.0 never reports it.
+   * Present if each task of the run has started or is ready to, so that none needs the next head. Release 0.7.0 never reports it.
    * `secondPasses`: the tasks whose second pass is under way.
    */
   readonly lastStage?: { readonly secondPasses: readonly CheckedTask[] };
@@ -102,7 +102,7 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   const checking = progressing.filter(isChecking).flatMap(checkedTask);
   const secondPasses = progressing.filter(({ secondPass }) => secondPass?.state === 'due').flatMap(checkedTask);
   const runId = leased[0]?.runId;
-  const lastStage = runId !== undefined && state.index.ofRun(runId).counts.queued === 0 ? { secondPasses } : undefined;
+  const lastStage = runId !== undefined && isInLastStage(state, runId) ? { secondPasses } : undefined;
   const [timed] = checkedTask(state.tasks.get(queue.verifyTime?.taskId ?? ''));
   const lock = [...state.reservations.values()].find(({ paths }) => paths.includes(MERGE))?.holder;
   const isOwn = !state.instances.get(lock ?? '')?.capacity && requests.some(({ lease }) => lease?.holder === lock);
@@ -111,6 +111,12 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   const [recheck] = checkedTask(state.tasks.get(recheckFor)).map((task) => ({ task, ...present({ outage }) }));
   const optional = present({ active, lastStage, recheck, timed, reservedBy: isOwn ? undefined : lock });
   return { ...queue, level: state.level, awaitingAgent, checking, requests, ...machines, ...optional };
+}
+
+/** Whether the queued tasks of a run, if it has any, lack nothing but an agent. */
+function isInLastStage({ index }: MachineState, runId: string): boolean {
+  const ready = [...index.ready.values()].filter((group) => group.runId === runId);
+  return ready.reduce((sum, { slots }) => sum + slots.size, 0) === index.ofRun(runId).counts.queued;
 }
 
 /** Whether the work of a task is being committed, inspected or reviewed. A claimant reports only its review. */

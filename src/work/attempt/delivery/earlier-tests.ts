@@ -71,7 +71,11 @@ interface EarlierTestsOrder extends Range {
   readonly mayDefer?: boolean;
   /** Whether a reviewer agent will judge a failure, for which one run may be enough. */
   readonly isForReviewer?: boolean;
+  /** Wraps the runs of `verify` and the waits for their turns. It is not called if nothing has to run. */
+  readonly aroundRuns?: AroundRuns | undefined;
 }
+
+export type AroundRuns = <T>(runs: () => Promise<T>) => Promise<T>;
 
 type Judged = Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>;
 
@@ -90,7 +94,7 @@ const MAX_NAME_CHARS = 70;
  */
 export async function checkEarlierTests(
   options: Options,
-  { accepted, isForReviewer = false, mayDefer, ...work }: EarlierTestsOrder,
+  { accepted, aroundRuns = (runs) => runs(), isForReviewer = false, mayDefer, ...work }: EarlierTestsOrder,
 ): Promise<EarlierTestsCheck | undefined> {
   const { merger, spec, worktree } = options;
   const { verify } = spec;
@@ -108,7 +112,9 @@ export async function checkEarlierTests(
   const acceptedEdits = accepted && (await merger.patiently(() => findTestEdits(worktree, accepted)));
   const trial = acceptedEdits && (await merger.patiently(() => prepareTrial(options, acceptedEdits)));
   const isKept = stored !== undefined && Object.values(trial?.keys ?? {}).includes(stored.key);
-  const result = isKept ? stored : await obtainResult(options, { ...edits, verify }, { isForReviewer, stored });
+  const result = isKept
+    ? stored
+    : await obtainResult(options, { ...edits, verify }, { aroundRuns, isForReviewer, stored });
   if (!('key' in result)) return result;
   const { failing = [], finding, isUnconfirmed, outcome, output } = result;
   const onlyAdded = outcome === 'passed' && isAddition;
@@ -124,14 +130,14 @@ export async function checkEarlierTests(
 async function obtainResult(
   options: Options,
   edits: TestEdits & { readonly verify: string },
-  { isForReviewer, stored }: { readonly isForReviewer: boolean; readonly stored: Stored | undefined },
+  { aroundRuns, isForReviewer, stored }: { aroundRuns: AroundRuns; isForReviewer: boolean; stored: Stored | undefined },
 ): Promise<Stored | { failure: Failure } | { machineFault: Failure }> {
   const { merger, worktree } = options;
   const { keys, tree } = await merger.patiently(() => prepareTrial(options, edits));
   const validKeys = [keys.earlier, keys.all, ...(isForReviewer ? [keys.unconfirmed] : [])];
   if (stored !== undefined && validKeys.includes(stored.key)) return stored;
   const reviewed = isForReviewer ? reviewedChange(options, edits, stored) : undefined;
-  const trials = await runTrials(options, { ...edits, tree }, reviewed);
+  const trials = await aroundRuns(() => runTrials(options, { ...edits, tree }, reviewed));
   if (!('judgement' in trials)) return trials;
   const { judgement, runs } = trials;
   const basis: Stored =

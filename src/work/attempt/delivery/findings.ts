@@ -4,21 +4,26 @@ import { ifCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
 import type { Hold, Review } from '#consensus/tasks/task/evidence.ts';
-import { isReviewUpToDate, PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
+import { isReviewRequired, isReviewUpToDate, PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
 import { findResolvedDocuments } from '../../checks/documentation.ts';
 import type { RemovedTests } from '../../checks/weakened/author-tests.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
 import { holdOf } from '../endings/holds.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { AttemptEffect, CommittedChange, GateFindings } from '../steps.ts';
-import { checkEarlierTests } from './earlier-tests.ts';
+import { type AroundRuns, checkEarlierTests } from './earlier-tests.ts';
 import { lostTestsOf } from './lost-tests.ts';
 
 /**
  * Checks a change for lost tests, weakened checks and failing earlier tests. Kinds of holds with a single finding come
- * first, so that truncating the list drops no kind.
+ * first, so that truncating the list drops no kind. `withoutAgent` wraps the runs of the earlier tests, unless a review will
+ * follow whatever they show.
  */
-export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'inspect'>): Promise<GateFindings> {
+export async function runChecks(
+  attempt: ActiveAttempt,
+  order: AttemptEffect<'inspect'>,
+  withoutAgent: AroundRuns,
+): Promise<GateFindings> {
   const { lease, spec, task, worktree } = attempt;
   const { commit, start } = order.change;
   if (await attempt.isRequested?.(commit)) {
@@ -41,6 +46,7 @@ export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'in
     start,
     commit,
     accepted: acceptance,
+    aroundRuns: await unlessReviewIsDue(attempt, withoutAgent, { holds, isForReviewer }),
     isForReviewer,
     mayDefer: order.mayDefer && holds.length === 0,
   });
@@ -93,6 +99,17 @@ async function removedAuthorTests({ lease, spec, worktree }: ActiveAttempt, comm
   if (authorWork === undefined || pass?.state !== 'done' || pass.authorCommit === commit) return { texts: [] };
   const { findRemovedAuthorTests } = await import('../../checks/weakened/author-tests.ts');
   return findRemovedAuthorTests(worktree.place, { start: authorWork.start, authorCommit: pass.authorCommit, commit });
+}
+
+/** Returns `withoutAgent`, or undefined if the reviewer needs the agent even when the earlier tests pass. */
+async function unlessReviewIsDue(
+  { lease, spec }: ActiveAttempt,
+  withoutAgent: AroundRuns,
+  { holds, isForReviewer }: { holds: readonly Hold[]; isForReviewer: boolean },
+): Promise<AroundRuns | undefined> {
+  if (!isForReviewer) return withoutAgent;
+  const { evidence, secondPass } = await lease.task();
+  return holds.length > 0 || isReviewRequired(spec, secondPass, evidence?.reviews) ? undefined : withoutAgent;
 }
 
 /** Whether the findings about a change go to a reviewer agent, and not to a user. */

@@ -282,8 +282,10 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   async inspect(order: AttemptEffect<'inspect'>) {
-    const { lease, spec, task } = this.#attempt;
-    const findings = await runChecks(this.#attempt, order);
+    const { capacity, lease, spec, task } = this.#attempt;
+    const findings = await runChecks(this.#attempt, order, (runs) =>
+      capacity.releaseDuring(runs, this.#divider.untilIdle()),
+    );
     const hasApproval = (task.approvedCommit ?? task.evidence?.approvals[0]) !== undefined;
     const recordsApproval = hasApproval && (await lease.level()) >= APPROVED_WORK_LEVEL;
     return { ...findings, recordsApproval, reviews: spec.review && (await lease.task()).evidence?.reviews };

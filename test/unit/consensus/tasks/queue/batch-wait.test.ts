@@ -2,12 +2,16 @@ import { expect, test } from 'vitest';
 import { MergePolicy } from '#consensus/tasks/queue/merge-policy.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 
-/** `a` waits, and an earlier holder has measured 10 s for the `verify` of `timed`. */
+/**
+ * `a` waits, and an earlier holder has measured 10 s for the `verify` of `timed`. The run is not in its last stage until the task
+ * `next`, which depends on `a`, is cancelled.
+ */
 function queueWith({ checking = ['b', 'c'], timed = ['a'], waiting = ['a'], worktree = {} } = {}) {
   const log = new MergeLog();
   log.ok({ kind: 'raise-level', level: 7 });
   for (const name of ['a', 'b', 'c']) log.add(name, worktree);
   log.add('other', { verify: 'make' });
+  log.add('next', {}, { dependsOn: ['r/a'] });
   for (const name of timed)
     log.ok({ kind: 'report-queue', ...log.holder, verifyTime: { taskId: `r/${name}`, durationMs: 10_000 } });
   log.ok({ kind: 'release-queue', ...log.holder });
@@ -29,9 +33,13 @@ test('a batch waits for half the duration of verify, which arrivals do not exten
   expect(stepAt(5_000)).toEqual(['r/a', 'r/b']);
 });
 
-test('in the last stage, a batch waits for two runs of verify since a task last entered or left its checks', () => {
+test.each([
+  { stage: 'all tasks have started', started: ['other'] },
+  { stage: 'a task lacks only an agent', started: [] },
+])('if $stage, a batch waits for two runs of verify since a task last entered or left its checks', ({ started }) => {
   const { log, stepAt } = queueWith();
-  log.held('other');
+  log.ok({ kind: 'cancel', taskId: 'r/next' });
+  for (const name of started) log.held(name);
   expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 20_000 });
   log.enqueue('b');
   expect(stepAt(15_000)).toEqual({ kind: 'wait', forMs: 20_000 });
@@ -48,7 +56,7 @@ test.each([
   },
 ])('the wait of the last stage ends when $why', ({ change }) => {
   const { log, stepAt } = queueWith({ checking: ['b'] });
-  for (const name of ['c', 'other']) log.held(name);
+  log.ok({ kind: 'cancel', taskId: 'r/next' });
   expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 20_000 });
   change(log);
   stepAt(0);
@@ -56,13 +64,14 @@ test.each([
 });
 
 test.each([
-  { stage: 'the last stage', started: ['c', 'other'], step: { kind: 'wait', forMs: 10_000 } },
-  { stage: 'an earlier stage', started: ['c'], step: ['r/a'] },
-])('in $stage, a batch beside a second pass and an author has the step $step', ({ started, step }) => {
+  { stage: 'the last stage', cancelled: ['r/next'], step: { kind: 'wait', forMs: 10_000 } },
+  { stage: 'an earlier stage', cancelled: [], step: ['r/a'] },
+])('in $stage, a batch beside a second pass and an author has the step $step', ({ cancelled, step }) => {
   const { log, stepAt } = queueWith({ checking: [] });
   log.ok({ kind: 'raise-level', level: 11 });
   log.add('searched', { secondPass: true });
-  for (const name of ['b', ...started]) log.held(name);
+  log.held('b');
+  for (const taskId of cancelled) log.ok({ kind: 'cancel', taskId });
   log.ok({
     kind: 'record-pass',
     ...log.held('searched'),
@@ -99,6 +108,7 @@ test('a batch waits from the time when it could start', () => {
   const { log, stepAt } = queueWith();
   expect([stepAt(0), stepAt(5_000)]).toEqual([{ kind: 'wait', forMs: 5_000 }, ['r/a']]);
   log.enqueue('b');
+  log.add('late', {}, { dependsOn: ['r/b'] });
   log.ok({ kind: 'cancel', taskId: 'r/a' });
   expect(stepAt(15_000)).toEqual({ kind: 'wait', forMs: 5_000 });
 });

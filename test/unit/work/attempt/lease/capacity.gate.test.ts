@@ -67,6 +67,31 @@ test.each([
   await swarm.stop('agent-1');
 });
 
+const APPROVAL = { structured: { verdict: 'approve', summary: 'fine', comments: [] } };
+
+test('a reviewer of holds keeps no agent during the earlier tests, and reviews a failure once the agent is free', async () => {
+  const files = { value: '5', 'value.golden': '5' };
+  const swarm = new WorktreeSwarm({
+    ...PLAN,
+    files,
+    level: 11,
+    review: { when: 'findings' },
+    verify: 'cmp value value.golden',
+  });
+  const calls: string[] = [];
+  const script: Script = async ({ consultation, cwd, taskId }) => {
+    if (taskId === 'b' && !calls.includes('review a'))
+      await expect.poll(() => swarm.log.task('a').reason).toBe(WAITING_FOR_AGENT);
+    calls.push(`${consultation === undefined ? 'work' : 'review'} ${taskId}`);
+    if (consultation !== undefined) return APPROVAL;
+    write(cwd, taskId === 'a' ? { value: '6', 'value.golden': '6' } : { 'b.txt': 'b' });
+    return 'done';
+  };
+  const tasks = await swarm.work({ a: script, b: script });
+  expect(calls).toEqual(['work a', 'work b', 'review a']);
+  expect(tasks).toMatchObject({ a: { merged: true }, b: { merged: true } });
+});
+
 /** Returns a function that fires the pending timers of this process which are due within a time, as if that had passed. */
 function watchTimers(): (withinMs: number) => void {
   const { now, setTimer } = systemClock;
@@ -108,7 +133,7 @@ test.each([
   swarm.beforeCommand = ({ kind }) => kind === 'start-review' && calls.length === 1 && fireTimers(checksMs);
   const script: Script = ({ consultation, cwd, taskId }) => {
     calls.push(`${consultation === undefined ? 'work' : 'review'} ${taskId}`);
-    if (consultation !== undefined) return { structured: { verdict: 'approve', summary: 'fine', comments: [] } };
+    if (consultation !== undefined) return APPROVAL;
     write(cwd, taskId === 'a' ? { 'a.test.js': 'new\n' } : { 'b.txt': 'b' });
     return { output: 'done', durationMs: roundMs };
   };
