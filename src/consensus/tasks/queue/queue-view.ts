@@ -44,7 +44,8 @@ export interface QueueView extends QueueRecord, MachinesView {
   /** Tasks whose agents have finished, and whose checks are under way. */
   readonly checking?: readonly CheckedTask[];
   /**
-   * Present if each task of the run has started or is ready to, so that none needs the next head. Release 0.7.0 never reports it.
+   * Present if each task of the run has started or is ready to, so that none needs the next head. Release 0.7.0 never
+   * reports it.
    * `secondPasses`: the tasks whose second pass is under way.
    */
   readonly lastStage?: { readonly secondPasses: readonly CheckedTask[] };

@@ -79,9 +79,9 @@ test('a reviewer of holds keeps no agent during the earlier tests, and reviews a
     verify: 'cmp value value.golden',
   });
   const calls: string[] = [];
+  const untilWaiting = () => expect.poll(() => swarm.log.task('a').reason).toBe(WAITING_FOR_AGENT);
   const script: Script = async ({ consultation, cwd, taskId }) => {
-    if (taskId === 'b' && !calls.includes('review a'))
-      await expect.poll(() => swarm.log.task('a').reason).toBe(WAITING_FOR_AGENT);
+    if (taskId === 'b' && !calls.includes('review a')) await untilWaiting();
     calls.push(`${consultation === undefined ? 'work' : 'review'} ${taskId}`);
     if (consultation !== undefined) return APPROVAL;
     write(cwd, taskId === 'a' ? { value: '6', 'value.golden': '6' } : { 'b.txt': 'b' });
