@@ -84,8 +84,9 @@ function proseOf(end: ResultEvent, { closingText = '', remindedText }: Prose): s
 
 export const ACCEPT_EDITS_HINT =
   'start the swarm with RAFT_MANAGER_CLAUDE_PERMISSION_MODE=acceptEdits or set `permissionMode: acceptEdits` in the agent file, then retry the task';
+/** A retried task keeps its worktree, so it would not see the user's commit and would try the edit again. */
 export const BYPASS_HINT =
-  'editing these files requires RAFT_MANAGER_CLAUDE_PERMISSION_MODE=bypassPermissions, which allows everything; start the swarm with it or make the change yourself, then retry the task';
+  'editing these files requires RAFT_MANAGER_CLAUDE_PERMISSION_MODE=bypassPermissions, which allows everything; start the swarm with it and retry the task, or commit the change yourself and use "task answer" to say so';
 
 /** Maximum number of denied edits in a reason, and their length. The rest of the line holds the remedy. */
 const MAX_LISTED_EDITS = 3;
