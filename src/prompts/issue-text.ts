@@ -34,14 +34,17 @@ const NEEDS = /^It needs (item-\d+(?:, item-\d+)*)\.$/;
 /** Matches the lines that `formatIssue` writes below a heading, except that of `NEEDS`. */
 const BODY_LINE = /^(?:$|>|A comment by \S+:$)/;
 
+const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
+
 /** The section of an issue. Beyond `MAX_ISSUE_BYTES`, its longest parts lose their middle, and `isCut` is true. */
 export function formatIssue({ comments, id, needs, source, text }: IssueText): { text: string; isCut: boolean } {
   const head = [`## ${id}: ${source}`, ...(needs.length === 0 ? [] : [`It needs ${needs.join(', ')}.`])];
   const labels = ['', ...comments.map(({ author }) => `A comment by ${author}:\n`)];
   const quotes = [text, ...comments.map((comment) => comment.text)].map(quote);
-  const frame = Buffer.byteLength([...head, ...labels].join('\n\n'));
+  const frame = encode([...head, ...labels].join('\n\n')).length;
   const share = findLargestShare(
-    quotes.map((one) => Buffer.byteLength(one)),
+    quotes.map((one) => encode(one).length),
     MAX_ISSUE_BYTES - frame,
   );
   const parts = quotes.map((one, at) => `${labels[at]}${withoutQuotedMiddle(one, share)}`);
@@ -56,13 +59,13 @@ function quote(text: string): string {
 
 /** A quotation in at most `maxBytes` of UTF-8. It keeps as much of the start, which has the report, as of the end. */
 function withoutQuotedMiddle(quoted: string, maxBytes: number): string {
-  const bytes = Buffer.from(quoted);
+  const bytes = encode(quoted);
   if (bytes.length <= maxBytes) return quoted;
   const notice = (count: number): string => `\n> [${count} bytes omitted]\n> `;
   const half = Math.max(0, Math.floor((maxBytes - notice(bytes.length).length) / 2));
   // A cut within a character leaves replacement characters.
-  const start = bytes.toString('utf8', 0, half).replace(/\uFFFD$/, '');
-  const end = bytes.toString('utf8', bytes.length - half).replace(/^\uFFFD+/, '');
+  const start = decode(bytes.subarray(0, half)).replace(/\uFFFD$/, '');
+  const end = decode(bytes.subarray(bytes.length - half)).replace(/^\uFFFD+/, '');
   return `${start.trimEnd()}${notice(bytes.length - 2 * half)}${end.replace(/^> ?/, '')}`;
 }
 
