@@ -34,6 +34,9 @@ const NEEDS = /^It needs (item-\d+(?:, item-\d+)*)\.$/;
 /** Matches the lines that `formatIssue` writes below a heading, except that of `NEEDS`. */
 const BODY_LINE = /^(?:$|>|A comment by \S+:$)/;
 
+/** The part of an issue that its title and body may keep, however many comments it has. */
+const MIN_BODY_BYTES = MAX_ISSUE_BYTES / 4;
+
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
@@ -43,11 +46,13 @@ export function formatIssue({ comments, id, needs, source, text }: IssueText): {
   const labels = ['', ...comments.map(({ author }) => `A comment by ${author}:\n`)];
   const quotes = [text, ...comments.map((comment) => comment.text)].map(quote);
   const frame = encode([...head, ...labels].join('\n\n')).length;
-  const share = findLargestShare(
-    quotes.map((one) => encode(one).length),
-    MAX_ISSUE_BYTES - frame,
+  const sizes = quotes.map((one) => encode(one).length);
+  const share = findLargestShare(sizes, MAX_ISSUE_BYTES - frame);
+  const bodyBytes = Math.min(sizes[0] ?? 0, Math.max(share, MIN_BODY_BYTES));
+  const commentBytes = findLargestShare(sizes.slice(1), MAX_ISSUE_BYTES - frame - bodyBytes);
+  const parts = quotes.map(
+    (one, at) => `${labels[at]}${withoutQuotedMiddle(one, at === 0 ? bodyBytes : commentBytes)}`,
   );
-  const parts = quotes.map((one, at) => `${labels[at]}${withoutQuotedMiddle(one, share)}`);
   return { text: [...head, ...parts].join('\n\n'), isCut: share !== Number.POSITIVE_INFINITY };
 }
 

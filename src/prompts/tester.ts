@@ -4,6 +4,7 @@ import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath, shortened } from '#base/values/text.ts';
 import { type Finding, isOpenFinding, isTriedAgain } from '#consensus/tasks/findings/finding.ts';
 import { isConcern } from '#consensus/tasks/findings/released.ts';
+import { readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
 import type { Criterion, GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { verdictWord } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
@@ -114,11 +115,12 @@ export function testerMessage(brief: TesterBrief): string {
 }
 
 /** The ids of the items whose text a tester needs. It looks for remains of those that were taken out. Undefined without items. */
-function listQuotedItems({ criteria, findings, items }: TesterBrief): readonly string[] | undefined {
+function listQuotedItems({ criteria, findings, items, tasks }: TesterBrief): readonly string[] | undefined {
   if (items.length === 0) return undefined;
   const own = [...criteria, ...items.filter(({ takenOutBy }) => takenOutBy !== undefined)].map(({ id }) => id);
   const wishes = criteria.filter(({ id }) => !items.some((item) => item.id === id)).map(({ text }) => text);
-  return listRelatedItems(items, { own, texts: [...wishes, ...findings.map(({ summary }) => summary)] });
+  const answers = items.flatMap((item) => (own.includes(item.id) && readFollowUp(item, tasks)) || []);
+  return listRelatedItems(items, { own, texts: [...wishes, ...answers, ...findings.map(({ summary }) => summary)] });
 }
 
 /** The paragraphs about the other testers; none if there are no others. */

@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_BACKLOG_BYTES, MAX_ISSUE_BYTES, MAX_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
-import { counted, firstItems, listText, oneLine, shortened } from '#base/values/text.ts';
+import { counted, listText, oneLine, shortened } from '#base/values/text.ts';
 import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import { readGithub } from '#integrations/import/github.ts';
 import { findRepository, type Repository } from '#integrations/import/github-repository.ts';
@@ -20,6 +20,7 @@ import { readTakenIssues, type TakenIssue } from '../read/taken-issues.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
 import { selectIssues } from './issue-selection.ts';
+import { describeSkips } from './issue-skips.ts';
 
 /** The issues of a request. */
 export interface Backlog {
@@ -62,12 +63,8 @@ export async function readBacklog(
   );
   const parsed = await withoutTaken(read, { gh, named: issue, taken: await readTakenIssues(context) });
   const { added, leftOut } = planImport(parsed, [], new Map());
-  const skipped = leftOut.map(({ key, why }) => `${sourceOf(parsed.origin, key)} ${why}`);
-  const skips = firstItems(skipped, MAX_ITEMS).map((one) => `skipped: ${one}`);
-  for (const text of [...parsed.warnings, ...skips]) warn(text);
-  const flags = leftOut
-    .slice(0, MAX_ITEMS)
-    .flatMap(({ key, remedy }) => (remedy === undefined ? [] : `--issue ${key}`));
+  const { clauses: skipped, flags } = describeSkips(leftOut, parsed.origin);
+  for (const text of [...parsed.warnings, ...skipped.map((one) => `skipped: ${one}`)]) warn(text);
   if (flags.length > 0) warn(`to plan skipped issues too, add: ${flags.join(' ')}`);
   const sources = new Set(added.map(({ source }) => source));
   const candidates = parsed.items.map((one) => toCandidate(one, parsed)).filter(({ source }) => sources.has(source));

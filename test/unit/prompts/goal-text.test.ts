@@ -63,6 +63,13 @@ test.each(['a log line\n', '検索😀', '\n\n\nx'])('a long issue of %j loses t
   expect(splitGoal(text)).toEqual([{ id: 'item-1', needs: [], text, title: 'Title 1' }]);
 });
 
+test('a hundred comments with logs take nothing from a short body', () => {
+  const body = 'requirement '.repeat(1_000).trim();
+  const { text } = format(1, body, { comments: Array(100).fill({ author: 'ada', text: 'log\n'.repeat(500) }) });
+  expect(text).toContain(body);
+  expect(Buffer.byteLength(text)).toBeLessThanOrEqual(MAX_ISSUE_BYTES);
+});
+
 test('the planner gets every heading, the start of the long issues, and files with all of those', () => {
   const comments = [{ author: 'ada', text: 'Do not.' }];
   const issues = Array.from({ length: 100 }, (_, at) => format(at + 1, 'word '.repeat(at ? 1_000 : 1), { comments }));
@@ -78,13 +85,14 @@ test('the planner gets every heading, the start of the long issues, and files wi
 test.each([
   { own: ['item-1'], texts: [], ids: ['item-1', 'item-2'] },
   { own: ['item-2'], texts: [], ids: ['item-2', 'item-1'] },
-  { own: [], texts: ['See item-12.', 'And #3, but not #121.'], ids: ['item-3', 'item-12', 'item-1'] },
+  { own: [], texts: ['See item-12.', 'And #3.'], ids: ['item-3', 'item-12', 'item-1'] },
+  { own: [], texts: ['Do it as an earlier run did item-77 and #121.'], ids: ['item-77', 'item-121'] },
 ])('items $own with the texts $texts are related to $ids', ({ ids, ...agent }) => {
   const items = [
     { id: 'item-1', state: 'pending' },
     { id: 'item-2', state: 'duplicate', of: 'item-1' },
     { id: 'item-3', state: 'open', of: 'item-1' },
     { id: 'item-12', state: 'pending' },
-  ].map((item) => ({ ...item, source: item.id.replace('item-', 'acme/app#') }));
+  ];
   expect(listRelatedItems(items, agent)).toEqual(ids);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { MAX_BACKLOG_BYTES } from '#base/limits/tasks.ts';
 import { selectIssues } from '#runs/planning/issue-selection.ts';
+import { describeSkips } from '#runs/planning/issue-skips.ts';
 import { withTesterAreas } from '#runs/planning/tester-areas.ts';
 
 const THIRD = Math.floor(MAX_BACKLOG_BYTES / 3);
@@ -14,6 +15,26 @@ test.each([
 ])('a night takes the oldest issues, given $why', ({ bytes = {}, limit = 100, needs = {}, taken }) => {
   const issues = [...'abcde'].map((id) => ({ id, bytes: bytes[id] ?? 1, needs: needs[id] ?? [] }));
   expect(selectIssues(issues, limit).map(({ id }) => id)).toEqual([...taken]);
+});
+
+test("last night's hundred issues hide no other skip, and no flag plans them again", () => {
+  const done = Array.from({ length: 100 }, (_, at) => ({
+    key: `${at + 1}`,
+    why: 'is done in #500',
+    remedy: 'name it',
+  }));
+  const others = [
+    { key: '104', why: 'depends on 5' },
+    { key: '140', why: 'was opened by eve', remedy: 'name it' },
+  ];
+  expect(describeSkips([...done, ...others], 'acme/app')).toEqual({
+    clauses: [
+      'acme/app#104 depends on 5',
+      'acme/app#140 was opened by eve',
+      'each of 100 issues (#1, #2, #3, #4, #5, #6, #7, #8, #9, #10 and 90 more) is done in #500; to plan one of them, name it with --issue',
+    ],
+    flags: ['--issue 140'],
+  });
 });
 
 /** The items of tasks of these sizes. The planner has put all into one area. */
