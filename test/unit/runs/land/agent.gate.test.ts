@@ -37,9 +37,10 @@ describe('a conflict with the target', () => {
     const run = await mergedRun();
     run.commit({ 'a.txt': 'user\n' });
     const { lines } = await run.host({ agent: () => '' });
-    expect([(await run.store.run()).state, lines.at(-1)]).toEqual([
+    expect([(await run.store.run()).state, ...lines.slice(-2)]).toEqual([
       'needs-review',
       expect.stringContaining(`git merge ${RESULT}`),
+      'after that merge: raft-manager task drop r1/land',
     ]);
 
     run.swarm.log.ok({ kind: 'cancel', taskId: 'r1/land' });
