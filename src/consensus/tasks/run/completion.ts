@@ -27,10 +27,14 @@ export type BudgetedTask = Progress & Pick<TaskJson, 'phase' | 'reason' | 'role'
 /** How much of a budget is left: some for every task, only the reserve for the goal check, or none. */
 export type BudgetStage = 'open' | 'reserve' | 'spent';
 
+export function isInMergeQueue({ phase }: Pick<TaskJson, 'phase'>): boolean {
+  return phase === 'queued-for-merge' || phase === 'verifying';
+}
+
 /** Whether a task continues when only the reserve is left: it judges, removes or lands work, or is in the merge queue. */
 export function mayUseReserve(task: BudgetedTask): boolean {
-  const { phase, role, source, takesOut } = task;
-  if (phase === 'queued-for-merge' || phase === 'verifying') return true;
+  const { role, source, takesOut } = task;
+  if (isInMergeQueue(task)) return true;
   return role === 'tester' || takesOut !== undefined || source === LANDING_SOURCE || isRevert(task);
 }
 

@@ -4,6 +4,8 @@ import { type BacklogPlan, type Item, planTasks } from './plan.ts';
 import { expectBacklogSeed } from './seeds.ts';
 
 const RANDOM_SEEDS = 7;
+/** The budget is used up, and a task loses its agent while its work is in the merge queue. */
+const LOST_AGENT_SEED = 162;
 
 /** A plan without faults, in which item `iN` belongs to task `tN` unless it says otherwise. */
 function calmPlan(given: readonly Partial<Item>[], more: Partial<BacklogPlan> = {}): Partial<BacklogPlan> {
@@ -46,7 +48,7 @@ test.each([
   expect(await expectBacklogSeed(SEED, plan)).toEqual(expect.arrayContaining(events));
 });
 
-test.each(Array.from({ length: RANDOM_SEEDS }, (_, at) => SEED + at))(
+test.each([...Array.from({ length: RANDOM_SEEDS }, (_, at) => SEED + at), LOST_AGENT_SEED])(
   'despite faults and decisions, what is finished lands, and nothing else: seed %i',
   async (seed) => {
     await expectBacklogSeed(seed);
