@@ -8,11 +8,6 @@ import { isCompletedUnmet } from './goal-report.ts';
 /** The lists of a queue, in the order in which they are shown. */
 export const QUEUE_LISTS = ['verifying', 'waiting', 'returned', 'standby'] as const;
 
-/** True while the merge queue has the task's commit. No agent works on it then, whatever its state. */
-export function isMerging({ phase }: Pick<TaskJson, 'phase'>): boolean {
-  return phase === 'queued-for-merge' || phase === 'verifying';
-}
-
 /** `running`, or `running (verifying)` if the phase says more than the state; `interrupted` if its run has stopped, and `reverted`. */
 export function stateAndPhase({
   interrupted,

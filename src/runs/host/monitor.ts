@@ -4,14 +4,8 @@ import { present } from '#base/values/present.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
-import {
-  type BudgetedTask,
-  type BudgetStage,
-  canProgressAt,
-  isActive,
-  isInMergeQueue,
-} from '#consensus/tasks/run/completion.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { type BudgetedTask, type BudgetStage, canProgressAt, isActive } from '#consensus/tasks/run/completion.ts';
+import { isMerging, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Notifier } from '#integrations/notifications/notify.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import type { Notice } from '#swarm/port.ts';
@@ -258,7 +252,7 @@ export class RunMonitor {
     if (this.#phase !== 'following' || this.#received !== undefined) return;
     const known = [...this.#tasks.values()];
     // The merge queue needs no budget, and keeps the work of a task that has lost its agent.
-    if (known.some((task) => task.state === 'queued' && isInMergeQueue(task))) return;
+    if (known.some((task) => task.state === 'queued' && isMerging(task))) return;
     if (!canProgressAt(this.#budget ?? 'open', known)) this.#closeRun().catch((error) => this.fail(error));
   }
 

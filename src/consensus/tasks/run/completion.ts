@@ -2,7 +2,7 @@
 import { LANDING_SOURCE } from '../goal/goal.ts';
 import { isRevert } from '../task/reverts.ts';
 import { submissionStatus } from '../task/submission-gate.ts';
-import { isSettled, type TaskJson, type TaskState } from '../task/task.ts';
+import { isMerging, isSettled, type TaskJson, type TaskState } from '../task/task.ts';
 
 type Progress = Pick<TaskJson, 'dependsOn' | 'id' | 'state'>;
 
@@ -27,14 +27,10 @@ export type BudgetedTask = Progress & Pick<TaskJson, 'phase' | 'reason' | 'role'
 /** How much of a budget is left: some for every task, only the reserve for the goal check, or none. */
 export type BudgetStage = 'open' | 'reserve' | 'spent';
 
-export function isInMergeQueue({ phase }: Pick<TaskJson, 'phase'>): boolean {
-  return phase === 'queued-for-merge' || phase === 'verifying';
-}
-
 /** Whether a task continues when only the reserve is left: it judges, removes or lands work, or is in the merge queue. */
 export function mayUseReserve(task: BudgetedTask): boolean {
   const { role, source, takesOut } = task;
-  if (isInMergeQueue(task)) return true;
+  if (isMerging(task)) return true;
   return role === 'tester' || takesOut !== undefined || source === LANDING_SOURCE || isRevert(task);
 }
 

@@ -335,6 +335,11 @@ export function workPhaseOf(record: TaskRecord): WorkPhase | null {
   return leaseOf(record) === undefined ? null : stage;
 }
 
+/** True while the merge queue has the task's commit. No agent works on it then, whatever its state. */
+export function isMerging({ phase }: Pick<TaskJson, 'phase'>): boolean {
+  return phase === 'queued-for-merge' || phase === 'verifying';
+}
+
 export function withoutRequest({ merge: _dropped, ...record }: TaskRecord): TaskRecord {
   return record;
 }

@@ -1,6 +1,5 @@
 /** Turns changes within the state of a task into few events: one for a batch, and one for each reason of a delay. */
-import { isSettled, type TaskJson, type WorkPhase } from '#consensus/tasks/task/task.ts';
-import { isMerging } from '#views/queue-text.ts';
+import { isMerging, isSettled, type TaskJson, type WorkPhase } from '#consensus/tasks/task/task.ts';
 
 export interface Batched {
   readonly taskId: string;

@@ -1,7 +1,7 @@
 /** How many spare checkouts the unstarted tasks of a result can use. */
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { worksFor } from '#consensus/tasks/run/sharing.ts';
-import { leaseOf, type TaskRecord, WORKTREE_WORK, workPhaseOf } from '#consensus/tasks/task/task.ts';
+import { isMerging, leaseOf, type TaskRecord, WORKTREE_WORK, workPhaseOf } from '#consensus/tasks/task/task.ts';
 
 interface SpareDemand {
   /** The most spares that can be used, which is at most the number of agents. */
@@ -26,7 +26,7 @@ export function spareDemand(machine: TaskMachine, { runId, spec }: TaskRecord): 
   const leased = tasks.filter((task) => leaseOf(task) !== undefined);
   const unstarted = tasks.filter(({ attempts, phase }) => phase.state === 'queued' && attempts === 0);
   const starting = leased.filter((task) => task.attempts === 1 && workPhaseOf(task) === 'setup');
-  const merging = leased.filter((task) => ['queued-for-merge', 'verifying'].includes(workPhaseOf(task) ?? ''));
+  const merging = leased.filter((task) => isMerging({ phase: workPhaseOf(task) }));
   const hasBegun = (id: string): boolean => ['running', 'completed'].includes(machine.tasks.get(id)?.phase.state ?? '');
   const next = unstarted.filter((task) => task.spec.dependsOn.every(hasBegun));
   // With a remote, no spares are needed in advance, because another machine may get any of the tasks.
