@@ -4,14 +4,12 @@ import { findLargestShare } from '#base/values/shares.ts';
 import { asPath, clip, counted } from '#base/values/text.ts';
 import { type GoalTexts, wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
-import { type IssueSection, splitGoal } from './issue-text.ts';
+import { type IssueSection, isSection, splitGoal } from './issue-text.ts';
 
 /** The text of all issues in the planner's message, in UTF-16 code units: about 16,000 tokens. */
 const MAX_PLANNED_ISSUE_CHARS = 64 * 1024;
 /** The least of an issue that the planner gets, which has room for the heading and the longest title. */
 const MIN_START_CHARS = 500;
-
-const isSection = (part: IssueSection | string): part is IssueSection => typeof part !== 'string';
 
 /**
  * The general text of a goal with the user's answers and revisions, the issues with these `ids` and those that they need,

@@ -95,3 +95,8 @@ export function splitGoal(goal: string): readonly (IssueSection | string)[] {
     return { id, needs: lines.flatMap((line) => NEEDS.exec(line)?.[1]?.split(', ') ?? []), text, title };
   });
 }
+
+/** Whether a part from `splitGoal` is an issue, and not general text. */
+export function isSection(part: IssueSection | string): part is IssueSection {
+  return typeof part !== 'string';
+}

@@ -8,7 +8,7 @@ import { present } from '#base/values/present.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { asBlock, ESCAPES_NOTICE } from './blocks.ts';
-import { splitGoal } from './issue-text.ts';
+import { isSection, splitGoal } from './issue-text.ts';
 import { PLANNER_ITEMS } from './items.ts';
 import {
   OUTDATED_TESTS,
@@ -79,7 +79,7 @@ type EarlierTask = Partial<Record<'agent' | 'id' | 'maxTurns' | 'prompt' | 'run'
 
 const MAX_LISTED_PATHS = 50;
 
-/** Explains `goalForItems` and `goalForPlanner`. */
+/** The paragraph that tells the planner which issues an agent gets, and where the rest of a long issue is. */
 const ISSUES_NOTICE =
   'Of the GitHub issues in the goal, however, an agent receives only those of its items and those that its prompt names by id, and the titles of the others. If an issue above ends with the name of a file, that file has all of it. Read it if the start does not tell you which code the issue concerns, and before you give the item an "outcome".';
 
@@ -99,7 +99,7 @@ export function planningMessage(brief: PlanningBrief): string {
     `The repository is checked out in ${asPath(checkout)}, at the run's base. Each task gets its own agent and worktree, with the merged work of its dependencies. Use no absolute paths: this checkout will be gone.`,
     ...(directory === undefined ? [] : [`The tasks work in the directory ${asPath(directory)} of the repository.`]),
     'An agent receives the whole goal, the assumptions, its criteria, its own task, the titles of the other tasks and the summaries of its dependencies. A file that the goal came from may be missing from its worktree.',
-    ...(splitGoal(request).some((part) => typeof part !== 'string') ? [ISSUES_NOTICE] : []),
+    ...(splitGoal(request).some(isSection) ? [ISSUES_NOTICE] : []),
     abilitiesText(abilities),
     orderText(brief),
     ...runtimeParagraphs(brief.runtimes),

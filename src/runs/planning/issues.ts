@@ -67,7 +67,9 @@ export async function readBacklog(
   for (const text of [...parsed.warnings, ...skipped.map((one) => `skipped: ${one}`)]) warn(text);
   if (flags.length > 0) warn(`to plan skipped issues too, add: ${flags.join(' ')}`);
   const sources = new Set(added.map(({ source }) => source));
-  const candidates = parsed.items.map((one) => toCandidate(one, parsed)).filter(({ source }) => sources.has(source));
+  const candidates = parsed.items
+    .filter(({ key }) => sources.has(sourceOf(parsed.origin, key)))
+    .map((one) => toCandidate(one, parsed));
   if (candidates.length === 0)
     throw new SwarmError('BAD_INPUT', `no open issue of ${parsed.origin} is left to plan; check --label and --issue`);
   const issues = selectIssues(candidates, limit);
