@@ -26,14 +26,19 @@ export const MAX_WORK_CHARS = 256 * KIB;
 /** The goal of a plan, which each of its tasks stores. */
 export const MAX_GOAL_CHARS = 16_000;
 
-/** One GitHub issue with its comments, and all issues of a plan, as the goal quotes them. */
+/** One GitHub issue with its comments, as the goal quotes it. */
 export const MAX_ISSUE_BYTES = 64 * KIB;
+
+/** All GitHub issues of a plan, as the goal quotes them. */
 export const MAX_BACKLOG_BYTES = 512 * KIB;
 
 /** The specification of a run: the largest file that `plan` reads, with room for the user's answers and revisions. */
 export const MAX_SPECIFICATION_CHARS = 288 * KIB;
 
-/** From log level 13, a specification may have more characters, up to this size. The rest of a command must fit beside it. */
+/**
+ * The size limit of a specification with more than `MAX_SPECIFICATION_CHARS`, which needs log level 13, in bytes of UTF-8. It
+ * leaves room for the rest of the command that starts the run.
+ */
 export const MAX_LARGE_SPECIFICATION_BYTES = MAX_SPECIFICATION_CHARS + MAX_BACKLOG_BYTES;
 
 /** The attachments of one task or goal, as quoted in a prompt: some 25,000 tokens. */

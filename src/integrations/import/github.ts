@@ -26,7 +26,7 @@ export interface Selection {
   readonly limit?: number;
   /** Also read the comments of people with write access. */
   readonly withComments?: boolean;
-  /** Of more issues than GitHub lists for a label, read the oldest instead of the newest. */
+  /** Whether issues are listed from the oldest, so that a list that is cut off lacks the newest. Default: from the newest. */
   readonly isOldestFirst?: boolean;
 }
 

@@ -75,6 +75,7 @@ interface EarlierTestsOrder extends Range {
   readonly aroundRuns?: AroundRuns | undefined;
 }
 
+/** A function that calls `runs` once, and returns its result. */
 export type AroundRuns = <T>(runs: () => Promise<T>) => Promise<T>;
 
 type Judged = Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>;
