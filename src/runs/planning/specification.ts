@@ -13,7 +13,7 @@ import type { GoalRequest, PlanDraft } from './goal-plan.ts';
 import { withKeys } from './plan-file.ts';
 
 /** The size limit of a specification that every agent reads whole: about 64,000 tokens, which leaves most of a model's context for the repository. */
-const MAX_SPECIFICATION_BYTES = 256 * 1024;
+export const MAX_SPECIFICATION_BYTES = 256 * 1024;
 
 /** How much of a request is kept as the goal if the whole request is too long for that. */
 const EXCERPT_CHARS = 2_000;
