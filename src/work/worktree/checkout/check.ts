@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { ifSwarmError, isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { ifMissing, ifSwarmError, isCode, isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { DISK_RESERVE_BYTES } from '#base/limits/log.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { type GitAnswer, gitSettings, isGitFolder, runGit } from '#base/shell/git.ts';
@@ -162,15 +162,22 @@ function checkRoot(repository: string, { worktrees }: CheckOptions): string {
   const remedy = 'Specify another directory with --worktrees';
   try {
     accessSync(existing, constants.W_OK);
-  } catch {
+  } catch (error) {
+    if (isCode(error, 'ENOENT')) return checkRoot(repository, { worktrees: root });
     throw new SwarmError('BAD_INPUT', `cannot create ${root}: ${existing} is not writable. ${remedy}`);
   }
   return root;
 }
 
-/** `path`, or the nearest folder around it that exists. */
+/** `path`, or the nearest directory around it that exists. It may be gone when it is used: see `removeEmptyParents`. */
 function existingPart(path: string): string {
   return existsSync(path) ? path : existingPart(dirname(path));
+}
+
+/** The free space of the disk on which `path` is or would be, in bytes. */
+async function freeBytesAt(path: string): Promise<number> {
+  const disk = await statfs(existingPart(path)).catch(ifMissing);
+  return disk === undefined ? freeBytesAt(path) : disk.bavail * disk.bsize;
 }
 
 /**
@@ -183,10 +190,10 @@ export async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, b
   const about = { repository: place.repository, question: 'size', commits: [base] };
   const size = Number(await factAbout(about, async () => String(await sizeOf(place, base))));
   const needed = count * size + DISK_RESERVE_BYTES;
-  const { bavail, bsize } = await statfs(existingPart(place.root));
-  if (bavail * bsize >= needed) return;
+  const free = await freeBytesAt(place.root);
+  if (free >= needed) return;
   const inMiB = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
-  const found = `not enough disk space at ${place.root}: ${inMiB(bavail * bsize)} MiB free, ${inMiB(needed)} MiB required for ${count} worktree${count === 1 ? '' : 's'}`;
+  const found = `not enough disk space at ${place.root}: ${inMiB(free)} MiB free, ${inMiB(needed)} MiB required for ${count} worktree${count === 1 ? '' : 's'}`;
   throw new SwarmError(
     'DISK_FULL',
     `${found}. Free up space, run fewer agents, or specify another disk with --worktrees`,

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { ifMissing, SwarmError } from '#base/errors/errors.ts';
-import { isWithin, rename, rm, rmdir, writeFile } from '#base/shell/files.ts';
+import { isWithin, mkdir, rename, rm, rmdir, writeFile } from '#base/shell/files.ts';
 import { gitFolderOf, gitPathSetting } from '#base/shell/git.ts';
 import type { BareId } from '#base/values/ids.ts';
 import { clientFiles } from '../../clients/catalog.ts';
@@ -280,6 +280,8 @@ async function addWorktree(
   }
   const create = branch === undefined ? ['--detach'] : ['--no-track', '-b', branch];
   const target = start === undefined && branch !== undefined ? [path, branch] : [...create, path, start ?? 'HEAD'];
+  // Unlike `mkdir`, git fails if another task removes an empty parent meanwhile. It reports any other error better.
+  await mkdir(path, { recursive: true }).catch(() => undefined);
   await gitAt(place, ['worktree', 'add', '--no-checkout', ...target], { signal });
 }
 

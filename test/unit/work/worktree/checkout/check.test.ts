@@ -1,7 +1,7 @@
-import { chmodSync } from 'node:fs';
+import { chmodSync, mkdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { checkRepository } from '#work/worktree/checkout/check.ts';
+import { checkRepository, checkSpace } from '#work/worktree/checkout/check.ts';
 import { read, TestRepository, write } from '../../../../support/worktree/repository.ts';
 
 const FILES = { 'a.txt': 'a' };
@@ -153,4 +153,18 @@ test('the size of a large commit is measured once per machine', async () => {
   git('commit', '--quiet', '--allow-empty', '--message', 'measured by another process');
   write(folder, { [file]: `${git('rev-parse', 'HEAD')} ${1e18}\n` });
   await expect(checkRepository(top)).rejects.toThrow('not enough disk space');
+});
+
+test('measures the space for worktrees while other tasks create and remove their directory', async () => {
+  const repository = TestRepository.withFiles(FILES);
+  const place = { repository: repository.top, root: join(repository.folder, 'worktrees') };
+  const base = repository.git('rev-parse', 'HEAD');
+  for (let round = 0; round < 300; round++) {
+    mkdirSync(place.root);
+    const checked = checkSpace(place, base);
+    // The removal comes at each step of the check in turn.
+    for (let step = 0; step < round % 10; step++) await undefined;
+    rmdirSync(place.root);
+    await expect(checked).resolves.toBeUndefined();
+  }
 });
