@@ -5,7 +5,8 @@ import type { RetryOptions } from '#base/time/service-retry.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { resultBranch } from '#work/git/place.ts';
-import type { Forge } from './forge.ts';
+import type { Comment, Forge } from './forge.ts';
+import type { Permissions } from './import/github-access.ts';
 import { type Tool, toolNamed } from './import/tool.ts';
 import type { Opener, PullRequestPlan } from './pull-request/port.ts';
 import { addressesOf, pushRemoteOf } from './pull-request/remotes.ts';
@@ -100,4 +101,13 @@ export async function forgeFor(
 ): Promise<Forge> {
   const { openGitHub } = await import('./github/forge.ts');
   return openGitHub(toolNamed('gh', repository, retry), pullRequest);
+}
+
+/** The comments of people with write access on a pull request on GitHub; see `readPullComments`. */
+export async function readTrustedComments(
+  gh: Tool,
+  url: string,
+  permissions: Permissions,
+): Promise<readonly Comment[]> {
+  return (await import('./github/pull-comments.ts')).readPullComments(gh, url, permissions);
 }

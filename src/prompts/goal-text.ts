@@ -4,7 +4,7 @@ import { findLargestShare } from '#base/values/shares.ts';
 import { asPath, clip, counted } from '#base/values/text.ts';
 import { type GoalTexts, wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
-import { type IssueSection, isSection, splitGoal } from './issue-text.ts';
+import { type IssueSection, isItem, isSection, splitGoal } from './issue-text.ts';
 
 /** The text of all issues in the planner's message, in UTF-16 code units: about 16,000 tokens. */
 const MAX_PLANNED_ISSUE_CHARS = 64 * 1024;
@@ -12,7 +12,7 @@ const MAX_PLANNED_ISSUE_CHARS = 64 * 1024;
 const MIN_START_CHARS = 500;
 
 /**
- * The general text of a goal with the user's answers and revisions, the issues with these `ids` and those that they need,
+ * The general text of a goal with the user's answers and revisions, the issues with these `ids` and those that they link to,
  * and the titles of the others. Without `ids`, it is the whole goal.
  */
 export function goalForItems(goal: GoalTexts, ids: readonly string[] | undefined): string | undefined {
@@ -20,14 +20,14 @@ export function goalForItems(goal: GoalTexts, ids: readonly string[] | undefined
   if (whole === undefined || ids === undefined) return whole;
   const parts = splitGoal(whole);
   const sections = parts.filter(isSection);
-  const kept = new Set(sections.flatMap(({ id, needs }) => (ids.includes(id) ? [id, ...needs] : [])));
-  const titles = new Set(sections.flatMap(({ id, title }) => (kept.has(id) ? [] : `> ${id}: ${title}`)));
-  if (titles.size === 0) return whole;
-  const others = ['Of the other issues, only the titles are here:', ...titles].join('\n');
+  const kept = new Set(sections.flatMap(({ id, links }) => (ids.includes(id) ? [id, ...links] : [])));
+  const titles = new Set(sections.filter(isItem).flatMap(({ id, title }) => (kept.has(id) ? [] : `> ${id}: ${title}`)));
+  if (sections.every(({ id }) => kept.has(id))) return whole;
+  const others = titles.size === 0 ? [] : [['Of the other issues, only the titles are here:', ...titles].join('\n')];
   return parts
     .flatMap((part) => {
       if (!isSection(part)) return part;
-      return [...(kept.has(part.id) ? [part.text] : []), ...(part === sections.at(-1) ? [others] : [])];
+      return [...(kept.has(part.id) ? [part.text] : []), ...(part === sections.at(-1) ? others : [])];
     })
     .join('\n\n');
 }

@@ -13,7 +13,7 @@ interface RemovalBrief {
 /** The prompt of the task. The log stores it. */
 export function removalPrompt({ commits, items, shared }: RemovalBrief): string {
   return [
-    `These items stay unmet, and the others are to land without them. Remove their changes, with their tests and documentation. Do not finish or repair them, and keep all other work.\n${items.map(({ id, title }) => `item: ${asData({ id, title })}`).join('\n')}`,
+    `These items stay unmet or are no longer wanted, and the others are to land without them. Remove their changes, with their tests and documentation. Do not finish or repair them, and keep all other work.\n${items.map(({ id, title }) => `item: ${asData({ id, title })}`).join('\n')}`,
     `Their work is in these commits, newest first: ${commits.join(', ')}.`,
     ...(shared.length === 0 ? [] : [`Other items have work in ${shared.join(', ')} too, so undo only a part there.`]),
     'If the result has none of their changes, report that the task requires none. If another item cannot work without them, remove it too, and report it as "partial", with the id of the item that it needs in "of".',

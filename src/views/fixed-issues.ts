@@ -3,6 +3,7 @@
 import { listIssueSources, parseIssueSource } from '#base/values/issue-source.ts';
 import { oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -51,8 +52,20 @@ export function formatIssueCommands(
   });
 }
 
-/** The advice to close the fixed issues that a run, or a part of it, has landed on a local branch. */
+/** One line for each issue that has changed, and one if the issues could not be read. */
+export function describeReading({ changes, error }: IssueReading = { changes: [] }): readonly string[] {
+  const failure = error === undefined ? [] : [`the issues could not be read again before the landing: ${error}`];
+  return [...changes.map(({ text }) => text), ...failure];
+}
+
+/** The advice to close the fixed issues that GitHub will not close: those on a local branch, or in a pull request for another branch than the default one. */
 export function closingLines(run: RunJson, tasks: readonly TaskJson[]): readonly string[] {
+  const { goal, into, result } = run;
+  if (result?.pullRequest != null && into !== null && into !== goal?.issues?.defaultBranch) {
+    const verb = goal?.issues?.defaultBranch === undefined ? 'may not be' : 'is not';
+    const advice = `${into} ${verb} the default branch, so close the fixed issues after the merge`;
+    return formatIssueCommands('close', listFixedIssues(run, tasks)).map((command) => `${advice}: ${command}`);
+  }
   const items = run.goal?.items?.filter(({ delivery }) => delivery === 'landed') ?? [];
   const part = listFixedIssues(
     run.goal ? { goal: { ...run.goal, items } } : {},

@@ -17,6 +17,7 @@ import {
   findingRating,
   isUrgentFinding,
 } from './finding-text.ts';
+import { describeReading } from './fixed-issues.ts';
 import { messagedTasks, plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
 import { formatCommits, listItemRows, listUndividedRows } from './item-report.ts';
@@ -35,6 +36,7 @@ export interface ReportSection {
     | 'criteria'
     | 'evidence'
     | 'instructions'
+    | 'issues'
     | 'items'
     | 'open-items'
     | 'closed'
@@ -116,6 +118,11 @@ export function reportParts(
       rows.filter(({ needsUser }) => !needsUser),
     ),
     problems: [
+      ...section(
+        'issues',
+        'issues on GitHub',
+        describeReading(goal?.issues).map((text) => ({ text, isUrgent: true })),
+      ),
       ...section('unmet', `criteria not met${age}${overridden}`, withVerdict('unmet', 'blocked')),
       ...section('defects', `still wrong${isInRepair ? ', while a repair is in progress' : age}`, group('defects')),
       ...section('abandoned', 'repairs that are not in the result', abandonedRepairs(tasks)),

@@ -110,6 +110,11 @@ export function locateProject(
   };
 }
 
+/** The directory in the state folder with the pictures of planned issues. */
+export function pictureFolder(state: string): string {
+  return join(state, 'pictures');
+}
+
 /** The first release kept the state beside git's folder, also where that has neighbours. */
 function sharedStateOf(home: string): string | undefined {
   const state = join(dirname(home), STATE);

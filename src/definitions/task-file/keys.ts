@@ -99,6 +99,13 @@ export const FILE_ONLY = {
       "Whether a run with a `remote` pushes its agents' unfinished work, so that another machine can continue it.",
     page: 'operations/unfinished-work.md',
   },
+  trustLabel: {
+    type: types.BOOLEAN,
+    default: '`false`',
+    description:
+      "Whether `plan --label` takes anyone's issue that a person with write access has labelled. A run of such issues names its sandbox.",
+    page: 'reference/issues.md#whose-text-is-trusted',
+  },
   history: {
     type: types.choice(['linear', 'items', 'merge']),
     default: '`linear`',

@@ -7,7 +7,7 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import type { Mergeability } from '#consensus/tasks/run/follow.ts';
 import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply } from '../forge.ts';
 import { type GhRequest, ghErrorOf, runGh, tryGh } from '../import/gh.ts';
-import { permissionOf } from '../import/github.ts';
+import { permissionOf } from '../import/github-access.ts';
 import { type Repository, repositoryAt } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 import { checksOf, isOfPush, logExcerpt, TIMEOUT_ANNOTATION } from './checks.ts';

@@ -2,7 +2,7 @@ import { reworded, SwarmError } from '#base/errors/errors.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { commitOf, gitAt, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
-import { findRepository, type Repository } from '../import/github-repository.ts';
+import { defaultBranchOf, findRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 import { bodyOf, titleOf } from '../pull-request/description.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';
@@ -28,7 +28,7 @@ export function gitHubOpener(gh: Tool, repository: string): Opener {
 export async function planPullRequest(gh: Tool, repository: string, into?: string): Promise<PullRequestPlan> {
   const remote = await pushRemoteOf(repository);
   const { path } = await findGithubRepository(gh);
-  if (into === undefined) return { remote, base: await defaultBranch(gh, path) };
+  if (into === undefined) return { remote, base: await defaultBranchOf(gh, path) };
   const { name, source } = await baseRemoteOf({ repository }, remote);
   const args = ['ls-remote', '--exit-code', source, `refs/heads/${into}`];
   if ((await gitAt({ repository }, args, { exitCodes: [2] })).exitCode === 0) return { remote, base: into };
@@ -53,10 +53,6 @@ async function findGithubRepository(gh: Tool): Promise<Repository> {
 async function currentLogin(gh: Tool): Promise<string> {
   const { host } = await findRepository(gh, overridingRepository());
   return `${await runGh(gh, ['api', 'user', `--hostname=${host}`, '--jq=.login'])}@${host}`;
-}
-
-async function defaultBranch(gh: Tool, path: string): Promise<string> {
-  return runGh(gh, ['repo', 'view', path, '--json=defaultBranchRef', '--jq=.defaultBranchRef.name']);
 }
 
 /**

@@ -33,6 +33,11 @@ export async function findRepository(gh: Tool, named?: string): Promise<Reposito
   return repositoryAt(parseOutput(output, z.object({ url: z.url() })).url);
 }
 
+/** The default branch of the repository `path`. @throws SwarmError as `runGh` */
+export function defaultBranchOf(gh: Tool, path: string): Promise<string> {
+  return runGh(gh, ['repo', 'view', path, '--json=defaultBranchRef', '--jq=.defaultBranchRef.name']);
+}
+
 /** `url`: that of the repository's web page, or of one below it. */
 export function repositoryAt(url: string): Repository {
   const { host, pathname } = new URL(url);

@@ -42,8 +42,6 @@ export interface Item {
   readonly parts?: readonly string[];
   /** The line of the source file on which the item starts, counted from 1. */
   readonly line?: number;
-  /** The comments of people with write access, oldest first, if they were asked for. */
-  readonly comments?: readonly { readonly author: string; readonly text: string }[];
 }
 
 /** An open item that is not imported. Its task from an earlier import, if any, is left unchanged unless it `isProposed`. */

@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { externalError, orElse, SwarmError } from '#base/errors/errors.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { runGh } from './gh.ts';
-import { findRepository, queryRepository, type Repository } from './github-repository.ts';
-import { isReopenedAfter, REOPENED_FIELD, reopenedSchema } from './proposal.ts';
+import { fetchIssues, type Issue, isReopenedAfter, nodesOf } from './github-issues.ts';
+import { findRepository, type Repository } from './github-repository.ts';
 import type { Tool } from './tool.ts';
 
 /** Marks the item of a completed task as done. Returns a message, or undefined if it was already marked. */
@@ -11,20 +11,8 @@ export type WriteBack = (key: string, task: TaskJson) => Promise<string | undefi
 
 // An item is marked only once, even after a crash, and never if a user has changed it in the meantime.
 
-const stateSchema = reopenedSchema.extend({
-  state: z.string(),
-  comments: z.object({ nodes: z.array(z.object({ body: z.string(), viewerDidAuthor: z.boolean() }).nullable()) }),
-});
-
-async function readIssue(gh: Tool, repository: Repository, key: string): Promise<z.infer<typeof stateSchema>> {
-  const fields = `i: issue(number: ${Number(key)}) {
-    state
-    comments(last: 100) { nodes { body viewerDidAuthor } }
-    ${REOPENED_FIELD}
-  }`;
-  const { error, found } = await queryRepository(gh, repository, fields);
-  if (found === undefined) throw error;
-  const issue = stateSchema.safeParse(found.i).data;
+async function readIssue(gh: Tool, repository: Repository, key: string): Promise<Issue> {
+  const [issue] = await fetchIssues(gh, repository, { numbers: [Number(key)], fields: ['comments', 'reopened'] });
   if (issue !== undefined) return issue;
   throw new SwarmError(
     'BAD_INPUT',
@@ -47,7 +35,7 @@ export function issueCloser(gh: Tool, repo: string | undefined): WriteBack {
     // Not rendered. It already exists if an earlier import was interrupted between commenting and closing.
     const marker = `<!-- raft-manager: ${id} -->`;
     const hasComment = ({ comments }: typeof issue): boolean =>
-      comments.nodes.some((comment) => comment?.viewerDidAuthor && comment.body.includes(marker));
+      nodesOf(comments).some((comment) => comment.viewerDidAuthor && comment.body.includes(marker));
     const findEarlier = async () => (hasComment(await readIssue(gh, repository, key)) ? '' : undefined);
     const target = [`--repo=${path}`, key];
     const body = `Completed by raft-manager task \`${id}\`.\n\n${marker}`;

@@ -221,7 +221,9 @@ function backlogLines(
     const closes = issue && item && goal && isFixedItem(item, goal) ? ` Closes #${issue}` : '';
     const head = rowStart(row) + markdownText(text);
     const texts = [evidence || [], notes].flat().map((one) => markdownText(one, limit));
-    const details = [commits ? formatCommits(commits.list) : [], texts].flat().map((one) => `\n  - ${one}`);
+    const isAsking = issue !== undefined && item?.state === 'open';
+    const where = isAsking ? `Answer in a comment here that mentions #${issue}, or on that issue.` : [];
+    const details = [commits ? formatCommits(commits.list) : [], texts, where].flat().map((one) => `\n  - ${one}`);
     return { closes, line: `${head}${closes || (issue ? ` (#${issue})` : '')}${details.join('')}` };
   });
   return takeEntries(entries, room, 0.6);

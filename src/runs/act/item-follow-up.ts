@@ -1,6 +1,6 @@
 /** Continues an open item of a backlog with the user's answer, or gives an unmet one another try. */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -16,7 +16,7 @@ import { isRevert } from '#consensus/tasks/task/reverts.ts';
 import { asBlock } from '#prompts/blocks.ts';
 import { planContinuation } from '../prepare/continuation.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
-import type { FoundItem } from '../project/items.ts';
+import { type FoundItem, readPlannedGoal } from '../project/items.ts';
 import { findBacklogKey } from '../read/later-items.ts';
 import { checkedFollowUp, followUpId, MAX_QUOTED_CHARS } from './follow-up-task.ts';
 import { listRemovedWork } from './removed-work.ts';
@@ -31,20 +31,19 @@ export async function planItemFollowUp(
   found: FoundItem,
   request: { readonly id?: string | undefined; readonly text: string },
 ): Promise<{ readonly spec: TaskSpec; readonly continuation?: PlannedRun }> {
-  const { base, first, item, ongoing: run = found.run } = found;
+  const { base, item, ongoing: run = found.run } = found;
   const { context, record } = run;
   checkTakesFollowUp(item, found.run.record.id);
   const tasks = await run.tasks();
-  // A check has the defaults of its run, without what a single task has set.
+  // The new task copies the settings of a tester, because those are the run's defaults. A coder's may have been changed for its task.
   const model =
     latestCheck(tasks) ?? tasks.findLast((task) => task.isPrompt && !task.role && !task.takesOut && !isRevert(task));
-  const [settings, detail] = model === undefined ? [] : await Promise.all([run.spec(model.id), run.task(model.id)]);
-  if (settings == null || record.plannedGoal === undefined)
+  const settings = model && (await run.spec(model.id));
+  if (settings == null)
     throw new SwarmError(
       'WRONG_STATE',
       `run ${record.id} has no task whose settings ${item.id} could take; use "raft-manager plan"`,
     );
-  const earlier = (await found.run.tasks()).find((task) => isItemAnswer(task) && item.tasks.includes(task.id));
   const { gate: _gate, ...defaults } = settingsOf(settings as TaskSpec<FullId>);
   const spec = {
     ...defaults,
@@ -54,13 +53,10 @@ export async function planItemFollowUp(
         item.id,
         tasks.map(({ id }) => id),
       ),
-    title: clip(oneLine(item.title), MAX_LINE_CHARS),
-    source: formatAnswerSource(item.id),
-    prompt: answerPrompt(item, {
-      answer: checkedFollowUp(request.text),
-      earlier: earlier && (await found.run.spec(earlier.id))?.prompt,
-      work: item.state === 'open' ? [] : await listRemovedWork(found),
-    }),
+    ...(await describeAnswer(
+      found,
+      `The user has answered, which overrides the goal:\n${checkedFollowUp(request.text)}`,
+    )),
   };
   if (!hasEnded(record.state)) return { spec };
   const planned = await planContinuation(
@@ -68,14 +64,30 @@ export async function planItemFollowUp(
     { ...spec, ...(spec.worktree && { worktree: { ...spec.worktree, run: base.id } }) },
     base,
   );
-  const goal = goalOfFollowUp(
-    { ...record.plannedGoal, ...present({ specification: detail?.specification }) },
-    first.record.goal?.items?.filter(takesFollowUp) ?? [],
-  );
-  return {
-    spec,
-    continuation: { ...planned, goal, settings: { ...planned.settings, itemsOf: findBacklogKey(record) } },
-  };
+  return { spec, continuation: await withOpenItems(planned, found) };
+}
+
+/** The work of a task that continues an item. `answer` is the paragraph of its prompt with the user's words. */
+export async function describeAnswer(
+  found: FoundItem,
+  answer: string,
+): Promise<Required<Pick<TaskSpec, 'prompt' | 'source' | 'title'>>> {
+  const { item, run } = found;
+  const earlier = (await run.tasks()).find((task) => isItemAnswer(task) && item.tasks.includes(task.id));
+  const prompt = answerPrompt(item, {
+    answer,
+    earlier: earlier && (await run.spec(earlier.id))?.prompt,
+    work: item.state === 'open' ? [] : await listRemovedWork(found),
+  });
+  return { title: clip(oneLine(item.title), MAX_LINE_CHARS), source: formatAnswerSource(item.id), prompt };
+}
+
+/** Makes a new run the follow-up of a backlog: it gets all items that take one, and the tester. */
+export async function withOpenItems(planned: PlannedRun, { first, run }: FoundItem): Promise<PlannedRun> {
+  const whole = await readPlannedGoal(run);
+  invariant(whole !== undefined, 'a run with items has a goal');
+  const goal = goalOfFollowUp(whole, first.record.goal?.items?.filter(takesFollowUp) ?? []);
+  return { ...planned, goal, settings: { ...planned.settings, itemsOf: findBacklogKey(run.record) } };
 }
 
 function checkTakesFollowUp(item: ItemJson, runId: string): void {
@@ -111,7 +123,7 @@ function answerPrompt(
   return [
     `Do ${id} of the goal, and any other item of this task. ${history}`,
     ...(work.length === 0 ? [] : [[reuse, ...work].join('\n')]),
-    `The user has answered, which overrides the goal:\n${answer}`,
+    answer,
     ...(earlier === undefined
       ? []
       : [`The prompt of the previous try was:\n${withoutMiddle(earlier, MAX_QUOTED_CHARS)}`]),

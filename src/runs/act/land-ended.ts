@@ -2,14 +2,18 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { readIssueChanges } from '#integrations/issues/changes.ts';
 import { removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { describeReading } from '#views/fixed-issues.ts';
 import { notLandedText } from '#views/landing-text.ts';
 import { takeRunLock } from '../host/lock.ts';
 import { landOnce, type TryOptions } from '../land/land-once.ts';
 import { hasLanded, type Landing, type LandingOutcome, landingOf } from '../land/landing-outcome.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
+import { readPlannedGoal } from '../project/items.ts';
 import type { NamedRun } from '../project/run.ts';
 import { checkOutsideRun } from '../record/own-work.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
@@ -39,6 +43,7 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
   const { id, key } = record;
   checkOutsideRun('land', id, context.environment);
   checkLandable(record);
+  await warnOfIssueChanges(run, options.signal);
   const unlock = await takeRunLock(context, key);
   const folder = runFolderOf(context.project, key);
   const stop = watchStopRequest(folder, options.signal);
@@ -51,6 +56,16 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
     unlock();
     removeIfOnlyLock(folder);
   }
+}
+
+/** Names the issues that have changed since they were planned. An ended run takes nothing out, so the user decides. */
+async function warnOfIssueChanges(run: NamedRun, signal: AbortSignal | undefined): Promise<void> {
+  const { context, record } = run;
+  const items = record.result?.into == null ? record.goal?.items : undefined;
+  if (items === undefined) return;
+  const goal = wholeGoal((await readPlannedGoal(run)) ?? {});
+  const reading = await readIssueChanges({ goal, items }, { cwd: context.cwd, signal });
+  for (const text of describeReading(reading)) context.warn(text);
 }
 
 function checkLandable({ branch, id, state }: RunJson): void {

@@ -189,7 +189,7 @@ export class PullRequestFollower {
     return { headAge: ageOf(this.#since.head), workAge: ageOf(this.#since.work) };
   }
 
-  async #repair(facts: PullFacts, { work }: Assessment): Promise<void> {
+  async #repair(facts: PullFacts, assessment: Assessment): Promise<void> {
     const { forge, host, ledger, place, run } = this.#options;
     const { journal, pull } = facts;
     this.#rounds.checkBudget();
@@ -198,7 +198,7 @@ export class PullRequestFollower {
     const { remote } = ledger.status;
     await fetchPullBase(place, pull.base, { remote, signal: host.signal });
     const range = { head: pull.head, base };
-    const { items, planned } = await planRepairRun({ facts, forge, range, remote, run, work });
+    const { items, planned, work } = await planRepairRun({ facts, forge, range, remote, run, work: assessment.work });
     const used = { tokens: 0, costMicros: 0 };
     const round = { runKey: planned.key, ...range, items, counters: countersOfRound(work), used };
     const keys = new Set(items.map(({ key }) => key));

@@ -23,6 +23,8 @@ export interface RepairResult {
   /** Whether the pull request has all that the run has merged. */
   readonly isDelivered: boolean;
   readonly runState: RunState;
+  /** Whether the task has continued an item that the tester has not confirmed, so that its work was taken out again. */
+  readonly isTakenOut?: boolean;
 }
 
 /**
@@ -38,7 +40,7 @@ export function outcomeOf({ number, revision }: RoundItem, repaired: RepairResul
       task !== undefined && (task.state === 'completed' ? runState === 'needs-review' : isSettled(task.state));
     return isWaiting ? { ...undecided(publishable(whyStopped(task))), isFinal: false } : undefined;
   }
-  const { kind, text } = answerTo(number, task, repaired.transcript);
+  const { kind, text } = answerTo(number, task, repaired);
   const commit = task.merged ? task.commit : null;
   if (kind === 'decide') return undecided(publishable(text));
   if (kind === 'answered') return { revision, outcome: 'answered', text: publishable(text), isFinal: true };
@@ -50,7 +52,9 @@ export function outcomeOf({ number, revision }: RoundItem, repaired: RepairResul
  * The agent's answer to the comment with this number. Without an answer, nothing shows that the commit addresses the
  * comment, so it is left to the user.
  */
-function answerTo(number: number | undefined, task: TaskJson, transcript: readonly TranscriptEntry[]): AgentAnswer {
+function answerTo(number: number | undefined, task: TaskJson, { isTakenOut, transcript }: RepairResult): AgentAnswer {
+  if (isTakenOut)
+    return { kind: 'decide', text: 'The change did not pass the check of its item, and was taken out again.' };
   const messages = [...transcript.flatMap(wordsIn), task.result?.summary ?? '', task.output];
   const changes = task.merged ? ` Its changes for this review are in ${task.commit}.` : ' It changed nothing.';
   const missing = { kind: 'decide', text: `The agent did not answer this comment.${changes}` } as const;

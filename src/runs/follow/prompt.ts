@@ -1,7 +1,8 @@
 /** The prompt of a repair, and how its agent answers each comment. Pure. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { asPath, counted, firstItems } from '#base/values/text.ts';
+import { asPath, counted, firstItems, shortened } from '#base/values/text.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import type { Comment, Thread } from '#integrations/forge.ts';
 import { asBlock, splitBlocks } from '#prompts/blocks.ts';
 import { nameOf } from './status.ts';
@@ -23,6 +24,8 @@ export interface Repair {
   readonly earlierPrompt: string | undefined;
   /** Whether further tasks work on other feedback. */
   readonly hasSiblings: boolean;
+  /** The done and the open items of the pull request that are not this task's own. */
+  readonly items: readonly ItemJson[];
 }
 
 /**
@@ -31,7 +34,16 @@ export interface Repair {
  */
 export const MAX_TASK_COMMENTS = 8;
 export const MAX_REPORTS = 5;
-const MAX_CHARS = { comment: 10_000, thread: 4_000, diff: 5_000, report: 16_000, names: 4_000, prompt: 8_000 } as const;
+const MAX_CHARS = {
+  comment: 10_000,
+  thread: 4_000,
+  diff: 5_000,
+  report: 16_000,
+  names: 4_000,
+  prompt: 8_000,
+  items: 12_000,
+  title: 80,
+} as const;
 
 /**
  * The title of a repair task, which is also the subject of its commit unless the agent proposes one. It has no text by
@@ -47,13 +59,14 @@ export function repairTitle({ checks, comments, hasConflict }: Repair): string {
 }
 
 export function repairPrompt(repair: Repair): string {
-  const { base, checks, comments, earlierPrompt, hasConflict, hasSiblings, mergesBase } = repair;
+  const { base, checks, comments, earlierPrompt, hasConflict, hasSiblings, items, mergesBase } = repair;
   const merged = mergesBase ? `, merged with the new commits of its base branch ${asPath(base)}` : '';
   return [
     `A pull request needs the work below. Your worktree has its latest commit${merged}. Your changes are added to it as a new commit. Do not push, and do not use gh or GitHub: you have no access, and everything that is known is here.`,
     ...(hasConflict ? [CONFLICT] : []),
     ...(checks.length === 0 ? [] : [CHECKS, ...checkBlocks(checks)]),
     ...(comments.length === 0 ? [] : [COMMENTS, ...comments.flatMap(commentBlocks), ANSWERS]),
+    ...(items.length === 0 ? [] : [itemParagraph(items)]),
     ...(hasSiblings
       ? ['Other tasks work on the rest of the feedback at the same time. Do only what is listed here.']
       : []),
@@ -72,6 +85,17 @@ const ANSWERS = `Answer every comment in the summary of your result, each in one
 [N] answered: your answer, or why no change is needed
 [N] decide: a choice that only the person who owns the pull request can make
 Each line is posted as your reply to that reviewer, so write one to three plain sentences for them. Use "decide" instead of stopping with a question, and do the rest. If you change no file, the summary must have these lines all the same. Repeat all of them after a follow-up.`;
+
+/** Introduces the prompt of a repair that continues an open item. */
+export const ANSWER_NOTICE =
+  'The comments below name this item. Their answer to its question overrides the goal. If they have none, leave the item open. Do what else they ask for too, except on other open items, which have their own tasks.';
+const ITEMS =
+  'The pull request also has the items below, and closes the issue of each that is done; item-7 stands for #7. If you take one out, add a line to the summary of your result: ITEM: {"id": "item-7", "is": "open", "reason": "…"}. If you leave only a part of it, write "partial" instead of "open". Do not build an open item: it is continued when a comment names it, so tell a reviewer who seems to answer its question to do that. In a commit message, use no keyword that closes an issue.';
+
+function itemParagraph(items: readonly ItemJson[]): string {
+  const lines = items.map(({ id, state, title }) => `${id} (${state}): ${shortened(title, MAX_CHARS.title)}`);
+  return `${ITEMS}\n${asBlock('items', lines.join('\n'), { maxChars: MAX_CHARS.items })}`;
+}
 
 function checkBlocks(checks: Repair['checks']): readonly string[] {
   const unread = checks.filter(({ report }) => report === undefined).map(({ name }) => plain(name));

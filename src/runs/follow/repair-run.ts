@@ -9,17 +9,22 @@ import { pickFields } from '#definitions/task-file/fields.ts';
 import type { Comment, FailureReport, Forge, Location, PullRequestState } from '#integrations/forge.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import { isMergedInto } from '#work/git/place.ts';
+import { describeAnswer, withOpenItems } from '../act/item-follow-up.ts';
 import { reworkSettings, whyNoPrompts } from '../land/rework.ts';
 import { planLaterRun, validated } from '../prepare/continuation.ts';
 import { checkNoToken } from '../prepare/follow-options.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
+import { type FoundItem, findItem } from '../project/items.ts';
+import { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
+import { findBacklogKey } from '../read/later-items.ts';
 import { buildRevision, CONFLICT_KEY, checkKey, type RoundItem } from '../record/follow-journal.ts';
 import { settingsOf } from '../record/settings.ts';
 import { runName } from '../submit/worktree-plan.ts';
 import { type CommitRange, changedByBoth, tasksBehind } from './authors.ts';
+import { chooseRound, findBacklogRun, type ItemAnswer } from './backlog.ts';
 import { earlierComments, isBaseFailing, type PullFacts, type RoundWork } from './policy.ts';
-import { MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt, repairTitle } from './prompt.ts';
+import { ANSWER_NOTICE, MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt, repairTitle } from './prompt.ts';
 import { type MergedTask, mergedTasksOf, runsOfPullRequest } from './pull-request-runs.ts';
 
 export interface RepairRequest {
@@ -36,18 +41,20 @@ export interface RepairRequest {
 /** The part of the work that one task gets. */
 interface Share extends Pick<Repair, 'checks' | 'hasConflict'> {
   readonly author: MergedTask | undefined;
-  readonly comments: Comment[];
+  readonly comments: readonly Comment[];
+  /** The open item that the comments name. */
+  readonly answered?: FoundItem | undefined;
 }
 
 /**
- * Plans a repair run, and lists the items that its tasks are sent. The run starts at the head of the pull request, and
+ * Plans a repair run, and lists the part of the work and the items that its tasks are sent. The run starts at the head of the pull request, and
  * adds its result to that branch. It has no budget yet.
  *
  * @throws SwarmError WRONG_STATE if no agent can work for it; as `planLaterRun`, `checkNoToken` and `Forge.reportOf`.
  */
 export async function planRepairRun(
   request: RepairRequest,
-): Promise<{ readonly planned: PlannedRun; readonly items: readonly RoundItem[] }> {
+): Promise<{ readonly planned: PlannedRun; readonly items: readonly RoundItem[]; readonly work: RoundWork }> {
   const { facts, range, remote, run } = request;
   const { context, record } = run;
   const { journal, pull } = facts;
@@ -55,13 +62,24 @@ export async function planRepairRun(
   const runs = await runsOfPullRequest(run, journal);
   const merged = await mergedTasksOf(runs);
   const specs = [...merged.values()].map(({ spec }) => spec);
-  const shares = worktrees && (await divide(request, { ...worktrees, run: record.id }, merged));
-  if (worktrees === undefined || shares === undefined) throw new SwarmError('WRONG_STATE', 'the run has no worktrees');
+  if (worktrees === undefined) throw new SwarmError('WRONG_STATE', 'the run has no worktrees');
+  const backlog = findBacklogRun(runs);
+  const items = backlog?.record.goal?.items?.filter(({ state }) => state === 'done' || state === 'open') ?? [];
+  const { answers, work } = chooseRound(request.work, { items, url: pull.url });
+  const shares =
+    backlog && answers.length > 0
+      ? await shareAnswers(answers, backlog)
+      : await divide(request, { ...worktrees, run: record.id }, merged);
   const name = runName(`repair-${pull.url.split('/').at(-1)}.yaml`, new Date());
-  const mergesBase = await needsBase(request, worktrees);
-  const tasks = shares.map((share, at): TaskSpec => {
+  const mergesBase = await needsBase({ ...request, work }, worktrees);
+  const plans = shares.map(async (share, at): Promise<TaskSpec> => {
     const isBuild = share.hasConflict || share.checks.length > 0;
-    const repair = repairOf(share, facts, { hasSiblings: shares.length > 1, mergesBase: isBuild && mergesBase });
+    const others = items.filter(({ state }) => share.answered === undefined || state === 'done');
+    const repair = repairOf(share, facts, {
+      hasSiblings: shares.length > 1,
+      items: others,
+      mergesBase: isBuild && mergesBase,
+    });
     const start = { run: name, base: repair.mergesBase ? range.base : range.head };
     const settings = reworkSettings(specs, { defaults, start, ...present({ author: share.author?.spec }) });
     if (settings === undefined) throw new SwarmError('WRONG_STATE', 'the run has no merged task');
@@ -74,8 +92,10 @@ export async function planRepairRun(
       // The run's waivers were given for its plan, not for making CI pass.
       ...(repairsCi && { worktree: withChecks(settings.worktree, pickFields(WAIVER_KEYS, DEFAULT_CHECKS)) }),
       ...present({ continues: share.author?.history }),
+      ...(share.answered && (await describeAnswer(share.answered, `${ANSWER_NOTICE}\n\n${repairPrompt(repair)}`))),
     };
   });
+  const tasks = await Promise.all(plans);
   checkNoToken(tasks);
   for (const task of tasks) {
     const refusal = await whyNoPrompts(context, record, task);
@@ -88,11 +108,30 @@ export async function planRepairRun(
     continues: runs.map((one) => one.record.id),
     ...(mergesBase && { withBase: { base: range.base, target: range.head } }),
   };
-  const settings = { ...later.settings, sharesBudget: journal.sharesBudget, worktrees: { ...place, ...delivery } };
-  return {
-    planned: { ...later, name, settings, tasks: validated(tasks), base: range.head },
-    items: shares.flatMap((share, at) => itemsOf(share, tasks[at]?.id ?? '', pull)),
+  const settings = {
+    ...later.settings,
+    ...{ sharesBudget: journal.sharesBudget, worktrees: { ...place, ...delivery } },
+    ...present({ itemsOf: backlog && findBacklogKey(backlog.record) }),
   };
+  const planned = { ...later, name, settings, tasks: validated(tasks), base: range.head };
+  const sent = shares.flatMap((share, at) => itemsOf(share, tasks[at]?.id ?? '', pull));
+  return {
+    planned: shares[0]?.answered ? await withOpenItems(planned, shares[0].answered) : planned,
+    // A comment that answers several items gets the reply of the first.
+    items: sent.filter((one) => sent.find(({ key }) => key === one.key) === one),
+    work,
+  };
+}
+
+/** One share for each item that is answered. */
+async function shareAnswers(answers: readonly ItemAnswer[], backlog: NamedRun): Promise<readonly Share[]> {
+  const project = new Project(backlog.context);
+  const shares: Share[] = [];
+  for (const { comments, item } of answers) {
+    const answered = await findItem(project, backlog.fullId(item.id));
+    shares.push({ author: undefined, checks: [], hasConflict: false, comments, answered });
+  }
+  return shares;
 }
 
 /** Whether the repair must merge the base first. CI tests the merge with the base, so a failure may need its new commits. */
@@ -114,7 +153,7 @@ async function divide(
   const authorOf = async (locations: readonly Location[]): Promise<MergedTask | undefined> =>
     (await tasksBehind(place, range, locations)).flatMap((id) => merged.get(id) ?? [])[0] ??
     (ofRun.length === 1 ? ofRun[0]?.[1] : undefined);
-  const shares: Share[] = [];
+  const shares: (Share & { readonly comments: Comment[] })[] = [];
   if (work.hasConflict || work.checks.length > 0) {
     const reports: FailureReport[] = [];
     for (const check of work.checks.slice(0, MAX_REPORTS)) reports.push(await forge.reportOf(check));
@@ -132,7 +171,11 @@ async function divide(
   return shares;
 }
 
-function repairOf(share: Share, facts: PullFacts, situation: Pick<Repair, 'hasSiblings' | 'mergesBase'>): Repair {
+function repairOf(
+  share: Share,
+  facts: PullFacts,
+  situation: Pick<Repair, 'hasSiblings' | 'items' | 'mergesBase'>,
+): Repair {
   return {
     ...{ ...share, ...situation, base: facts.pull.base.name, earlierPrompt: share.author?.spec.prompt },
     comments: share.comments.map((comment) => ({ comment, earlier: earlierComments(comment, share.comments, facts) })),

@@ -1,8 +1,10 @@
 /** Takes the repair runs of a pull request from their start to their replies. Each step can be repeated after a crash. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
+import { isLeftOut } from '#consensus/tasks/goal/item.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import { exhaustion, limitsLeft, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Answer, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
@@ -212,7 +214,9 @@ export class Rounds {
       const comment = isCommentKey(item.key) ? pull.comments.find(({ id }) => id === item.key) : undefined;
       const attempts = comment && task?.state === 'completed' ? readTranscript({ run: repair, task }).attempts : [];
       const transcript = attempts.flatMap(({ entries }) => entries);
-      const reply = outcomeOf(item, { task, transcript, isDelivered, runState: repair.record.state });
+      const { goal, state: runState } = repair.record;
+      const isTakenOut = goal?.items?.some((one) => isLeftOut(one) && one.tasks.includes(item.taskId)) === true;
+      const reply = outcomeOf(item, { task, transcript, isDelivered, isTakenOut, runState });
       const isSent = isDeepStrictEqual(answers[item.key], reply && answerOf(reply));
       const isDone =
         reply !== undefined && (!comment || isSent || (await this.#reply(round, comment, { pull, reply })));

@@ -2,13 +2,17 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { dueCheck, listDueRemovals } from '#consensus/tasks/goal/due-steps.ts';
+import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { dueCheck, listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
+import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
+import { NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { checkRounds } from '#consensus/tasks/goal/round.ts';
 import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
+import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
+import { describeReading } from '#views/fixed-issues.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
@@ -17,7 +21,7 @@ import type { Workplace } from './port.ts';
 import { planRemoval } from './removal-task.ts';
 
 /** The log of one run, and the clone in which its check is planned. `client` is scoped to the run. */
-export interface CheckAccess extends Pick<Workplace, 'findReverted' | 'planCheck'> {
+export interface CheckAccess extends Pick<Workplace, 'findReverted' | 'planCheck' | 'readIssues'> {
   readonly client: TaskClient;
   readonly store: RunStore;
 }
@@ -36,17 +40,42 @@ async function planOf(store: RunStore, saved: readonly TaskSpec[]): Promise<read
   return specs;
 }
 
-/** The task that takes the unmet items out of the result, if the log would otherwise refuse to close the run. */
+/**
+ * Reads the issues of the goal again, and records what has changed. Below log level 13, which cannot store that, `warn`
+ * receives it.
+ */
+export async function recordIssueChanges(
+  { client, readIssues, store }: CheckAccess,
+  { held, warn }: { readonly held: RunFence; warn(text: string): void },
+): Promise<void> {
+  const { goal, plannedGoal, reason = '' } = await store.run();
+  const read = goal?.items && plannedGoal && (await readIssues({ goal: wholeGoal(plannedGoal), items: goal.items }));
+  if (read === undefined) return;
+  const issues = read.error === undefined ? read : { ...read, ...goal?.issues, error: read.error };
+  if (isDeepStrictEqual(issues, goal?.issues)) return;
+  const { level } = await client.query({ kind: 'overview' }, LONG_TIMEOUT);
+  if (level < SKIP_LEVEL) for (const text of describeReading(issues)) warn(text);
+  // The run may have been cancelled.
+  else
+    await client
+      .execute({ kind: 'report-run', ...held, reason, issues }, LONG_TIMEOUT)
+      .catch(ifCode('WRONG_STATE', 'STALE_FENCE'));
+}
+
+/** The task that takes items out of the result: the unmet ones, or else those whose issues were closed as not planned. */
 export async function planDueRemoval(
   { findReverted, planCheck, store }: CheckAccess,
   { goal, settings, tasks: planned }: PlannedRun,
 ): Promise<TaskSpec | undefined> {
   if (goal?.unfinished === undefined) return undefined;
   const [tasks, run] = [await store.tasks(), await store.run()];
-  const items = listDueRemovals(run, tasks);
+  const unmet = listDueRemovals(run, tasks);
+  const closed = listNotPlanned(run, tasks);
+  const items = unmet.length > 0 ? unmet : closed;
   if (items.length === 0) return undefined;
   const model = await planCheck(unusedId('take-out', tasks), { planned: await planOf(store, planned), run, settings });
-  return planRemoval(model, { findReverted, items, others: run.goal?.items ?? [], store });
+  const removal = await planRemoval(model, { findReverted, items, others: run.goal?.items ?? [], store });
+  return items === closed ? { ...removal, source: NOT_PLANNED_SOURCE } : removal;
 }
 
 /** Adds or repeats the check, if the log would otherwise refuse to close the run. */

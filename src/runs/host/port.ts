@@ -3,9 +3,11 @@
 import type { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { QuotedBacklog } from '#integrations/issues/changes.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import type { RunEnding } from '../land/landing-outcome.ts';
@@ -38,6 +40,8 @@ export interface Workplace {
    * it can land. Given `tasks`, it considers only those, and does not look for a fix of the base.
    */
   updateResult(signal: AbortSignal, tasks?: readonly TaskJson[]): Promise<TaskSpec | undefined>;
+  /** Reads the issues of a backlog again; see `readIssueChanges`. */
+  readIssues(backlog: QuotedBacklog): Promise<IssueReading | undefined>;
   /** Builds the task that checks the goal. */
   planCheck(id: string, run: CheckedRun): Promise<TaskSpec>;
   /** The commits to revert for `merged`, newest first. Undefined if one is gone, or has also brought commits of the user. */

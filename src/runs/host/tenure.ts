@@ -16,7 +16,7 @@ import { withLevelFallbacks } from '../record/level-fallback.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { fencedClient } from './fenced-client.ts';
-import { type CheckAccess, planDueRemoval, renewCheck, startDueCheck } from './goal-checker.ts';
+import { type CheckAccess, planDueRemoval, recordIssueChanges, renewCheck, startDueCheck } from './goal-checker.ts';
 import type { Alarm, AlarmEffect } from './machine/state.ts';
 import { RunMonitor } from './monitor.ts';
 import { OutageWatch } from './outage-watch.ts';
@@ -244,6 +244,7 @@ export class Tenure implements TenureSteps {
    * the goal need an agent, so they are handled while the run still takes tasks.
    */
   async #prepareLanding(settled: AbortSignal): Promise<void> {
+    await recordIssueChanges(this.#checkAccess, { held: this.#log.held, warn: this.#options.warn });
     const task =
       (await planDueRemoval(this.#checkAccess, this.#run)) ??
       (await this.#workplace.updateResult(AbortSignal.any([this.#stopping.signal, settled])));
@@ -269,6 +270,7 @@ export class Tenure implements TenureSteps {
       ...this.#log,
       findReverted: (merged) => this.#workplace.findReverted(merged),
       planCheck: (id, run) => this.#workplace.planCheck(id, run),
+      readIssues: (backlog) => this.#workplace.readIssues(backlog),
     };
   }
 

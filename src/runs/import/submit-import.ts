@@ -35,6 +35,7 @@ import { secretWarning } from '#views/secrets.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { receivingRun } from '../act/submit.ts';
 import { Project } from '../project/project.ts';
+import { listReadableRuns } from '../read/catalog.ts';
 import { readProposedIssues } from '../read/proposed-issues.ts';
 import type { RunContext } from '../record/context.ts';
 import { withLevelFallbacks } from '../record/level-fallback.ts';
@@ -153,7 +154,10 @@ export async function importToTaskFile(
 
 /** A source that knows which issues the runs of this clone have fixed. */
 function withProposals(source: Source, context: SubmitContext): Source {
-  return { ...source, read: (knownIn) => source.read(knownIn, () => readProposedIssues(context)) };
+  return {
+    ...source,
+    read: (knownIn) => source.read(knownIn, async () => readProposedIssues(await listReadableRuns(context))),
+  };
 }
 
 interface Import {

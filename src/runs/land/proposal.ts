@@ -97,12 +97,14 @@ async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<D
 }
 
 /**
- * The work to describe after a revert or the follow-up of an item, which change the issues that it closes. Undefined for
- * other additions, and for the revert of a repair, whose run does not continue the one that is described.
+ * The work to describe after a revert, the follow-up of an item or a repair that has taken one out, which change the issues
+ * that it closes. Undefined for other additions, and for the revert of a repair, whose run does not continue the one that is described.
  */
 async function workToDescribe(options: StepOptions, plan: PullRequestPlan): Promise<Addition['work']> {
   const { context, run, signal, store, worktrees } = options;
-  const continued = (revertsInOf(run) ?? run.goal?.items) === undefined ? [] : await continuedRuns(context, run);
+  const { droppedItems } = await store.run();
+  const continued =
+    (revertsInOf(run) ?? run.goal?.items ?? droppedItems) === undefined ? [] : await continuedRuns(context, run);
   if (!continued.some((id) => resultBranch(id) === plan.branch)) return undefined;
   const baseCommits = await baseLackedBy(options, await fetchBase(worktrees, plan, signal));
   return { ...(await describedWork(context, store)), baseCommits };

@@ -19,6 +19,7 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { type ExecutorName, isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { checkSpecOf } from '#definitions/task-file/checks.ts';
+import { pickFields } from '#definitions/task-file/fields.ts';
 import { withoutFirstUse } from '#definitions/task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { lostCriteria } from '#definitions/task-file/run-goal.ts';
@@ -102,7 +103,7 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
   try {
     const projectKeys = keysForExecutor((await loadProjectFile(context))?.keys ?? {}, request.executor);
     checkCommandsKept(request, projectKeys);
-    const backlog = await readBacklog(request, { ...context, warn });
+    const backlog = await readBacklog({ ...pickFields(['trustLabel'], projectKeys), ...request }, { ...context, warn });
     return await plan({
       ...request,
       backlog,
@@ -245,7 +246,7 @@ async function newDraft(
   const coders = { directory, environment, executor, repository, workers, ...present({ sandbox }) };
   const checks = { ...(await planChecks(coders, planning)), ...present({ review: planning.review }) };
   const text = emptyPlan({ ...planning, ...checks, name: planning.out, goal, directory, choices });
-  return { text: withKeys(text, present({ specification })), choices };
+  return { text: withKeys(text, present({ trustLabel: planning.trustLabel, specification })), choices };
 }
 
 /** Replaces the commands that the request names. An empty one means none. */
@@ -299,7 +300,7 @@ async function consult(
   let mayAsk = planning.ask !== undefined && revise === undefined;
   let clarified: Objective | undefined;
   const message = planningMessage({
-    request: await writeIssueFiles(request, cwd),
+    request: await writeIssueFiles(request, { cwd, state: planning.project.state }),
     isProgram: isPlainProgram(planner),
     mayAsk,
     abilities: await coderAbilities({ ...planning, ...coders }),

@@ -22,6 +22,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly stdin?: Readable;
   /** Adds the open GitHub issues that have all these labels, as items. */
   readonly label?: readonly string[];
+  /** Lets one of these labels vouch for anyone's issue, if a person with write access has set it. Default: the project's key. */
+  readonly trustLabel?: boolean;
   /** Adds these GitHub issues as items, regardless of their authors. */
   readonly issue?: readonly number[];
   /** The most issues to plan, oldest first. Default, and at most: 100. */
@@ -51,6 +53,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly revise?: { readonly plan: PlanDraft; readonly text: string };
   readonly signal?: AbortSignal;
   onEvent?(event: PlanningEvent): void;
+  /** Receives a line of progress while issues are read. */
+  onReading?(text: string): void;
   /**
    * Called before the planner of a new plan, with a draft that has all its settings and one placeholder task. An error
    * ends the planning.

@@ -1,26 +1,27 @@
 /** Turns GitHub issues into the text and the items of a goal. Nothing is written to GitHub. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { MAX_BACKLOG_BYTES, MAX_ISSUE_BYTES, MAX_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { MAX_BACKLOG_BYTES, MAX_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
 import { counted, listText, oneLine, shortened } from '#base/values/text.ts';
 import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import { readGithub } from '#integrations/import/github.ts';
-import { findRepository, type Repository } from '#integrations/import/github-repository.ts';
-import { workOf } from '#integrations/import/own-tasks.ts';
+import { type GithubSource, readGithub, type Selection } from '#integrations/import/github.ts';
+import { type Issue, isReopenedAfter, nodesOf } from '#integrations/import/github-issues.ts';
 import { planImport } from '#integrations/import/plan.ts';
-import { wasReopened } from '#integrations/import/proposal.ts';
-import type { Item, ParsedSource, SkippedItem } from '#integrations/import/source.ts';
-import { sourceOf } from '#integrations/import/source.ts';
-import { type Tool, toolNamed } from '#integrations/import/tool.ts';
-import { formatIssue, ISSUES_INTRODUCTION, type IssueText } from '#prompts/issue-text.ts';
+import { type SkippedItem, sourceOf } from '#integrations/import/source.ts';
+import { toolNamed } from '#integrations/import/tool.ts';
+import { overridingRepository } from '#integrations/pull-request/remotes.ts';
+import { listReadableRuns } from '../read/catalog.ts';
+import { listIssueHistories } from '../read/issue-history.ts';
 import { readProposedIssues } from '../read/proposed-issues.ts';
 import { readTakenIssues, type TakenIssue } from '../read/taken-issues.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
+import { quoteIssue, writeSections } from './issue-sections.ts';
 import { selectIssues } from './issue-selection.ts';
 import { describeSkips } from './issue-skips.ts';
+import { IssueThreads } from './issue-threads.ts';
 
 /** The issues of a request. */
 export interface Backlog {
@@ -30,15 +31,16 @@ export interface Backlog {
   readonly text: string;
   /** The criterion that a plan must have for each. */
   readonly items: readonly PlannedCriterion[];
-  /** Sentences on the issues that were skipped or left for later. */
+  /** Sentences on the issues that were skipped or left for later, and on those that others are assigned to. */
   readonly remarks: readonly string[];
 }
 
-/** An issue that can be planned, with its section of the goal. */
-interface Candidate extends Pick<IssueText, 'id' | 'needs' | 'source' | 'text'> {
-  readonly title: string;
-  readonly bytes: number;
-  readonly isCut: boolean;
+/** An issue that can be planned. */
+interface Candidate {
+  /** The ids of its item, and of those that must be done first. */
+  readonly id: string;
+  readonly needs: readonly string[];
+  readonly issue: Issue;
 }
 
 /**
@@ -48,44 +50,90 @@ interface Candidate extends Pick<IssueText, 'id' | 'needs' | 'source' | 'text'> 
  * @throws SwarmError BAD_INPUT if no issue is left; the errors of `readGithub`.
  */
 export async function readBacklog(
-  { issue = [], label = [], limit = MAX_ITEMS, signal }: GoalRequest,
-  context: Pick<RunContext, 'cwd'> & ReadContext,
+  request: GoalRequest,
+  context: Pick<RunContext, 'cwd' | 'environment'> & ReadContext,
 ): Promise<Backlog | undefined> {
-  if (issue.length + label.length === 0) return undefined;
+  const { issue: named = [], label = [], limit = MAX_ITEMS, signal, trustLabel } = request;
+  if (named.length + label.length === 0) return undefined;
   const { cwd, warn } = context;
   const gh = toolNamed('gh', cwd, { ...present({ signal }), onRetry: warn });
-  const selection = { numbers: issue, label, withComments: true, isOldestFirst: true };
+  // `gh` takes a comma for the end of a label.
+  const labels = label.flatMap((names) => names.split(','));
+  const trustedLabels = trustLabel ? labels : [];
+  const selection: Selection = {
+    ...{ numbers: named, label, trustedLabels, isOldestFirst: true, onProgress: request.onReading },
+    ...present({ repo: overridingRepository() }),
+    fields: ['comments', 'labels', 'assignees', 'parent', ...(trustLabel ? (['history'] as const) : [])],
+  };
+  const runs = await listReadableRuns(context);
   const read = await readGithub(
     gh,
     selection,
     () => [],
-    () => readProposedIssues(context),
+    () => readProposedIssues(runs),
   );
-  const parsed = await withoutTaken(read, { gh, named: issue, taken: await readTakenIssues(context) });
-  const { added, leftOut } = planImport(parsed, [], new Map());
-  const { clauses: skipped, flags } = describeSkips(leftOut, parsed.origin);
-  for (const text of [...parsed.warnings, ...skipped.map((one) => `skipped: ${one}`)]) warn(text);
-  if (flags.length > 0) warn(`to plan skipped issues too, add: ${flags.join(' ')}`);
-  const sources = new Set(added.map(({ source }) => source));
-  const candidates = parsed.items
-    .filter(({ key }) => sources.has(sourceOf(parsed.origin, key)))
-    .map((one) => toCandidate(one, parsed));
+  const source = withoutTaken(read, { named, taken: await readTakenIssues(runs) });
+  const histories = listIssueHistories(runs.map(({ run }) => run));
+  const threads = new IssueThreads({ ...source, gh, histories, trustedLabels });
+  const { candidates, leftOut } = listCandidates(source);
+  // Only the issues that can get into the plan cost further requests.
+  const first = selectIssues(
+    candidates.map((one) => ({ ...one, bytes: 0 })),
+    limit,
+  );
+  const done = source.issues.filter(
+    ({ number }) =>
+      leftOut.some(({ key }) => key === String(number)) && histories.has(sourceOf(source.origin, String(number))),
+  );
+  await threads.load([...first.map(({ issue }) => issue), ...done]);
+  const commented = done.filter((issue) => threads.hasNewerComment(issue));
+  const { remarks: skipped, warnings } = describeSkips(leftOut, { commented, source, trustLabel });
+  for (const text of [...source.warnings, ...warnings]) warn(text);
   if (candidates.length === 0)
-    throw new SwarmError('BAD_INPUT', `no open issue of ${parsed.origin} is left to plan; check --label and --issue`);
-  const issues = selectIssues(candidates, limit);
-  const left = describeRest(candidates, { issues, limit });
-  for (const { source } of issues.filter(({ isCut }) => isCut))
-    warn(`${source} has more than ${MAX_ISSUE_BYTES / KIB} KiB; the middle of its longest parts is left out`);
-  if (left !== undefined) warn(left);
+    throw new SwarmError('BAD_INPUT', `no open issue of ${source.origin} is left to plan; check --label and --issue`);
+  const sources = { ...context, ...source, gh, labels, threads, trustedLabels };
+  const issues = selectIssues(
+    first.map(({ id, issue, needs }) => quoteIssue(issue, { id, needs }, sources)),
+    limit,
+  );
+  const text = await writeSections(issues, sources);
+  const remarks = [describeRest(candidates, { issues, limit }) ?? [], describeAssignees(issues) ?? []].flat();
+  for (const remark of remarks) warn(remark);
   return {
-    title: `Issues of ${parsed.origin}`,
-    text: [ISSUES_INTRODUCTION, ...issues.map(({ text }) => text)].join('\n\n'),
-    items: issues.map(({ id, source, title }) => ({ id, text: title, item: { source } })),
-    remarks: [
-      ...(skipped.length === 0 ? [] : [`These issues were skipped: ${skipped.join('; ')}`]),
-      ...(left === undefined ? [] : [left]),
-    ].map((text) => shortened(text, MAX_STATEMENT_CHARS)),
+    title: `Issues of ${source.origin}`,
+    text,
+    items: issues.map(({ id, issue, source: name, title }) => ({
+      id,
+      text: oneLine(title) || `#${issue.number}`,
+      item: { source: name },
+    })),
+    remarks: [...skipped, ...remarks].map((remark) => shortened(remark, MAX_STATEMENT_CHARS)),
   };
+}
+
+/** The issues that can be planned, and the others, which include those that need one of the others. */
+function listCandidates(source: GithubSource): {
+  readonly candidates: readonly Candidate[];
+  readonly leftOut: readonly SkippedItem[];
+} {
+  const { added, leftOut } = planImport(source, [], new Map());
+  const sources = new Set(added.map((task) => task.source));
+  const issues = new Map(source.issues.map((issue) => [String(issue.number), issue]));
+  const candidates = source.items.flatMap(({ after, key }) => {
+    const issue = sources.has(sourceOf(source.origin, key)) ? issues.get(key) : undefined;
+    const needs = after.filter((other) => !source.done.has(other)).map((other) => `item-${other}`);
+    return issue === undefined ? [] : { id: `item-${key}`, needs, issue };
+  });
+  return { candidates, leftOut };
+}
+
+/** Says who besides the user the issues are assigned to. Undefined if there is no one. */
+function describeAssignees(issues: readonly Candidate[]): string | undefined {
+  const clauses = issues.flatMap(({ issue: { assignees, number } }) => {
+    const others = nodesOf(assignees).flatMap(({ isViewer, login }) => (isViewer ? [] : login));
+    return others.length === 0 ? [] : `#${number} is assigned to ${others.join(', ')}`;
+  });
+  return clauses.length === 0 ? undefined : `Others may be working on these issues: ${clauses.join('; ')}`;
 }
 
 /** Says how many `candidates` are not among the `issues`, and why. Undefined if there are none. */
@@ -93,7 +141,9 @@ function describeRest(
   candidates: readonly Candidate[],
   { issues, limit }: { readonly issues: readonly Candidate[]; readonly limit: number },
 ): string | undefined {
-  const rest = candidates.filter((one) => !issues.includes(one)).map(({ source }) => source.replace(/^[^#]*/, ''));
+  const rest = candidates
+    .filter((one) => !issues.some(({ id }) => id === one.id))
+    .map(({ issue }) => `#${issue.number}`);
   if (rest.length === 0) return undefined;
   const size = issues.length < limit ? ` and ${MAX_BACKLOG_BYTES / KIB} KiB` : '';
   const count = `${counted(rest.length, 'issue')} ${rest.length === 1 ? 'is' : 'are'}`;
@@ -101,25 +151,20 @@ function describeRest(
 }
 
 /** Skips the `taken` issues. One that has landed is planned again if the user has `named` or reopened it. */
-async function withoutTaken(
-  parsed: ParsedSource,
-  {
-    gh,
-    named,
-    taken,
-  }: { readonly gh: Tool; readonly named: readonly number[]; readonly taken: ReadonlyMap<string, TakenIssue> },
-): Promise<ParsedSource> {
+function withoutTaken(
+  parsed: GithubSource,
+  { named, taken }: { readonly named: readonly number[]; readonly taken: ReadonlyMap<string, TakenIssue> },
+): GithubSource {
   const skipped: SkippedItem[] = [];
-  let repository: Repository | undefined;
   for (const { key } of [...parsed.items, ...parsed.leftOut]) {
     const { landedAt: at, why } = taken.get(sourceOf(parsed.origin, key)) ?? {};
     if (why === undefined) continue;
     if (at === undefined) skipped.push({ key, why });
-    else if (!named.includes(Number(key))) {
-      repository ??= await findRepository(gh);
-      if (!(await wasReopened(gh, { at, issue: Number(key), repository })))
-        skipped.push({ key, why, remedy: `--issue ${key}` });
-    }
+    else if (
+      !named.includes(Number(key)) &&
+      !parsed.issues.some((one) => one.number === Number(key) && isReopenedAfter(one, at))
+    )
+      skipped.push({ key, why, remedy: `--issue ${key}` });
   }
   const isLeft = ({ key }: { readonly key: string }): boolean => !skipped.some((one) => one.key === key);
   // An issue that has landed blocks no other.
@@ -130,13 +175,6 @@ async function withoutTaken(
     items: parsed.items.filter(isLeft),
     leftOut: [...parsed.leftOut.filter(isLeft), ...skipped],
   };
-}
-
-function toCandidate({ after, comments = [], key, prompt, title }: Item, { done, origin }: ParsedSource): Candidate {
-  const needs = after.filter((other) => !done.has(other)).map((other) => `item-${other}`);
-  const issue = { id: `item-${key}`, source: sourceOf(origin, key), needs };
-  const section = formatIssue({ ...issue, comments, text: workOf(prompt) });
-  return { ...issue, ...section, bytes: Buffer.byteLength(`\n\n${section.text}`), title: oneLine(title) || `#${key}` };
 }
 
 /**

@@ -27,7 +27,7 @@ import type { RunContext } from '../record/context.ts';
 import type { RunSettings } from '../record/settings.ts';
 import { checkNamedAgents } from '../submit/named-agents.ts';
 import { checkReviews, checkRoles, noReviewerWarning, testerWarnings } from '../submit/review-preflight.ts';
-import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
+import { sandboxWarnings, strangerWarnings } from '../submit/sandbox-warnings.ts';
 import { setupWarnings } from '../submit/setup-warnings.ts';
 import { choosePushUnfinished, memberOptions, memberSwarmFor } from '../submit/sharing.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
@@ -149,6 +149,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     : [
         noReviewerWarning(taskFile),
         await sandboxWarnings(taskFile.tasks, roster, environment),
+        await strangerWarnings(taskFile, roster, environment),
         await setupWarnings(taskFile.tasks, roster, environment),
         await testerWarnings(goal, settings, environment),
       ];

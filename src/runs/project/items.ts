@@ -1,6 +1,8 @@
 /** Finds an item of a backlog among the runs of a project. */
 
 import { hasCode, reworded } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
@@ -41,6 +43,14 @@ export async function findItem(project: Project, name: string): Promise<FoundIte
   const ongoing = runs.find((one) => followUps.includes(one.record) && !hasEnded(one.record.state) && itemIn(one));
   const base = followUps.findLast((one) => hasEnded(one.state) && !isResultEmpty(one)) ?? first.record;
   return item && { run, item, first, ongoing, base };
+}
+
+/** The goal with which a run was started. The record of an ended run lacks its specification, which its tasks have. */
+export async function readPlannedGoal(run: NamedRun): Promise<RunGoal | undefined> {
+  const { plannedGoal } = run.record;
+  const task = (await run.tasks()).find(({ isPrompt }) => isPrompt);
+  const specification = task && (await run.task(task.id))?.specification;
+  return plannedGoal && { ...plannedGoal, ...present({ specification }) };
 }
 
 /**

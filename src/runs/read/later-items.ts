@@ -1,7 +1,7 @@
-/** Finds the runs that continue the open items of a backlog. Each may be in a log of its own. */
+/** Finds the runs that continue the open items of a backlog, or take items out of its pull request. Each may be in a log of its own. */
 
-import { withFollowUp } from '#consensus/tasks/goal/collect-items.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { isDelivered, isResultEmpty } from '#views/run-result.ts';
@@ -12,7 +12,7 @@ export function findBacklogKey(run: RunJson): string {
   return readOrigins(run).itemsOf ?? run.key;
 }
 
-/** The follow-ups among `runs` that have taken over items of `run`, oldest first. One that the user has given up does not count. */
+/** The follow-ups and repairs among `runs` that have changed items of `run`, oldest first. One that the user has given up does not count. */
 export function listFollowUps(run: RunJson, runs: readonly RunJson[]): readonly RunJson[] {
   if (run.goal?.items === undefined) return [];
   const key = findBacklogKey(run);
@@ -22,19 +22,29 @@ export function listFollowUps(run: RunJson, runs: readonly RunJson[]): readonly 
   return runs
     .filter(
       (other) =>
-        other.goal?.items && other.createdAt > run.createdAt && findBacklogKey(other) === key && !isGivenUp(other),
+        (other.goal?.items ?? other.droppedItems) &&
+        other.createdAt > run.createdAt &&
+        findBacklogKey(other) === key &&
+        !isGivenUp(other),
     )
     .sort((one, other) => one.createdAt - other.createdAt);
 }
 
 /** The record of a run, with what the follow-ups among `runs` have made of its items. */
 export function withLaterItems(run: RunJson, runs: readonly RunJson[]): RunJson {
-  const later = listFollowUps(run, runs).map((one) => ({ id: one.id, items: itemsSeenFrom(run, one) }));
+  const later = listFollowUps(run, runs).map((one) => ({
+    id: one.id,
+    items: itemsSeenFrom(run, one),
+    droppedItems: isDelivered(one) ? one.droppedItems : undefined,
+  }));
   if (run.goal?.items === undefined || later.length === 0) return run;
-  return { ...run, goal: { ...run.goal, items: later.reduce(withFollowUp, run.goal.items) } };
+  return { ...run, goal: { ...run.goal, items: later.reduce(withLaterRun, run.goal.items) } };
 }
 
-/** The items of `followUp`. Beside work that has reached its target, one is done only when it has too. */
+/**
+ * The items of `followUp`, as the report of `run` shows them. If the work of `run` has landed and that of `followUp` has not,
+ * a done item is shown as pending, because a reader would take it for landed.
+ */
 function itemsSeenFrom(run: RunJson, followUp: RunJson): readonly ItemJson[] {
   const items = followUp.goal?.items ?? [];
   if (hasNothingToLand(followUp) || !hasNothingToLand(run)) return items;

@@ -4,13 +4,12 @@ import { ifSwarmError } from '#base/errors/errors.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { Proposal } from '#integrations/import/proposal.ts';
 import { listFixedIssues } from '#views/fixed-issues.ts';
-import type { ReadContext } from '../record/context.ts';
-import { listReadableRuns } from './catalog.ts';
+import type { CatalogEntry } from './catalog.ts';
 
-/** The latest pull request in which a run has fixed each issue, by its source. Logs that cannot be read are left out. */
-export async function readProposedIssues(context: Omit<ReadContext, 'warn'>): Promise<ReadonlyMap<string, Proposal>> {
+/** The latest pull request in which a run has fixed each issue, by its source. `entries` are newest first. */
+export async function readProposedIssues(entries: readonly CatalogEntry[]): Promise<ReadonlyMap<string, Proposal>> {
   const proposed = new Map<string, Proposal>();
-  for (const { log, run } of (await listReadableRuns(context)).toReversed()) {
+  for (const { log, run } of entries.toReversed()) {
     const url = run.result?.pullRequest;
     if (url == null) continue;
     const tasks = markReverted((await log.tasks(run.id).catch(ifSwarmError)) ?? [], run.reverted?.tasks);

@@ -8,8 +8,7 @@ import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { listFixedIssues } from '#views/fixed-issues.ts';
-import type { ReadContext } from '../record/context.ts';
-import { listReadableRuns } from './catalog.ts';
+import type { CatalogEntry } from './catalog.ts';
 
 /** Why an issue is taken, as a clause. */
 export interface TakenIssue {
@@ -18,9 +17,9 @@ export interface TakenIssue {
   readonly landedAt?: number;
 }
 
-/** The issues of unfinished runs, and those that have landed on a branch, by source. Logs that cannot be read are left out. */
-export async function readTakenIssues(context: Omit<ReadContext, 'warn'>): Promise<ReadonlyMap<string, TakenIssue>> {
-  const runs = (await listReadableRuns(context)).toReversed();
+/** The issues of unfinished runs, and those that have landed on a branch, by source. `entries` are newest first. */
+export async function readTakenIssues(entries: readonly CatalogEntry[]): Promise<ReadonlyMap<string, TakenIssue>> {
+  const runs = entries.toReversed();
   const landed = runs.filter(({ run }) => hasEnded(run.state) && landedOn(run) !== undefined);
   const taken = new Map<string, TakenIssue>();
   for (const { log, run } of [...landed, ...runs.filter((one) => !hasEnded(one.run.state))]) {

@@ -2,9 +2,10 @@
 
 import { otherMachine } from '#base/shell/machine-name.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { withFollowUp, withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
+import { withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
+import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
 import { checkKey } from '#consensus/tasks/queue/check-key.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
@@ -86,19 +87,19 @@ async function describedRuns(context: ReadContext, run: RunJson): Promise<readon
   return all.filter(({ run: other }) => continued.includes(other.id) || isSibling(other));
 }
 
-/** The first goal of `runs`, which are oldest first, with what reverts and follow-ups have made of its items. */
+/** The first goal of `runs`, which are oldest first, with what reverts, follow-ups and repairs have made of its items. */
 function combineGoals(runs: readonly RunJson[], tasks: readonly TaskJson[]): GoalJson | undefined {
-  const [first, ...later] = runs.flatMap(({ goal, id }) => {
+  const all = runs.map(({ droppedItems, goal, id }) => {
     const reverted = revertedAmong(tasks.filter(({ runId }) => runId === id)) ?? [];
-    return goal === undefined ? [] : { id, goal, items: withRevertedItems(goal.items ?? [], reverted) };
+    return { id, goal, droppedItems, items: withRevertedItems(goal?.items ?? [], reverted) };
   });
-  return (
-    first && {
-      ...first.goal,
-      ...(first.goal.items && { items: later.reduce(withFollowUp, first.items) }),
-      ...(runs.at(-1)?.goal === undefined && { isOutdated: true }),
-    }
-  );
+  const first = all.find(({ goal }) => goal !== undefined);
+  if (first?.goal === undefined) return undefined;
+  return {
+    ...first.goal,
+    ...(first.goal.items && { items: all.slice(all.indexOf(first) + 1).reduce(withLaterRun, first.items) }),
+    ...(runs.at(-1)?.goal === undefined && { isOutdated: true }),
+  };
 }
 
 /** The messages of users that have shaped the results of the runs with these ids. Oldest first. */

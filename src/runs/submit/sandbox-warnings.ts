@@ -2,9 +2,11 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { loadNodeAgents } from '#swarm/data-dir/node-agents.ts';
 import { executorOf, type Roster } from '#swarm/data-dir/roster.ts';
 import { confinesUnderAuto } from '#work/executors/port.ts';
@@ -20,10 +22,10 @@ export async function sandboxWarnings(
   environment: Environment,
 ): Promise<readonly string[]> {
   if (isSandboxDisabled(environment)) return [];
-  const { workspace, worktrees = workspace } = roster;
+  const { workspace } = roster;
   const confined = await confinedKinds(tasks, roster);
   if (confined.length === 0) return [];
-  const problem = (await sandboxProblem(environment)) ?? pathProblem([workspace, worktrees]);
+  const problem = await whyNoSandbox(roster, environment);
   if (problem !== undefined) return [`agents may run only the commands that their files allow, because ${problem}`];
   return unique(
     confined.flatMap(({ agent, task }) => [
@@ -31,6 +33,32 @@ export async function sandboxWarnings(
       ...taskHosts(task, workspace, environment).notices,
     ]),
   );
+}
+
+/** Says which sandbox the agents have, if a label may have vouched for the issues of strangers. Empty otherwise. */
+export async function strangerWarnings(
+  { runGoal, tasks, trustLabel }: Pick<TaskFile, 'runGoal' | 'tasks' | 'trustLabel'>,
+  roster: Roster,
+  environment: Environment,
+): Promise<readonly string[]> {
+  if (!trustLabel || !runGoal?.criteria.some(({ item }) => item?.source)) return [];
+  const isUsable = !isSandboxDisabled(environment) && (await whyNoSandbox(roster, environment)) === undefined;
+  const modes = new Set<SandboxMode>();
+  for (const task of new Map(tasks.filter(isPrompt).map((one) => [one.sandbox, one])).values()) {
+    for (const agent of isUsable ? await agentsFor(task, roster) : []) modes.add(sandboxModeOf(task, agent));
+    if (!isUsable || confinableNodes(task, roster).length < roster.nodes.length) modes.add('off');
+  }
+  const advice = modes.size === 1 && modes.has('strict') ? '' : '; choose it with --sandbox strict';
+  return [
+    `this run may have issues by strangers, and its sandbox is ${[...modes].join(' or ')}; only strict is a security boundary${advice}`,
+  ];
+}
+
+async function whyNoSandbox(
+  { workspace, worktrees = workspace }: Roster,
+  environment: Environment,
+): Promise<string | undefined> {
+  return (await sandboxProblem(environment)) ?? pathProblem([workspace, worktrees]);
 }
 
 interface Confined {
@@ -52,13 +80,17 @@ async function confinedKinds(tasks: readonly TaskSpec[], roster: Roster): Promis
   return (await Promise.all(confined)).flat();
 }
 
-function agentsFor({ sandbox, worktree }: TaskSpec, roster: Roster): Promise<readonly (AgentDefinition | undefined)[]> {
-  const nodes = roster.nodes.filter((node) => sandbox === 'strict' || confinesUnderAuto(executorOf(roster, node)));
+function confinableNodes({ sandbox }: TaskSpec, roster: Roster): Roster['nodes'] {
+  return roster.nodes.filter((node) => sandbox === 'strict' || confinesUnderAuto(executorOf(roster, node)));
+}
+
+function agentsFor(task: TaskSpec, roster: Roster): Promise<readonly (AgentDefinition | undefined)[]> {
+  const nodes = confinableNodes(task, roster);
   return Promise.all(
     [...new Map(nodes.map((node) => [node.agentFile, node])).values()].map(async (node) => {
       // An instance whose file cannot be read does not start.
       const agents = await loadNodeAgents(roster, node).catch(ifSwarmError);
-      return worktree === undefined ? agents?.own : agents?.inWorktree;
+      return task.worktree === undefined ? agents?.own : agents?.inWorktree;
     }),
   );
 }

@@ -138,6 +138,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly agents?: number;
   /** No task starts once the run has cost this many US dollars. */
   readonly budgetUsd?: number;
+  /** Whether a label may have vouched for the issues of strangers. The run then names its sandbox. Default: `false`. */
+  readonly trustLabel?: boolean;
   /** No task starts once the run has used this many tokens, including cached ones. */
   readonly budgetTokens?: number;
   /** Whether `budget`, which is then required, also stops running agents. They continue after `resume`. Default: `false`. */

@@ -20,7 +20,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/work/executors/agent-cli/gemini/client.ts': 'message',
   'src/work/executors/agent-cli/opencode/client.ts': 'error',
   'src/integrations/github/forge.ts': 'message',
-  'src/integrations/import/github.ts': 'message',
+  'src/integrations/import/github-issues.ts': 'message',
   'src/base/shell/parent-shell.ts': 'message',
   // The message of a commit or of a reflog entry.
   'src/work/worktree/commit/catch-up.ts': 'message',

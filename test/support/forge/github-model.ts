@@ -1,4 +1,5 @@
 /** The state of the mock of GitHub, and what reviewers and CI do to it. */
+import type { MockIssue } from './issue-resolvers.ts';
 
 export interface Job {
   readonly name: string;
@@ -68,6 +69,7 @@ export class GitHubModel {
   readonly git: (...args: readonly string[]) => string | undefined;
   name = 'app';
   readonly pulls: Pull[] = [];
+  readonly issues: MockIssue[] = [];
   readonly runs: WorkflowRun[] = [];
   readonly statuses: { readonly commit: string; readonly context: string; state: string }[] = [];
   /** Default: `read`. */

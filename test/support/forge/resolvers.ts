@@ -1,4 +1,5 @@
 /** Maps the model to GitHub's GraphQL types. A mutation that is missing here, such as a merge or an approval, is an error. */
+
 import {
   type GitHubModel,
   type Posted,
@@ -8,6 +9,7 @@ import {
   VIEWER,
   type WorkflowRun,
 } from './github-model.ts';
+import { issueResolvers } from './issue-resolvers.ts';
 
 type Input = { readonly input: Record<string, string> };
 type Paging = { readonly first?: number; readonly last?: number; readonly after?: string | null };
@@ -124,7 +126,9 @@ export function rootOf(model: GitHubModel): object {
       ...one.fields,
     };
   };
+  const issues = issueResolvers(model, VIEWER);
   const repository = {
+    ...issues.repository,
     ...{
       id: 'REPOSITORY',
       name: model.name,
@@ -163,6 +167,7 @@ export function rootOf(model: GitHubModel): object {
   };
   const pullWithId = (id = '') => model.pulls[Number(id.slice(3)) - 1];
   const known = {
+    ...issues.root,
     node,
     nodes: ({ ids }: { ids: readonly string[] }) => ids.map((id) => node({ id })),
     repository: ({ name }: { name: string }) => (name === 'app' || name === model.name ? repository : missing(name)),

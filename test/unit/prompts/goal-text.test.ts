@@ -2,20 +2,21 @@ import { expect, test } from 'vitest';
 import { MAX_ISSUE_BYTES } from '#base/limits/tasks.ts';
 import { listRelatedItems } from '#consensus/tasks/goal/related-items.ts';
 import { goalForItems, goalForPlanner } from '#prompts/goal-text.ts';
-import { formatIssue, ISSUES_INTRODUCTION, splitGoal } from '#prompts/issue-text.ts';
+import { formatIssue, introduceIssues, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
 import { withReplies } from '#runs/planning/specification.ts';
 
-const format = (number: number, body: string, more: object = {}) =>
+const format = (number: number, body: string, { comments = [], ...more } = {}) =>
   formatIssue({
     id: `item-${number}`,
     source: `acme/app#${number}`,
     needs: [],
-    text: `Title ${number}\n\n${body}`,
-    comments: [],
+    title: `Title ${number}`,
+    body,
+    remarks: comments.map((comment) => ({ kind: 'comment', ...comment })),
     ...more,
   });
 const goalOf = (...issues: readonly { text: string }[]) =>
-  ['Keep the API.', ISSUES_INTRODUCTION, ...issues.map(({ text }) => text)].join('\n\n');
+  ['Keep the API.', introduceIssues([]), ...issues.map(({ text }) => text)].join('\n\n');
 
 const BACKLOG = goalOf(
   format(1, 'body-1', { needs: ['item-2'], comments: [{ author: 'ada', text: 'comment-1' }] }),
@@ -33,7 +34,7 @@ test.each([
 ])('an agent for $ids gets those issues, the ones that they need, and the other titles', ({ ids, words }) => {
   const text = goalForItems({ text: BACKLOG }, ids);
   expect(wordsIn(text)).toBe(words);
-  expect(text).toContain(`Keep the API.\n\n${ISSUES_INTRODUCTION}`);
+  expect(text).toContain(`Keep the API.\n\n${introduceIssues([])}`);
 });
 
 test.each([0, 20_000])('what the user adds reaches every agent, in a goal with %i more characters', (size) => {
@@ -60,7 +61,7 @@ test.each(['a log line\n', '検索😀', '\n\n\nx'])('a long issue of %j loses t
   expect(Buffer.byteLength(text)).toBeGreaterThan(MAX_ISSUE_BYTES - 100);
   expect(text).toMatch(/body-start.*bytes omitted.*body-end.*log-start.*bytes omitted.*log-end.*A short one\.$/s);
   expect(text).not.toContain('\uFFFD');
-  expect(splitGoal(text)).toEqual([{ id: 'item-1', needs: [], text, title: 'Title 1' }]);
+  expect(splitGoal(text)).toEqual([{ id: 'item-1', links: [], text, title: 'Title 1' }]);
 });
 
 test('a hundred comments with logs take nothing from a short body', () => {
@@ -95,4 +96,38 @@ test.each([
     { id: 'item-12', state: 'pending' },
   ];
   expect(listRelatedItems(items, agent)).toEqual(ids);
+});
+
+test('an agent gets the context of its own issues, whatever kinds of remarks they have', () => {
+  const comments = ['question', 'reporter', 'pull-request'].map((kind, at) => ({
+    kind,
+    author: 'ada',
+    text: `comment-${at}`,
+  }));
+  const text = goalOf(
+    format(1, 'body-1', {
+      parents: ['context-7'],
+      references: ['item-2'],
+      labels: ['a'],
+      pictures: ['a.png'],
+      comments,
+    }),
+    format(2, 'body-2'),
+    format(3, 'body-3', { references: ['context-8'] }),
+    ...[7, 8].map((number) => format(number, `body-${number}`, { id: `context-${number}` })),
+  );
+  expect(wordsIn(goalForItems({ text }, ['item-1']))).toBe(
+    'body-1,comment-0,comment-1,comment-2,body-2,body-7,item-3: Title',
+  );
+  expect(goalForItems({ text }, ['item-3'])).not.toMatch(/comment-|a\.png|context-7/);
+});
+
+test.each([1, 30_000])('a section with %i lines tells the texts that it quotes from edited ones', (lines) => {
+  const body = `Start.\n\n${'é line\n'.repeat(lines)}\nEnd.`;
+  const labels = ['good "first" issue'];
+  const [section] = splitGoal(format(1, body, { labels, comments: [{ author: 'ada', text: `Log:\n${body}` }] }).text);
+  const edits = [body, `New. ${body}`, body.replace('End.', '')];
+  expect(edits.map((text) => quotesText(section, ['Title 1', text]))).toEqual([true, false, false]);
+  expect(edits.map((text) => quotesComment(section, `Log:\n${text}`))).toEqual([true, false, false]);
+  expect([quotesText(section, ['Other', body]), labelsIn(section)]).toEqual([false, labels]);
 });

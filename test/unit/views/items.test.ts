@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withFollowUp } from '#consensus/tasks/goal/collect-items.ts';
+import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { withLaterItems } from '#runs/read/later-items.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
@@ -114,7 +114,7 @@ test('of two follow-ups that started at once, neither opens what the other has d
     { id: 'one', items: [item('a', 'done'), item('b')] },
     { id: 'two', items: [item('a'), item('b', 'done')] },
   ];
-  expect(runs.reduce(withFollowUp, [item('a'), item('b')])).toMatchObject([
+  expect(runs.reduce(withLaterRun, [item('a'), item('b')])).toMatchObject([
     { state: 'done', run: 'one' },
     { state: 'done', run: 'two' },
   ]);

@@ -1,5 +1,6 @@
 import { Packr } from 'msgpackr/pack';
 import type { FullId } from '#base/values/ids.ts';
+import type { IssueChange, IssueReading } from '../goal/issue-reading.ts';
 import type { LandedPart, RunResult } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
@@ -185,6 +186,9 @@ const runResult = record<RunResult>(
   { into: text, pullRequest: text, error: text, setup: text, machine: text, part },
 );
 
+const issueChange = record<IssueChange>({ item: text, text }, { isNotPlanned: isTrue });
+const issueReading = record<IssueReading>({ changes: list(issueChange) }, { defaultBranch: text, error: text });
+
 const queueFence = { queue: text, fence: positive };
 const requestId = { taskId: text, index: positive };
 const rewrite = { from: text, to: text };
@@ -289,7 +293,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   'close-run': [runFence],
   'stop-run': [runFence],
-  'report-run': [{ ...runFence, reason: text }],
+  'report-run': [{ ...runFence, reason: text }, { issues: issueReading }],
   'renew-run': [runFence],
   'expire-run': [{ ...runFence, renewedAt: positive }],
   'take-run': [{ ...runFence, ...hosting }, { isStandIn: isTrue }],

@@ -1,5 +1,6 @@
 import type { FullId, TaskId } from '#base/values/ids.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
+import type { IssueReading } from '../goal/issue-reading.ts';
 import type { FollowRecord } from '../run/follow.ts';
 import type { RunResult } from '../run/run-result.ts';
 import type { Sharing, WorkerRole } from '../run/sharing.ts';
@@ -383,7 +384,7 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   /** The run was interrupted. Also proposed by the coordinator for a run that has lost all its workers. */
   readonly 'stop-run': RunFence;
   /** Why the host waits, or is about to stop the run; empty if it does neither. */
-  readonly 'report-run': RunFence & { readonly reason: string };
+  readonly 'report-run': RunFence & { readonly reason: string; readonly issues?: IssueReading };
   /** The host of a shared run is alive. */
   readonly 'renew-run': RunFence;
   /** Proposed by the coordinator when that host has not renewed in time. The run's tasks continue. */

@@ -148,6 +148,7 @@ export function hasWorktreeKey(command: TaskCommand, key: keyof WorktreeSpec): b
 }
 
 function usesLevel13Fields(command: TaskCommand): boolean {
+  if (command.kind === 'report-run') return command.issues !== undefined;
   if (command.kind === 'start-run')
     return command.plan.goal?.unfinished !== undefined || hasLargeSpecification(command.plan.goal);
   return command.kind === 'land-run' ? 'part' in command.result : hasWorktreeKey(command, 'takesOut');

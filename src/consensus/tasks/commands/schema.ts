@@ -175,6 +175,14 @@ const runPlan = z.strictObject({
   sharing: z.strictObject(sharing).exactOptional(),
   settings: z.string().max(MAX_RUN_SETTINGS_CHARS),
 });
+const issueReading = z.strictObject({
+  changes: z
+    .array(z.strictObject({ item: line, text: line, isNotPlanned: z.literal(true).exactOptional() }))
+    .max(MAX_ITEMS),
+  defaultBranch: line.exactOptional(),
+  error: line.exactOptional(),
+});
+
 const runResult = z.strictObject({
   part: z.strictObject({ into: line, commit: commitId }).exactOptional(),
   into: line.exactOptional(),
@@ -353,7 +361,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('close-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('stop-run'), ...fencedRun }),
-  z.strictObject({ kind: z.literal('report-run'), ...fencedRun, reason: line }),
+  z.strictObject({ kind: z.literal('report-run'), ...fencedRun, reason: line, issues: issueReading.exactOptional() }),
   z.strictObject({ kind: z.literal('renew-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('expire-run'), ...fencedRun, renewedAt: index }),
   z.strictObject({ kind: z.literal('take-run'), ...fencedRun, ...sharing, isStandIn: z.literal(true).exactOptional() }),

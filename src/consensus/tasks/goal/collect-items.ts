@@ -210,19 +210,6 @@ function findOriginal(duplicate: ItemJson, items: readonly ItemJson[]): ItemJson
   return item?.state === 'duplicate' ? undefined : item;
 }
 
-/** The items of a run with what the follow-up `run` has made of them. One that it has no answer for is not opened again. */
-export function withFollowUp(
-  items: readonly ItemJson[],
-  run: { readonly id: string; readonly items: readonly ItemJson[] },
-): readonly ItemJson[] {
-  return items.map((item) => {
-    const later = run.items.find(({ id }) => id === item.id);
-    return later === undefined || (later.tasks.length === 0 && item.state !== 'open')
-      ? item
-      : { ...later, run: run.id };
-  });
-}
-
 /** The prompt of the task that has continued an item, which has the user's answer. Undefined if `tasks` have none. */
 export function readFollowUp(item: ItemJson, tasks: readonly TaskRecord[]): string | undefined {
   return tasks.find(({ id, spec }) => isItemAnswer(spec) && item.tasks.includes(bareId(id)))?.spec.prompt;

@@ -3,8 +3,10 @@
 import { isFinal } from '../run/completion.ts';
 import { waitsForPerson } from '../task/decision.ts';
 import type { TaskJson } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
 import { type GoalJson, LANDING_SOURCE } from './goal.ts';
 import type { ItemJson } from './item.ts';
+import { isRemovalRefused, listKeptCommits } from './item-delivery.ts';
 import { checkRounds, isCheck, representativeOf } from './round.ts';
 import { hasWorkToLand, isAtRest, type RestFacts } from './scope.ts';
 import { goalStanding } from './standing.ts';
@@ -19,6 +21,29 @@ export function listDueRemovals(run: RunWithGoal, tasks: readonly TaskJson[]): r
   const items = run.goal?.items?.filter(({ delivery }) => delivery === 'to-take-out') ?? [];
   const others = tasks.filter((task) => !isCheck(task));
   return items.length > 0 && isAtRest(run, others) ? items : [];
+}
+
+/** The items to take out now because their issues were closed as not planned. Empty until the run is at rest. */
+export function listNotPlanned(run: RunWithGoal, tasks: readonly TaskJson[]): readonly ItemJson[] {
+  const { isInRepair, issues, items = [], unfinished } = run.goal ?? {};
+  // An abandoned repair would take the removal with it.
+  if (
+    unfinished === undefined ||
+    isInRepair ||
+    !isAtRest(
+      run,
+      tasks.filter((task) => !isCheck(task)),
+    )
+  )
+    return [];
+  const closed = issues?.changes.flatMap(({ isNotPlanned, item }) => (isNotPlanned ? item : [])) ?? [];
+  const unlanded = tasks.filter(({ isLanded }) => !isLanded).map(({ id }) => bareId(id));
+  return items.filter(
+    (item) =>
+      closed.includes(item.id) &&
+      !isRemovalRefused(item.id, tasks) &&
+      listKeptCommits(item, tasks).some(({ task }) => unlanded.includes(task)),
+  );
 }
 
 /** A new round of testers, or the repetition of the one that waits. */

@@ -1,5 +1,6 @@
 /** What the log records about the goal of a run. It belongs to log level 7, unless it names a later level. */
 
+import type { IssueReading } from './issue-reading.ts';
 import type { ItemJson, ItemOutcome, PlannedItem } from './item.ts';
 import type { FindingSeverity } from './severity.ts';
 
@@ -154,6 +155,8 @@ export interface GoalJson {
   })[];
   /** The criteria that are items, with their outcomes. Absent if the goal is no backlog. */
   readonly items?: readonly ItemJson[];
+  /** What has changed about the issues of its items. Absent until the host has read them again, before it lands. */
+  readonly issues?: IssueReading;
   /** Present if its finished items land without the others. */
   readonly unfinished?: 'skip';
   readonly assumptions: readonly string[];

@@ -4,6 +4,7 @@ import { present } from '#base/values/present.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import type { CriterionVerdict, RunGoal } from './goal.ts';
+import { NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from './issue-reading.ts';
 import { type ItemCommit, type ItemJson, isItemAnswer } from './item.ts';
 
 /** What the log has about one item. */
@@ -63,14 +64,16 @@ function lastWorkedAt(tasks: readonly TaskJson[]): number {
   return Math.max(0, ...completed, ...answers.map(({ submittedIndex }) => submittedIndex));
 }
 
-/** When the run last gave up on an item: after a goal check, or because a coder could not take another out without it. */
+/** When the run last gave up on an item: after a goal check, because its issue was closed, or because a coder could not take another out without it. */
 export function findGivingUp(
   id: string,
   all: readonly TaskJson[],
 ): { readonly index: number; readonly reason?: string } | undefined {
   return all
-    .flatMap(({ finishedIndex, givenUp, result, state, takesOut }) => {
+    .flatMap(({ finishedIndex, givenUp, result, source, state, submittedIndex, takesOut }) => {
       if (givenUp?.items.includes(id)) return { index: givenUp.index };
+      if (source === NOT_PLANNED_SOURCE && takesOut?.includes(id))
+        return { index: submittedIndex, reason: NOT_PLANNED_REASON };
       if (takesOut === undefined || takesOut.includes(id) || state !== 'completed') return [];
       const claim = result?.items?.find((one) => one.id === id && (one.is === 'partial' || one.is === 'open'));
       const reason = `It needs ${claim?.of ?? takesOut.join(', ')}, which was taken out. ${claim?.reason ?? ''}`.trim();

@@ -127,7 +127,7 @@ export function reportRun(change: Change, command: CommandOf<'report-run'>): Tas
   const hosted = findHosted(change.state, command);
   if ('ok' in hosted) return hosted;
   const { reason: _replaced, ...run } = hosted;
-  putRun(change, { ...run, ...present({ reason: command.reason || undefined }) }, 'reported');
+  putRun(change, { ...run, ...present({ reason: command.reason || undefined, issues: command.issues }) }, 'reported');
   return accept({ runId: run.id });
 }
 

@@ -1,6 +1,7 @@
 /** A run as the log stores it. */
 
 import type { RunPlan } from '../commands/command.ts';
+import type { IssueReading } from '../goal/issue-reading.ts';
 import type { Usage } from '../task/usage.ts';
 import type { FollowRecord } from './follow.ts';
 import type { LandedPart, RunResult } from './run-result.ts';
@@ -57,6 +58,8 @@ export interface RunRecord {
   readonly paused?: string;
   /** Why its host waits, or has stopped it. */
   readonly reason?: string;
+  /** The latest reading of the issues of its goal. */
+  readonly issues?: IssueReading;
   readonly result?: RunResult;
   /** The latest part of its backlog that has landed. Unlike `result`, it outlasts a landing that fails. */
   readonly landedPart?: LandedPart;

@@ -3,6 +3,8 @@
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
+import type { ItemClaim } from '../goal/item.ts';
+import { listDroppedItems } from '../goal/later-outcomes.ts';
 import type { RestFacts } from '../goal/scope.ts';
 import { withoutSpecification } from '../goal/specification.ts';
 import { toGoalJson } from '../goal/status.ts';
@@ -112,6 +114,8 @@ export interface RunJson {
     /** That run has landed, or is in a pull request. */
     readonly isDelivered: boolean;
   };
+  /** The items of an earlier run that its repairs of a pull request have taken out, wholly or in part. Absent if there are none. */
+  readonly droppedItems?: readonly ItemClaim[];
   /** Absent unless its pull request has been followed. */
   readonly follow?: FollowStatus;
   /** The rest of the record of `follow`. */
@@ -240,6 +244,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     ...present({ goal: goalOfRun(state, run) }),
     counts: { ...state.index.ofRun(run.id).counts },
     ...present({ workCounts: countWork(state, run), revertedTasks: ownReverts(tasksOfRun(state, run.id)) }),
+    ...present({ droppedItems: listDroppedItems(plan.goal, tasksOfRun(state, run.id)) }),
     usage: run.usage,
     budget: {
       maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,
@@ -295,10 +300,14 @@ function sharingOf(state: MachineState, run: RunRecord, tasks: readonly TaskReco
 }
 
 /** Undefined if its plan has none. */
-export function goalOfRun(state: MachineState, { finalHead, id, phase, plan }: RunRecord): GoalJson | undefined {
+export function goalOfRun(
+  state: MachineState,
+  { finalHead, id, issues, phase, plan }: RunRecord,
+): GoalJson | undefined {
   const queue = state.queues.get(id);
   const goal = plan.goal && toGoalJson(plan.goal, tasksOfRun(state, id), finalHead ?? queue?.head ?? plan.base);
-  return goal && queue?.fallback !== undefined && !hasEnded(phase) ? { ...goal, isInRepair: true } : goal;
+  const isInRepair = queue?.fallback !== undefined && !hasEnded(phase);
+  return goal && { ...goal, ...present({ issues }), ...(isInRepair && { isInRepair }) };
 }
 
 /** The reason of the first task that waits out an outage. */

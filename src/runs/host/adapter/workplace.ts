@@ -9,8 +9,10 @@ import { waitOutOutage } from '#base/time/outage-wait.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { QuotedBacklog } from '#integrations/issues/changes.ts';
 import { type ClientIdentity, type ClusterClient, withClient } from '#swarm/client/client.ts';
 import { claimPlanningFiles } from '#swarm/data-dir/planning-costs.ts';
 import { readRunOrder, removeRun, runFolderOf, saveRunOrder, upgradeReleasedRun } from '#swarm/data-dir/run-folder.ts';
@@ -149,6 +151,12 @@ export class RealWorkplace implements Workplace {
   async updateResult(signal: AbortSignal, tasks?: readonly TaskJson[]): Promise<TaskSpec | undefined> {
     const lander = this.#landing?.lander;
     return tasks === undefined ? lander?.prepare(signal) : lander?.update(tasks, signal);
+  }
+
+  async readIssues(backlog: QuotedBacklog): Promise<IssueReading | undefined> {
+    const { context, signal } = this.#options;
+    const { readIssueChanges } = await import('#integrations/issues/changes.ts');
+    return readIssueChanges(backlog, { cwd: this.#run.settings.worktrees?.repository ?? context.cwd, signal });
   }
 
   async findReverted(merged: readonly CommitToRevert[]): Promise<readonly string[] | undefined> {

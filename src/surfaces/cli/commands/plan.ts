@@ -31,10 +31,10 @@ A read-only planner explores the committed files and writes a task file, which
 first, and you can run, edit or revise the plan. Budgets do not include planning.
 
 --executor, --model, --setup, --verify, --into, --sandbox, --sandbox-host,
---review-when, --no-review and --no-tester are written to the file, and so is
---planner if the plan has criteria. An unedited, untracked plan whose run has
-ended is replaced. With --run --yes and no --out, any other plan.yaml is kept,
-and the new plan gets a name beside it.
+--review-when, --no-review, --no-tester and --trust-label are written to the
+file, and so is --planner if the plan has criteria. An unedited, untracked plan
+whose run has ended is replaced. With --run --yes and no --out, any other
+plan.yaml is kept, and the new plan gets a name beside it.
 
 --run first tries setup and verify, unless they have passed on this machine.
 Its exit code is that of the run, or 1 if you quit.
@@ -55,6 +55,7 @@ export function definePlan(command: Command): void {
       'work through the open GitHub issues that have this label (repeatable: all of them)',
       collect,
     )
+    .option('--trust-label', "take anyone's issue if a person with write access has set the label")
     .option('--issue <number>', 'work on this GitHub issue, regardless of its author (repeatable)', collectIssueNumbers)
     .option('--limit <n>', `maximum number of issues, oldest first (default: ${MAX_ITEMS})`, parseInteger(1, MAX_ITEMS))
     .option('--out <file>', 'task file to write', 'plan.yaml')

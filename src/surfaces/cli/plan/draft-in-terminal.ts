@@ -36,6 +36,7 @@ export async function draft(
         }),
         stdin: process.stdin,
         signal: interrupts.signal,
+        onReading: (text) => process.stderr.write(`${plain(text)}\n`),
         onEvent: (event) => (event.type === 'warning' && deferred.includes(event.text) ? undefined : show(event)),
       },
       context,

@@ -14,6 +14,7 @@ import type { RunFlags } from '../run-in-terminal.ts';
 export interface PlanFlags extends RunFlags, Omit<PlanOptions, 'into'> {
   readonly from?: string;
   readonly label?: readonly string[];
+  readonly trustLabel?: boolean;
   readonly issue?: readonly number[];
   readonly limit?: number;
   readonly out: string;

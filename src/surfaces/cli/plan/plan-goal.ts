@@ -31,8 +31,8 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   if (checks === undefined) return;
   const into = await targetOf(file.invocation);
   const keys = pickFields(keysOf('plan'), present({ ...given, ...checks, into }));
-  const { from, issue, label, limit } = given;
-  const request = present({ goal, from, issue, label, limit, ...keys });
+  const { from, issue, label, limit, trustLabel } = given;
+  const request = present({ goal, from, issue, label, limit, trustLabel, ...keys });
   if (given.run) return planAndRun(request, file);
   const plan = await draft(request, file.invocation).catch(reportInterrupt);
   if (plan === undefined) return;
@@ -67,6 +67,8 @@ function checkUsage(goal: string | undefined, flags: PlanFlags): void {
   }
   if (flags.limit !== undefined && (flags.label ?? flags.issue) === undefined)
     throw new SwarmError('BAD_INPUT', '--limit counts GitHub issues; add --label, or omit it');
+  if (flags.trustLabel && flags.label === undefined)
+    throw new SwarmError('BAD_INPUT', '--trust-label lets a label vouch for issues; add --label, or omit it');
   if (flags.run && !flags.yes && !hasTerminal(flags)) {
     throw new SwarmError(
       'BAD_INPUT',

@@ -2,14 +2,17 @@
 
 import { join } from 'node:path';
 import { rm } from '#base/shell/files.ts';
+import { stateAround } from '#base/state/user-folder.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import { goalForTask } from '#prompts/goal-text.ts';
 import { isFurtherReview, type ReviewBrief } from '#prompts/reviewer.ts';
 import type { RunPlace } from '../../git/place.ts';
 import { type PartLine, readPartLines } from '../../worktree/diff/diff-parts.ts';
 import { readDiff, readRevision } from '../../worktree/diff/review-diff.ts';
+import { copyPictures } from '../../worktree/steps/output-copies.ts';
 import { findFilesForHolds, findGeneratedFiles } from './changed-files.ts';
 import type { ConsultedAgent } from './consultation.ts';
 import { copyEarlierFiles } from './earlier-files.ts';
@@ -23,8 +26,8 @@ const MAX_REVISION_CHARS = 32 * 1024;
 export interface ReviewPlace {
   readonly place: RunPlace;
   readonly spec: WorktreeSpec;
-  /** The user's environment, which locates their client settings. */
-  readonly host: { readonly environment: Environment };
+  /** The user's environment, which locates their client settings, and the directory of the swarm. */
+  readonly host: { readonly environment: Environment; readonly swarmRoot: string };
 }
 
 /** Who reviews which change. */
@@ -38,10 +41,11 @@ export interface ReviewSubject {
 
 /** Reads the diffs for the message, and writes what it lacks below `cwd`, where every client may read. */
 export async function writeMaterial(
-  { host: { environment }, place, spec }: ReviewPlace,
+  { host: { environment, swarmRoot }, place, spec }: ReviewPlace,
   { agent, id, order, task }: ReviewSubject,
   cwd: string,
 ): Promise<Pick<ReviewBrief, 'baseCopies' | 'copies' | 'diff' | 'isProgram' | 'revision' | 'whole'>> {
+  copyPictures(goalForTask(task) ?? '', { cwd, state: stateAround(swarmRoot) });
   const name = join(cwd, `review-${id}`);
   const file = `${name}-diff.txt`;
   const isProgram = isPlainProgram(agent.executor.name);

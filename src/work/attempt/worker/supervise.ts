@@ -1,11 +1,14 @@
 import { timelineIn } from '#base/state/timeline.ts';
+import { stateAround } from '#base/state/user-folder.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { goalForTask } from '#prompts/goal-text.ts';
 import { withinHardBudget } from '../../executors/calls/hard-budget.ts';
 import { outlastingOutages } from '../../executors/calls/model-outage.ts';
 import { outlastingStalls } from '../../executors/calls/stall.ts';
 import { withTimedWaits } from '../../executors/calls/timed-waits.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
 import type { Measure } from '../../merge-queue/measure.ts';
+import { copyPictures } from '../../worktree/steps/output-copies.ts';
 import { timeoutReason } from '../endings/timeouts.ts';
 import { showDelay } from '../show-delay.ts';
 import type { AttemptContext } from './attempt-context.ts';
@@ -39,6 +42,9 @@ export function superviseExecutor(
     );
   return {
     execute: async (execution) => {
+      const { consultation, cwd, prompt = '', worktree } = execution;
+      const goal = consultation === undefined ? goalForTask(execution) : undefined;
+      if (worktree !== undefined) copyPictures(`${prompt}\n${goal}`, { cwd, state: stateAround(host.swarmRoot) });
       const end = await measure(
         'work',
         () => lease.denials.execute(execution, observed),

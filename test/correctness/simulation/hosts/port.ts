@@ -177,6 +177,10 @@ class SimulatedWorkplace implements Workplace {
     return merged.map(({ commit }) => commit).reverse();
   }
 
+  async readIssues(): Promise<undefined> {
+    return undefined;
+  }
+
   announce(): Promise<void> {
     return this.#process.step('announce');
   }

@@ -106,9 +106,19 @@ function issue({ reopenedAt, diesAt }: { readonly reopenedAt?: string; diesAt?: 
     if (what === 'repo') return succeeded({ url: 'https://github.com/acme/app' });
     if (action === 'comment') comments.push(args.find((arg) => arg.startsWith('--body='))?.slice(7) ?? '');
     if (action === 'close') facts.state = 'CLOSED';
-    const nodes = comments.map((body) => ({ body, viewerDidAuthor: true }));
+    const authored = { viewerDidAuthor: true, author: { login: 'me' } };
+    const nodes = comments.map((body) => ({ body, ...authored }));
     const timelineItems = { nodes: reopenedAt === undefined ? [] : [{ createdAt: reopenedAt }] };
-    return succeeded({ data: { repository: { i: { state: facts.state, comments: { nodes }, timelineItems } } } });
+    const i12 = {
+      number: 12,
+      title: '',
+      body: '',
+      state: facts.state,
+      ...authored,
+      comments: { nodes },
+      timelineItems,
+    };
+    return succeeded({ data: { repository: { i12 } } });
   };
   return { comments, facts, gh };
 }

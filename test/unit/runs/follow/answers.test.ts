@@ -15,6 +15,7 @@ describe('the prompt', () => {
     });
     return {
       ...{ base: 'main', mergesBase: true, hasConflict: true, hasSiblings: true, earlierPrompt: text },
+      items: Array(100).fill({ id: 'item-1', state: 'done', title: text }),
       checks: Array.from({ length: 99 }, (_, at) => ({ name: text, report: at < MAX_REPORTS ? text : undefined })),
       comments: Array.from({ length: MAX_TASK_COMMENTS }, () => ({ comment: one, earlier: [one, one] })),
     };

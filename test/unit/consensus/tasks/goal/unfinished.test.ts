@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
-import { listDueRemovals } from '#consensus/tasks/goal/due-steps.ts';
+import { listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
 import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
+import { NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
@@ -105,19 +106,28 @@ class Night extends GoalLog {
   }
 
   /** Adds the removal that is due, as the host does, and returns its spec. */
-  async addRemoval() {
+  async addRemoval({ items = listDueRemovals(this.run('r'), this.tasks), ...fields } = {}) {
     const store = { tasks: async () => this.tasks, spec: async (id) => this.task(`r/${id}`).spec };
     const spec = await planRemoval(
       { ...this.task('r/a').spec, id: `r/${unusedId('take-out', this.tasks)}` },
       {
         findReverted: async (merged) => merged.map(({ commit }) => commit).reverse(),
-        items: listDueRemovals(this.run('r'), this.tasks),
+        items,
         others: this.goal.items,
         store,
       },
     );
-    this.submit(spec);
+    this.submit({ ...spec, ...fields });
     return spec;
+  }
+
+  /** Records that the issues of these items were closed as not planned, and returns the items to take out for that. */
+  closeIssues(...ids: readonly string[]) {
+    const issues = { changes: ids.map((item) => ({ item, text: 'was closed', isNotPlanned: true })) };
+    const command = { kind: 'report-run', runId: 'r', fence: this.run('r').fence, reason: '', issues };
+    expect(levelOf(command)).toBe(SKIP_LEVEL);
+    this.ok(command);
+    return listNotPlanned(this.run('r'), this.tasks);
   }
 
   /** Closes the run, lands its finished part, and resumes it. */
@@ -473,4 +483,29 @@ test('a follow-up run neither judges nor repairs an unmet item until the user as
   night.add('again', {}, { source: 'item:old' });
   night.deliver('again');
   expect(night.judge()).toContain('old');
+});
+
+test('an item whose issue is closed as not planned after its check is taken out, and is not repaired', async () => {
+  const night = new Night();
+  night.deliver('a', { parts: ['i1', 'i2'] });
+  night.deliver('b');
+  night.judge();
+  await night.addRemoval({ items: night.closeIssues('i2'), source: NOT_PLANNED_SOURCE });
+  expect([night.items, night.mayLand]).toEqual(['done unmet/to-take-out done', false]);
+  night.deliver('take-out');
+  expect([night.closeIssues('i2'), night.judge(), night.close()]).toEqual([[], 'i1 i3 docs of-b', 'landing']);
+  expect(night.goal.items[1]).toMatchObject({ state: 'unmet', delivery: 'skipped', reason: NOT_PLANNED_REASON });
+});
+
+test('a closed issue takes out nothing that has landed, that still waits, or whose removal the user has dropped', async () => {
+  const night = new Night();
+  night.deliver('a', { parts: ['i1', 'i2'] });
+  night.hold('b');
+  await night.addRemoval({ items: night.closeIssues('i2', 'i3'), source: NOT_PLANNED_SOURCE });
+  expect(night.task('r/take-out').spec.worktree.takesOut).toEqual(['i2']);
+  night.ok({ kind: 'cancel', taskId: 'r/take-out', reason: '' });
+  expect(night.closeIssues('i2')).toEqual([]);
+  night.judge();
+  night.landPart();
+  expect(night.closeIssues('i1')).toEqual([]);
 });

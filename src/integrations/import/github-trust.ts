@@ -1,0 +1,80 @@
+/** Decides which texts of an issue may reach an agent. Pure. */
+
+import { type Authored, loginOf, type Permissions } from './github-access.ts';
+import { type Issue, type IssueComment, nodesOf, PAGE_SIZE } from './github-issues.ts';
+
+export interface TrustRules {
+  readonly permissions: Pick<Permissions, 'canWrite' | 'of'>;
+  /** The labels that vouch for an issue if a person with write access has set one. They need the field `history`. */
+  readonly trustedLabels: readonly string[];
+}
+
+/** The labels of an issue that are among `names`. GitHub ignores their case. */
+export function labelsAmong({ labels }: Pick<Issue, 'labels'>, names: readonly string[]): readonly string[] {
+  const wanted = names.map((name) => name.toLowerCase());
+  return nodesOf(labels).flatMap(({ name }) => (wanted.includes(name.toLowerCase()) ? name : []));
+}
+
+/** The events that have last set each trusted label of an issue. */
+function listLabellings(issue: Issue, trustedLabels: readonly string[]) {
+  return labelsAmong(issue, trustedLabels).flatMap(
+    (name) => nodesOf(issue.events).findLast(({ label }) => label?.name === name) ?? [],
+  );
+}
+
+/** Who has changed the title or the body of an issue, and when. */
+function listEdits({ events, lastEditedAt, userContentEdits }: Issue): readonly (Authored & { readonly at: number })[] {
+  const edits = nodesOf(userContentEdits).map(({ editedAt, editor }) => ({ author: editor, at: editedAt }));
+  // If the list is missing or cut off, the edits that it lacks may be anyone's.
+  const isComplete = edits.length > 0 && edits.length < PAGE_SIZE;
+  return [
+    ...edits,
+    ...(isComplete ? [] : [{ author: null, at: lastEditedAt }]),
+    ...nodesOf(events).flatMap(({ actor, createdAt, label }) => (label ? [] : { author: actor, at: createdAt })),
+  ];
+}
+
+/** The people whose permission `whyUntrusted` needs. */
+export function listTrustees(issue: Issue, trustedLabels: readonly string[]): readonly Authored[] {
+  const labellings = listLabellings(issue, trustedLabels);
+  const edits = listEdits(issue).filter(({ at }) => labellings.some(({ createdAt }) => at >= createdAt));
+  return [issue, ...labellings.map(({ actor }) => ({ author: actor })), ...edits];
+}
+
+/** When a person with write access has last set a trusted label, as wall clock in ms. Undefined if none has. */
+function findVouching(issue: Issue, { permissions, trustedLabels }: TrustRules): number | undefined {
+  const trusted = listLabellings(issue, trustedLabels).filter(({ actor }) => permissions.canWrite({ author: actor }));
+  return trusted.length === 0 ? undefined : Math.max(...trusted.map(({ createdAt }) => createdAt));
+}
+
+/** Why the title and body of an issue are trusted only if the user names it. Undefined if they are trusted anyway. */
+export function whyUntrusted(issue: Issue, rules: TrustRules): string | undefined {
+  const { permissions, trustedLabels } = rules;
+  const access = permissions.of(issue);
+  if (access.kind === 'write') return undefined;
+  const vouchedAt = findVouching(issue, rules);
+  if (vouchedAt !== undefined) {
+    const edit = listEdits(issue).find((one) => one.at >= vouchedAt && !permissions.canWrite(one));
+    const editor = edit?.author ? ` by ${edit.author.login}` : '';
+    return edit && `was edited${editor} after it was labelled; review it, and set the label again`;
+  }
+  const author =
+    access.kind === 'unknown'
+      ? `whose permission could not be determined (${access.cause})`
+      : 'who has no write access to the repository';
+  const label = trustedLabels.length === 0 ? '' : ', and no person with write access has labelled it';
+  return `was opened by ${issue.author?.login ?? 'a deleted user'}, ${author}${label}; review it first`;
+}
+
+/** The comments that a reader of an issue sees. */
+export function listShownComments({ comments }: Issue): readonly IssueComment[] {
+  return nodesOf(comments).filter(({ isMinimized }) => !isMinimized);
+}
+
+/** The shown comments of people with write access, and those of the reporter that a label covers. */
+export function listTrustedComments(issue: Issue, rules: TrustRules): readonly IssueComment[] {
+  const [reporter, vouchedAt = Number.NaN] = [loginOf(issue), findVouching(issue, rules)];
+  const isCovered = (comment: IssueComment): boolean =>
+    reporter !== undefined && loginOf(comment) === reporter && (comment.lastEditedAt || comment.createdAt) < vouchedAt;
+  return listShownComments(issue).filter((comment) => rules.permissions.canWrite(comment) || isCovered(comment));
+}

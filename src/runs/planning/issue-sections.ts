@@ -1,0 +1,81 @@
+/** Writes the part of a goal that quotes the planned issues, with their context and their pictures. */
+
+import { MAX_BACKLOG_BYTES, MAX_ISSUE_BYTES } from '#base/limits/tasks.ts';
+import { KIB } from '#base/limits/units.ts';
+import type { Issue } from '#integrations/import/github-issues.ts';
+import { visibleIssue } from '#integrations/import/github-items.ts';
+import { labelsAmong } from '#integrations/import/github-trust.ts';
+import { sourceOf } from '#integrations/import/source.ts';
+import { formatIssue, type IssueText, introduceIssues } from '#prompts/issue-text.ts';
+import type { RunContext } from '../record/context.ts';
+import { type ContextSources, describeLostContext, readContext } from './issue-context.ts';
+import { savePictures } from './issue-pictures.ts';
+
+/** The size limit of an issue that is only context. */
+const MAX_CONTEXT_BYTES = 16 * KIB;
+
+/** An issue for the goal. `bytes` is the size of its section, without the lines for context and pictures. */
+export interface QuotedIssue extends IssueText {
+  readonly issue: Issue;
+  readonly bytes: number;
+}
+
+interface Sources extends ContextSources, Pick<RunContext, 'environment' | 'project'> {
+  /** The labels by which the issues were selected. */
+  readonly labels: readonly string[];
+}
+
+/** Prepares an issue that `threads` has loaded for the goal. */
+export function quoteIssue(
+  issue: Issue,
+  place: Pick<IssueText, 'id' | 'maxBytes' | 'needs'>,
+  { labels, repository, threads }: Pick<Sources, 'labels' | 'repository' | 'threads'>,
+): QuotedIssue {
+  const [title, body] = visibleIssue(issue);
+  const source = sourceOf(repository.path, String(issue.number));
+  const text = { ...place, source, title, body, labels: labelsAmong(issue, labels), remarks: threads.remarksOn(issue) };
+  return { ...text, issue, bytes: Buffer.byteLength(`\n\n${formatIssue(text).text}`) };
+}
+
+/** The text for `items`. Their context gets the room that they leave. Warns of all that agents lack. @throws SwarmError if GitHub fails. */
+export async function writeSections(items: readonly QuotedIssue[], sources: Sources): Promise<string> {
+  const { threads, warn } = sources;
+  const { context, links } = await readContext(
+    items.map(({ issue }) => issue),
+    sources,
+  );
+  let room = items.reduce((left, { bytes }) => left - bytes, MAX_BACKLOG_BYTES);
+  const all = [...items];
+  const lost: number[] = [];
+  for (const issue of context) {
+    const place = { id: `context-${issue.number}`, needs: [], maxBytes: MAX_CONTEXT_BYTES };
+    const quoted = quoteIssue(issue, place, { ...sources, labels: [] });
+    room -= quoted.bytes;
+    if (room < 0) lost.push(issue.number);
+    else all.push(quoted);
+  }
+  const omissions = threads.describeOmissions(all.map(({ issue }) => issue));
+  for (const text of [...describeLostContext(lost, 'the plan has no room left'), ...omissions]) warn(text);
+  const textOf = ({ body, remarks }: QuotedIssue): string => [body, ...remarks.map(({ text }) => text)].join('\n');
+  const pictures = await savePictures(new Map(all.map((one) => [one.issue.number, textOf(one)])), sources);
+  const idsOf = (numbers: readonly (number | undefined)[]): readonly string[] =>
+    numbers.flatMap((number) => all.find(({ issue }) => issue.number === number)?.id ?? []);
+  const texts = all.map((one): IssueText => {
+    const { parent, references = [] } = links.get(one.issue.number) ?? {};
+    return {
+      ...one,
+      parents: idsOf([parent]),
+      references: idsOf(references),
+      pictures: pictures.get(one.issue.number) ?? [],
+    };
+  });
+  const sections = texts.map((one) => {
+    const { isCut, text } = formatIssue(one);
+    if (isCut)
+      warn(
+        `${one.source} has more than ${(one.maxBytes ?? MAX_ISSUE_BYTES) / KIB} KiB; the middle of its longest parts is left out`,
+      );
+    return text;
+  });
+  return [introduceIssues(texts), ...sections].join('\n\n');
+}

@@ -1,0 +1,179 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { FollowedProject } from '../../support/forge/followed-project.ts';
+import type { MockIssue } from '../../support/forge/issue-resolvers.ts';
+
+/**
+ * Plans a task for each issue, and asks about one that says "Ask" until it has the answer. A coder writes the file of its item,
+ * and lists the pictures that it can read. A repair does what its comment says.
+ */
+const AGENT = String.raw`const fs = require('fs'), [here, file] = process.argv.slice(2), prompt = fs.readFileSync(file, 'utf8');
+  const { RAFT_REVIEW_ID: review, TASK_ID: task = 'plan' } = process.env;
+  const pictures = (prompt.match(/\.raft-manager-output\/picture-[\w-]+\.png/g) ?? []).filter((path) => fs.existsSync(path));
+  fs.writeFileSync(here + '/prompt-' + task, prompt + '\nreadable: ' + new Set(pictures).size);
+  const isOpen = (id) => prompt.split('## ' + id + ':')[1].split('## ')[0].includes('Ask') && !prompt.includes('fourteen');
+  if (task === 'plan') {
+    const ids = [...new Set([...prompt.matchAll(/## (item-\d+): /g)].map(([, id]) => id))];
+    const open = { coveredBy: [], outcome: { is: 'open', reason: 'How many days?' } };
+    const criteria = ids.map((id) => ({ id, text: id, item: true, ...(isOpen(id) ? open : { coveredBy: ['do-' + id] }) }));
+    console.log(JSON.stringify({ criteria, tasks: ids.filter((id) => !isOpen(id)).map((id) => ({ id: 'do-' + id, prompt: 'Do it.' })) }));
+  } else if (task.startsWith('check')) {
+    const items = prompt.match(/(?<=^item: ).*/gm).map((line) => JSON.parse(line));
+    const criteria = items.map(({ id, claim }) => ({ id, status: 'met', evidence: 'ran ls', outcome: { is: fs.existsSync(id) ? 'done' : claim.is } }));
+    console.log('VERDICT ' + review + ': ' + JSON.stringify({ criteria }));
+  } else if (/BEGIN comment 1 [^=]*Take #2 out/.test(prompt)) {
+    fs.rmSync('item-2');
+    console.log('[1] changed: It is out.\nDONE\nITEM: {"id": "item-2", "is": "open", "reason": "A reviewer had it taken out."}');
+  } else {
+    fs.writeFileSync(/^items: .*?(item-\d+)/m.exec(prompt)[1], '');
+    console.log('[1] changed: It is in.\nDONE');
+  }`;
+
+async function tracker(issues: readonly MockIssue[]) {
+  const it = await FollowedProject.open({ host: 'git.example.test' });
+  const { model, project } = it;
+  model.issues.push(...issues);
+  model.permissions.me = 'write';
+  const executor = `exec: node ${project.write('agent.cjs', AGENT)} ${project.folder} {promptFile}`;
+  const flags = ['--label', 'ready', '--executor', executor, '--verify', 'true', '--no-review', '--force'];
+  const plan = (...more: readonly string[]) => project.run(['plan', ...flags, ...more]);
+  const night = (...more: readonly string[]) => plan('--run', '--yes', '--agents', '1', ...more);
+  const change = (number: number, fields: Partial<MockIssue>) =>
+    Object.assign(model.issues.find((one) => one.number === number) ?? {}, fields);
+  return { change, it, model, night, plan, project };
+}
+
+const PICTURE = '0b1c2d3e-0000-4000-8000-000000000001';
+
+/** A proxy that answers every request with a picture. */
+async function pictureProxy() {
+  const requests: string[] = [];
+  const server = createServer(({ headers, url }, response) => {
+    requests.push(`${url} ${headers.authorization}`);
+    response.end(Buffer.from('89504e470d0a1a0a', 'hex'));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+}
+
+test("agents get what a reader sees of labelled strangers' issues, and what changes overnight is reported or taken out", async () => {
+  const signed = `http://media.git.example.test/1-${PICTURE}.png?jwt=SIGNED`;
+  const fans = Array.from({ length: 60 }, (_, at): [string, string] => [`fan${at}`, 'UNTRUSTED']);
+  const { change, it, plan, project } = await tracker([
+    {
+      ...{ number: 1, by: 'visitor', parent: 7, assignees: ['me', 'ann'] },
+      body: `See #8 and #9.<!-- UNTRUSTED -->\n![](https://git.example.test/user-attachments/assets/${PICTURE})`,
+      bodyHTML: `<a href="${signed}"><img src="${signed}" alt=""></a>`,
+      comments: [
+        ['visitor', 'Three pens.'],
+        ['visitor', 'UNTRUSTED', 11],
+        ['ann', 'UNTRUSTED', 5, { isMinimized: true }],
+        ...fans,
+      ],
+    },
+    { number: 2, comments: [['ann', 'Use cents.']] },
+    { number: 3 },
+    {
+      number: 4,
+      by: 'visitor',
+      body: 'UNTRUSTED',
+      edits: [
+        ['visitor', 11],
+        ['ann', 12],
+      ],
+    },
+    { number: 5, by: 'visitor', body: 'UNTRUSTED', labels: { ready: ['triage[bot]', 10] } },
+    { number: 7, body: 'Use semicolons.', labels: {} },
+    { number: 8, body: 'Use ISO dates, as in #10.', state: 'CLOSED' },
+    { number: 9, by: 'visitor', body: 'UNTRUSTED', labels: {} },
+    { number: 10, body: 'UNTRUSTED', labels: {} },
+  ]);
+  const proxy = await pictureProxy();
+  project.env.http_proxy = proxy.url;
+  const planned = await plan('--trust-label');
+  expect(planned.exitCode, planned.stderr).toBe(0);
+  expect(planned.stderr.split('\n').filter((line) => /#\d/.test(line))).toEqual([
+    expect.stringContaining('#4 was edited by visitor after it was labelled'),
+    expect.stringContaining('#5 was opened by visitor, who has no write access to the repository, and no person'),
+    expect.stringContaining('agents do not get #9 as context'),
+    expect.stringContaining('#1: comments were left out'),
+    expect.stringMatching(/#1 is assigned to ann$/),
+  ]);
+  expect(proxy.requests).toEqual([`${signed} undefined`]);
+  expect(it.github.count(/permission/)).toBe(3);
+  expect(project.read('prompt-plan')).toMatch(
+    /visitor, its reporter.*Three pens.*semicolons.*ISO dates.*readable: 1$/s,
+  );
+  expect(project.read('prompt-plan')).not.toMatch(/UNTRUSTED|SIGNED/);
+
+  change(2, {
+    body: 'Other.',
+    labels: {},
+    comments: [
+      ['ann', 'Use cents.'],
+      ['me', 'No.'],
+    ],
+  });
+  change(3, { state: 'CLOSED', stateReason: 'NOT_PLANNED' });
+  const { exitCode, stderr, stdout } = await project.run(['run', 'plan.yaml', '--agents', '1']);
+  expect(exitCode, stdout + stderr).toBe(1);
+  expect(stderr).toContain('its sandbox is off; only strict is a security boundary');
+  expect(it.repository.git('ls-tree', '-r', '--name-only', 'main').split('\n')).toEqual([
+    'base.txt',
+    'item-1',
+    'item-2',
+  ]);
+  expect(project.read('prompt-do-item-1')).toMatch(/semicolons.*readable: 1$/s);
+  expect(project.read('prompt-do-item-2')).not.toMatch(/semicolons|readable: 1$/);
+  expect(project.read('prompt-check')).toMatch(/readable: 1$/);
+  const [{ goal }] = await it.runs();
+  expect(goal.issues.changes.map(({ text }) => text.replace(/^.*#/, '#'))).toEqual([
+    '#2 has lost the label "ready"; it has changed: its title or body was edited; it has a new comment by me',
+    '#3 was closed as not planned',
+  ]);
+  expect(stdout).toMatch(/\[taken out\] item-3.*closed as not planned.*issues on GitHub/s);
+});
+
+const WITH_QUESTION = [{ number: 1 }, { number: 2 }, { number: 3, body: 'Ask first.' }];
+
+test('comments on a followed pull request answer an item and take another out', async () => {
+  const { it, model, night, plan } = await tracker(structuredClone(WITH_QUESTION));
+  await night('--pr');
+  const closed = () => model.pull.body.match(/Closes #\d/g);
+  expect(model.pull.body).toMatch(/How many days\?.*Answer in a comment here that mentions #3/s);
+  const comments = [model.comment('ann', 'Take #2 out.'), model.comment('ann', 'For #3: fourteen.')];
+  const follower = it.follow();
+  for (const comment of comments) await it.reply(comment, /addressed/);
+  expect(closed()).toEqual(['Closes #1', 'Closes #3']);
+  expect(model.pull.body).toMatch(/\*\*reverted\*\* `item-2`.*A reviewer had it taken out.*`item-3`.*ran ls/s);
+  expect((await plan()).stderr.match(/#\d (?:is done|has a comment)/g)).toEqual(['#1 is done', '#3 is done']);
+  await it.merge(follower);
+});
+
+test('without a follower the next planner gets the answer, and a result lands although GitHub refuses the issues', async () => {
+  const { it, model, night, plan, project } = await tracker(structuredClone(WITH_QUESTION));
+  it.repository.git('push', '--quiet', 'origin', 'main:develop');
+  it.repository.git('branch', 'develop');
+  const { stdout } = await night('--pr', '--into', 'develop');
+  expect(stdout).toMatch(/develop is not the default branch, .*: echo 1 2 \| xargs -n 1 gh issue close/);
+  const later = { createdAt: '2999-01-01T00:00:00Z' };
+  for (const [by, text] of [
+    ['ann', 'For #3: fourteen.'],
+    ['ann', '#1 is too slow.'],
+    ['eve', '#2, #3: UNTRUSTED'],
+  ])
+    Object.assign(model.comment(by, text), later);
+  expect((await plan()).stderr.match(/#\d has a comment that is newer/g)).toEqual(['#1 has a comment that is newer']);
+  expect(project.read('prompt-plan')).toMatch(
+    /run has asked:\\n> How many.*ann on our pull request:\\n> For #3: fourteen/,
+  );
+  expect(project.read('prompt-plan')).not.toMatch(/UNTRUSTED|too slow/);
+
+  it.github.intercept = async () => ({ status: 403, body: { message: 'Forbidden' } });
+  const ended = await project.run(['run', 'plan.yaml', '--agents', '1']);
+  expect(ended.exitCode, ended.stdout + ended.stderr).toBe(0);
+  expect(ended.stdout).toMatch(/into main.*the issues could not be read again before the landing: .*Forbidden/s);
+});

@@ -1,0 +1,70 @@
+/** The issues of the mock of GitHub. Times are days of January 2020, unless a test gives a whole date. */
+import type { GitHubModel } from './github-model.ts';
+
+type Time = number | string;
+
+export interface MockIssue {
+  number: number;
+  title?: string;
+  body?: string;
+  bodyHTML?: string;
+  /** Default: the viewer. A login that ends with `[bot]` is an app. */
+  by?: string;
+  state?: 'CLOSED' | 'OPEN';
+  stateReason?: string;
+  /** Who has set each label, and when. Default: the viewer has set `ready` on day 10. */
+  labels?: Record<string, [by: string, at: Time]>;
+  edits?: [by: string, at: Time][];
+  comments?: [by: string, body: string, at?: Time, fields?: object][];
+  assignees?: string[];
+  parent?: number;
+}
+
+const dateOf = (at: Time) => (typeof at === 'string' ? at : new Date(Date.UTC(2020, 0, at)).toISOString());
+const actor = (login: string) => ({
+  __typename: login.endsWith('[bot]') ? 'Bot' : 'User',
+  login: login.replace('[bot]', ''),
+});
+const list = (nodes: readonly object[]) => ({ nodes, pageInfo: { hasNextPage: false } });
+
+/** The fields that the issues add to the repository, and to the root. */
+export function issueResolvers(model: GitHubModel, viewer: string) {
+  const authored = (login: string) => ({ author: actor(login), viewerDidAuthor: login === viewer });
+  const labelsOf = ({ labels = { ready: [viewer, 10] } }: MockIssue) => Object.entries(labels);
+  const find = ({ number }: { number: number }): object => {
+    const found = model.issues.find((one) => one.number === number);
+    return found === undefined ? new Error('Could not resolve to an Issue') : issue(found);
+  };
+  const issue = (one: MockIssue): object => {
+    const { assignees = [], by = viewer, comments = [], edits = [], number, parent } = one;
+    const events = labelsOf(one).map(([name, [login, at]]) => ({
+      ...{ __typename: 'LabeledEvent', label: { name } },
+      ...{ actor: actor(login), createdAt: dateOf(at) },
+    }));
+    return {
+      ...{ __typename: 'Issue', id: `I_${number}`, title: `Wish ${number}`, body: '', bodyHTML: '', state: 'OPEN' },
+      ...{ ...one, ...authored(by), repository: { nameWithOwner: `acme/${model.name}` } },
+      ...{ subIssues: list([]), blockedBy: list([]), parent: () => (parent ? find({ number: parent }) : null) },
+      labels: list(events.map(({ label }) => label)),
+      assignees: list(assignees.map((login) => ({ login, isViewer: login === viewer }))),
+      timelineItems: ({ itemTypes }) => list(itemTypes.includes('LABELED_EVENT') ? events : []),
+      lastEditedAt: edits.map(([, at]) => dateOf(at)).at(-1),
+      userContentEdits: list(edits.map(([login, at]) => ({ editor: actor(login), editedAt: dateOf(at) }))),
+      comments: list(
+        comments.map(([login, body, at = 5, fields]) => ({
+          ...{ body, bodyHTML: '', createdAt: dateOf(at), isMinimized: false },
+          ...{ ...authored(login), ...fields },
+        })),
+      ),
+    };
+  };
+  const search = ({ query }: { query: string }) => {
+    const [, label] = /label:"?([\w-]+)/.exec(query) ?? [];
+    const open = model.issues.filter((one) => one.state !== 'CLOSED' && labelsOf(one).some(([name]) => name === label));
+    return { issueCount: open.length, ...list(open.map(issue)) };
+  };
+  const collaborators = ({ login }: { login: string }) => ({
+    edges: login in model.permissions ? [{ permission: model.permissions[login].toUpperCase() }] : [],
+  });
+  return { repository: { hasIssuesEnabled: true, issue: find, collaborators }, root: { search } };
+}
