@@ -52,10 +52,17 @@ export function formatIssueCommands(
   });
 }
 
-/** One line for each issue that has changed, and one if the issues could not be read. */
-export function describeReading({ changes, error }: IssueReading = { changes: [] }): readonly string[] {
+/**
+ * One line for each issue that has changed, and one if the issues could not be read. It leaves out those `items` that a
+ * follow-up has worked on, because that has read them again.
+ */
+export function describeReading(
+  { changes, error }: IssueReading = { changes: [] },
+  items: readonly ItemJson[] = [],
+): readonly string[] {
+  const continued = items.flatMap(({ id, run, tasks }) => (run !== undefined && tasks.length > 0 ? id : []));
   const failure = error === undefined ? [] : [`the issues could not be read again before the landing: ${error}`];
-  return [...changes.map(({ text }) => text), ...failure];
+  return [...changes.flatMap(({ item, text }) => (continued.includes(item) ? [] : text)), ...failure];
 }
 
 /** The advice to close the fixed issues that GitHub will not close: those on a local branch, or in a pull request for another branch than the default one. */

@@ -121,7 +121,7 @@ export function reportParts(
       ...section(
         'issues',
         'issues on GitHub',
-        describeReading(goal?.issues).map((text) => ({ text, isUrgent: true })),
+        describeReading(goal?.issues, items).map((text) => ({ text, isUrgent: true })),
       ),
       ...section('unmet', `criteria not met${age}${overridden}`, withVerdict('unmet', 'blocked')),
       ...section('defects', `still wrong${isInRepair ? ', while a repair is in progress' : age}`, group('defects')),

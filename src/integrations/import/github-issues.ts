@@ -35,6 +35,9 @@ const commentSchema = z.object({
   lastEditedAt: time,
 });
 
+/** The setting of a label, or without one a change of the title. */
+const eventSchema = z.object({ createdAt: time, actor: actorSchema, label: z.object({ name: z.string() }).optional() });
+
 const issueSchema = z.object({
   number: z.int(),
   title: z.string(),
@@ -52,13 +55,13 @@ const issueSchema = z.object({
   parent: relationSchema.nullish(),
   stateReason: z.string().nullish(),
   lastEditedAt: time,
-  /** An event without a label is a new title. */
-  events: listOf(z.object({ createdAt: time, actor: actorSchema, label: z.object({ name: z.string() }).optional() })),
+  events: listOf(eventSchema),
   userContentEdits: listOf(z.object({ editedAt: time, editor: actorSchema })),
 });
 
 export type Issue = z.infer<typeof issueSchema>;
 export type IssueComment = z.infer<typeof commentSchema>;
+export type IssueEvent = z.infer<typeof eventSchema>;
 export type Relation = z.infer<typeof relationSchema>;
 
 /** The size of GitHub's pages. Only one is read of each list. */

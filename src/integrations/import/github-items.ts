@@ -38,9 +38,8 @@ export function classifyIssues(issues: readonly Issue[], context: SelectionConte
   const blockers = new Map(issues.map((one) => [String(one.number), nodesOf(one.blockedBy).map(keyOf)]));
   const reasons = new Map(
     selected.flatMap((issue) => {
-      const why = named.has(issue.number)
-        ? undefined
-        : (whyUntrusted(issue, context) ?? whyProposed(issue) ?? unreadRelations(issue));
+      const causes = [whyProposed(issue) ?? [], whyUntrusted(issue, context) ?? []].flat();
+      const why = named.has(issue.number) ? undefined : causes.join('; it ') || unreadRelations(issue);
       return why === undefined
         ? []
         : [[issue.number, { why, ...(whyProposed(issue) && { isProposed: true as const }) }] as const];

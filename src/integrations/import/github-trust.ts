@@ -1,7 +1,7 @@
 /** Decides which texts of an issue may reach an agent. Pure. */
 
 import { type Authored, loginOf, type Permissions } from './github-access.ts';
-import { type Issue, type IssueComment, nodesOf, PAGE_SIZE } from './github-issues.ts';
+import { type Issue, type IssueComment, type IssueEvent, nodesOf, PAGE_SIZE } from './github-issues.ts';
 
 export interface TrustRules {
   readonly permissions: Pick<Permissions, 'canWrite' | 'of'>;
@@ -16,7 +16,7 @@ export function labelsAmong({ labels }: Pick<Issue, 'labels'>, names: readonly s
 }
 
 /** The events that have last set each trusted label of an issue. */
-function listLabellings(issue: Issue, trustedLabels: readonly string[]) {
+function listLabellings(issue: Issue, trustedLabels: readonly string[]): readonly IssueEvent[] {
   return labelsAmong(issue, trustedLabels).flatMap(
     (name) => nodesOf(issue.events).findLast(({ label }) => label?.name === name) ?? [],
   );
@@ -41,10 +41,10 @@ export function listTrustees(issue: Issue, trustedLabels: readonly string[]): re
   return [issue, ...labellings.map(({ actor }) => ({ author: actor })), ...edits];
 }
 
-/** When a person with write access has last set a trusted label, as wall clock in ms. Undefined if none has. */
-function findVouching(issue: Issue, { permissions, trustedLabels }: TrustRules): number | undefined {
+/** The event in which a person with write access has vouched for an issue. Of several labels the earliest counts, as a later one may be mere triage. */
+function findVouching(issue: Issue, { permissions, trustedLabels }: TrustRules): IssueEvent | undefined {
   const trusted = listLabellings(issue, trustedLabels).filter(({ actor }) => permissions.canWrite({ author: actor }));
-  return trusted.length === 0 ? undefined : Math.max(...trusted.map(({ createdAt }) => createdAt));
+  return trusted.sort((one, other) => one.createdAt - other.createdAt)[0];
 }
 
 /** Why the title and body of an issue are trusted only if the user names it. Undefined if they are trusted anyway. */
@@ -52,11 +52,13 @@ export function whyUntrusted(issue: Issue, rules: TrustRules): string | undefine
   const { permissions, trustedLabels } = rules;
   const access = permissions.of(issue);
   if (access.kind === 'write') return undefined;
-  const vouchedAt = findVouching(issue, rules);
-  if (vouchedAt !== undefined) {
-    const edit = listEdits(issue).find((one) => one.at >= vouchedAt && !permissions.canWrite(one));
+  const vouching = findVouching(issue, rules);
+  if (vouching !== undefined) {
+    const edit = listEdits(issue).find((one) => one.at >= vouching.createdAt && !permissions.canWrite(one));
     const editor = edit?.author ? ` by ${edit.author.login}` : '';
-    return edit && `was edited${editor} after it was labelled; review it, and set the label again`;
+    return (
+      edit && `was edited${editor} after it was labelled "${vouching.label?.name}"; review it, and set that label again`
+    );
   }
   const author =
     access.kind === 'unknown'
@@ -73,7 +75,7 @@ export function listShownComments({ comments }: Issue): readonly IssueComment[] 
 
 /** The shown comments of people with write access, and those of the reporter that a label covers. */
 export function listTrustedComments(issue: Issue, rules: TrustRules): readonly IssueComment[] {
-  const [reporter, vouchedAt = Number.NaN] = [loginOf(issue), findVouching(issue, rules)];
+  const [reporter, vouchedAt = Number.NaN] = [loginOf(issue), findVouching(issue, rules)?.createdAt];
   const isCovered = (comment: IssueComment): boolean =>
     reporter !== undefined && loginOf(comment) === reporter && (comment.lastEditedAt || comment.createdAt) < vouchedAt;
   return listShownComments(issue).filter((comment) => rules.permissions.canWrite(comment) || isCovered(comment));

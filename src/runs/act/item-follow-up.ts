@@ -87,7 +87,8 @@ export async function withOpenItems(planned: PlannedRun, { first, run }: FoundIt
   const whole = await readPlannedGoal(run);
   invariant(whole !== undefined, 'a run with items has a goal');
   const goal = goalOfFollowUp(whole, first.record.goal?.items?.filter(takesFollowUp) ?? []);
-  return { ...planned, goal, settings: { ...planned.settings, itemsOf: findBacklogKey(run.record) } };
+  const tasks = planned.tasks.map((task) => ({ ...present({ goal: goal.text }), ...task }));
+  return { ...planned, goal, tasks, settings: { ...planned.settings, itemsOf: findBacklogKey(run.record) } };
 }
 
 function checkTakesFollowUp(item: ItemJson, runId: string): void {

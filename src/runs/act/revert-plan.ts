@@ -19,6 +19,7 @@ import { planResume } from '../prepare/resume.ts';
 import { findTaskOrItem } from '../project/items.ts';
 import type { Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
+import { findBacklogKey } from '../read/later-items.ts';
 import type { RunContext } from '../record/context.ts';
 import { checkOutsideRun } from '../record/own-work.ts';
 import { settingsOf } from '../record/settings.ts';
@@ -153,7 +154,14 @@ async function planRevertRun(context: RunContext, spec: TaskSpec, run: RunJson):
   const revertsIn = settingsOf(context.project, run).revertsIn ?? run.key;
   return {
     ...planned,
-    settings: { ...settings, revertsIn, ...present({ isEmbedded: context.embedWorkers && (true as const) }) },
+    settings: {
+      ...settings,
+      revertsIn,
+      ...present({
+        itemsOf: run.goal?.items && findBacklogKey(run),
+        isEmbedded: context.embedWorkers && (true as const),
+      }),
+    },
     ...(isThere && { into: landedOn }),
   };
 }

@@ -90,7 +90,7 @@ Each line is posted as your reply to that reviewer, so write one to three plain 
 export const ANSWER_NOTICE =
   'The comments below name this item. Their answer to its question overrides the goal. If they have none, leave the item open. Do what else they ask for too, except on other open items, which have their own tasks.';
 const ITEMS =
-  'The pull request also has the items below, and closes the issue of each that is done; item-7 stands for #7. If you take one out, add a line to the summary of your result: ITEM: {"id": "item-7", "is": "open", "reason": "…"}. If you leave only a part of it, write "partial" instead of "open". Do not build an open item: it is continued when a comment names it, so tell a reviewer who seems to answer its question to do that. In a commit message, use no keyword that closes an issue.';
+  'The pull request also has the items below, and closes the issue of each that is done; item-7 stands for #7. If you take one out, add a line to the summary of your result: ITEM: {"id": "item-7", "is": "open", "reason": "…"}. If you leave only a part of it, write "partial" instead of "open". Do not build one that is listed as open: it is continued when a comment names it, so tell a reviewer who seems to answer its question to do that. In a commit message, use no keyword that closes an issue.';
 
 function itemParagraph(items: readonly ItemJson[]): string {
   const lines = items.map(({ id, state, title }) => `${id} (${state}): ${shortened(title, MAX_CHARS.title)}`);

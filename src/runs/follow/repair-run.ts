@@ -66,6 +66,9 @@ export async function planRepairRun(
   const backlog = findBacklogRun(runs);
   const items = backlog?.record.goal?.items?.filter(({ state }) => state === 'done' || state === 'open') ?? [];
   const { answers, work } = chooseRound(request.work, { items, url: pull.url });
+  // An agent would take a comment that waits for the next round for one that was ignored.
+  const waiting = request.work.comments.filter((comment) => !work.comments.includes(comment));
+  const shown = { ...facts, pull: { ...pull, comments: pull.comments.filter((one) => !waiting.includes(one)) } };
   const shares =
     backlog && answers.length > 0
       ? await shareAnswers(answers, backlog)
@@ -75,7 +78,7 @@ export async function planRepairRun(
   const plans = shares.map(async (share, at): Promise<TaskSpec> => {
     const isBuild = share.hasConflict || share.checks.length > 0;
     const others = items.filter(({ state }) => share.answered === undefined || state === 'done');
-    const repair = repairOf(share, facts, {
+    const repair = repairOf(share, shown, {
       hasSiblings: shares.length > 1,
       items: others,
       mergesBase: isBuild && mergesBase,

@@ -35,9 +35,9 @@ export async function propose(
   const isNew = pullRequest.branch === undefined;
   // A task without changes may have merged the base.
   const hasWork = isNew ? hasMerged : ((await store.queue())?.head ?? run.base) !== run.base;
-  // An answer to an item changes the description of the earlier work, even if it needs none of its own.
-  const isAnswer = run.goal?.items !== undefined && (await continuedRuns(options.context, run)).length > 0;
-  if (!hasWork && !isAnswer) return undefined;
+  // The outcome of an item changes the description of the earlier work, even if it needs no commit.
+  const hasItems = (run.goal?.items ?? (await store.run()).droppedItems) !== undefined;
+  if (!hasWork && !(hasItems && (await continuedRuns(options.context, run)).length > 0)) return undefined;
   const reason = by.kind === 'stand-in' ? await by.whyOtherLogin() : undefined;
   if (reason === undefined) return isNew ? open(options, pullRequest, ending) : add(options, pullRequest);
   return { notices: [], value: await failedAt(isNew ? 'open' : 'add', { kind: 'other-login', reason }, options) };

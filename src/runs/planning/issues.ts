@@ -81,12 +81,12 @@ export async function readBacklog(
     candidates.map((one) => ({ ...one, bytes: 0 })),
     limit,
   );
-  const done = source.issues.filter(
+  const workedOn = source.issues.filter(
     ({ number }) =>
       leftOut.some(({ key }) => key === String(number)) && histories.has(sourceOf(source.origin, String(number))),
   );
-  await threads.load([...first.map(({ issue }) => issue), ...done]);
-  const commented = done.filter((issue) => threads.hasNewerComment(issue));
+  await threads.load([...first.map(({ issue }) => issue), ...workedOn]);
+  const commented = workedOn.filter((issue) => threads.hasNewerComment(issue));
   const { remarks: skipped, warnings } = describeSkips(leftOut, { commented, source, trustLabel });
   for (const text of [...source.warnings, ...warnings]) warn(text);
   if (candidates.length === 0)

@@ -49,8 +49,9 @@ export async function strangerWarnings(
     if (!isUsable || confinableNodes(task, roster).length < roster.nodes.length) modes.add('off');
   }
   const advice = modes.size === 1 && modes.has('strict') ? '' : '; choose it with --sandbox strict';
+  const places = [...modes].map((mode) => (mode === 'off' ? 'without a sandbox' : `in the sandbox ${mode}`));
   return [
-    `this run may have issues by strangers, and its sandbox is ${[...modes].join(' or ')}; only strict is a security boundary${advice}`,
+    `strangers may have written these issues, and agents run ${places.join(' or ')}; only strict is a security boundary${advice}`,
   ];
 }
 

@@ -27,7 +27,9 @@ const AGENT = String.raw`const fs = require('fs'), [here, file] = process.argv.s
     fs.rmSync('item-2');
     console.log('[1] changed: It is out.\nDONE\nITEM: {"id": "item-2", "is": "open", "reason": "A reviewer had it taken out."}');
   } else {
-    fs.writeFileSync(/^items: .*?(item-\d+)/m.exec(prompt)[1], '');
+    const [, id] = /^items: .*?(item-\d+)/m.exec(prompt);
+    fs.writeFileSync(id, task);
+    fs.writeFileSync(here + '/prompt-' + task + '-' + id, prompt);
     console.log('[1] changed: It is in.\nDONE');
   }`;
 
@@ -120,7 +122,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   change(3, { state: 'CLOSED', stateReason: 'NOT_PLANNED' });
   const { exitCode, stderr, stdout } = await project.run(['run', 'plan.yaml', '--agents', '1']);
   expect(exitCode, stdout + stderr).toBe(1);
-  expect(stderr).toContain('its sandbox is off; only strict is a security boundary');
+  expect(stderr).toContain('agents run without a sandbox; only strict is a security boundary');
   expect(it.repository.git('ls-tree', '-r', '--name-only', 'main').split('\n')).toEqual([
     'base.txt',
     'item-1',
@@ -148,8 +150,18 @@ test('comments on a followed pull request answer an item and take another out', 
   const follower = it.follow();
   for (const comment of comments) await it.reply(comment, /addressed/);
   expect(closed()).toEqual(['Closes #1', 'Closes #3']);
+  expect(it.project.read('prompt-repair-1-item-3')).toContain('Ask first.');
+  expect(it.project.read('prompt-repair-1-item-3')).not.toContain('Take #2 out');
   expect(model.pull.body).toMatch(/\*\*reverted\*\* `item-2`.*A reviewer had it taken out.*`item-3`.*ran ls/s);
-  expect((await plan()).stderr.match(/#\d (?:is done|has a comment)/g)).toEqual(['#1 is done', '#3 is done']);
+
+  const git = (...args: readonly string[]) => it.repository.in(`${it.repository.folder}/other`, ...args);
+  it.pushAsOther(model.pull.branch, { notes: '' });
+  git('rm', '--quiet', 'item-1');
+  git('commit', '--quiet', '--message', 'Remove it by hand');
+  git('push', '--quiet', it.bare, `HEAD:${model.pull.branch}`);
+  expect((await it.project.run(['task', 'revert', 'item-1'])).stderr).toContain('no longer has the changes');
+  expect(closed()).toEqual(['Closes #3']);
+  expect((await plan()).stderr.match(/#\d (?:is done|has a comment)/g)).toEqual(['#3 is done']);
   await it.merge(follower);
 });
 

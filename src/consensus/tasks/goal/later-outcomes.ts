@@ -2,7 +2,8 @@
 
 import { present } from '#base/values/present.ts';
 import { CI_SOURCE, FEEDBACK_SOURCE } from '../run/follow.ts';
-import type { TaskRecord } from '../task/task.ts';
+import { isRevert } from '../task/reverts.ts';
+import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { toJson } from '../task/task-json.ts';
 import { withRevertedItems } from './collect-items.ts';
 import type { RunGoal } from './goal.ts';
@@ -21,13 +22,23 @@ export function listDroppedItems(
   goal: RunGoal | undefined,
   tasks: readonly TaskRecord[],
 ): readonly ItemClaim[] | undefined {
-  const repairs = tasks
-    .filter(({ spec }) => spec.source === CI_SOURCE || spec.source === FEEDBACK_SOURCE || isItemAnswer(spec))
+  const claims = tasks
+    .filter(
+      ({ spec }) => [CI_SOURCE, FEEDBACK_SOURCE].includes(spec.source ?? '') || isItemAnswer(spec) || isRevert(spec),
+    )
     .map(toJson)
-    .filter(({ merged }) => merged);
-  const claims = repairs.flatMap(({ result }) => result?.items ?? []);
+    .flatMap(listClaims);
   const isOwn = (id: string): boolean => goal?.criteria.some((one) => one.id === id) === true;
   return joinClaims(claims.filter(({ id, is }) => (is === 'open' || is === 'partial') && !isOwn(id)));
+}
+
+/** What a merged repair says about items. A revert of an item that finds nothing to undo shows that a repair has not said it. */
+function listClaims(task: TaskJson): readonly ItemClaim[] {
+  const { merged, result, source, state } = task;
+  if (!isRevert(task)) return (merged && result?.items) || [];
+  const [, id] = source?.split('#') ?? [];
+  const isGone = id !== undefined && state === 'completed' && !merged;
+  return isGone ? [{ id, is: 'open', reason: 'The result no longer has its changes.' }] : [];
 }
 
 /** The items of a run with what `run` has made of them. One that it has no answer for is not opened again. */

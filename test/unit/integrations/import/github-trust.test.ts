@@ -54,6 +54,13 @@ test.each([
   expect(whyUntrusted(issueWith(fields), RULES)).toMatch(told);
 });
 
+test('a second label does not vouch for an edit after the first', () => {
+  const issue = issueWith({ edits: [['eve', 11]], events: [labelled('ann', 10), labelled('ann', 12, 'bug')] });
+  expect(whyUntrusted(issue, { permissions, trustedLabels: ['bug', 'ready'] })).toMatch(
+    /after it was labelled "ready"/,
+  );
+});
+
 test("only a label brings the reporter's comments, and only as they were then", () => {
   const comments = [
     { body: 'early', author: actor('eve'), createdAt: 1, lastEditedAt: 2 },
