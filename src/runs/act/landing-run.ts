@@ -5,14 +5,13 @@ import { present } from '#base/values/present.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { limitsLeft } from '#consensus/tasks/task/usage.ts';
-import { newClusterId } from '#swarm/data-dir/roster.ts';
-import { newRunKey } from '#swarm/data-dir/run-folder.ts';
 import type { Mismatch } from '#views/landing-outcome.ts';
 import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
 import { UNATTENDED } from '../host/detach.ts';
 import { executeRun } from '../host/lifecycle.ts';
 import type { RunReport } from '../host/report.ts';
 import { planLandingTask } from '../land/landing-task.ts';
+import { planLaterRun } from '../prepare/continuation.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunStore } from '../read/run-store.ts';
@@ -20,7 +19,6 @@ import type { RunContext } from '../record/context.ts';
 import type { RunEvent, RunListener } from '../record/events.ts';
 import { settingsOf } from '../record/settings.ts';
 import { continuedRuns } from '../result/result-work.ts';
-import { checkFurtherWorkers } from '../submit/sharing.ts';
 import { runName } from '../submit/worktree-plan.ts';
 
 /**
@@ -33,8 +31,7 @@ export async function planLandingRun(
   mismatch: Mismatch,
   { context, run, store }: { readonly context: RunContext; readonly run: RunJson; readonly store: RunStore },
 ): Promise<PlannedRun | string> {
-  const stored = settingsOf(context.project, run);
-  const { follow: _follow, itemsOf: _itemsOf, planning: _planning, roster: earlier, worktrees, ...rest } = stored;
+  const { revertsIn, worktrees } = settingsOf(context.project, run);
   const head = (await store.queue())?.head;
   if (worktrees === undefined || head === undefined) return 'the run has no result';
   const { pullRequest: _pullRequest, ...place } = worktrees;
@@ -46,25 +43,17 @@ export async function planLandingRun(
     return `run ${open.run.id} continues this result and is ${open.run.state}; finish or cancel it`;
   const task = await planLandingTask(mismatch, { context, run, store });
   if (typeof task === 'string') return task;
-  if (context.embedWorkers === undefined) {
-    try {
-      await checkFurtherWorkers(context, stored, []);
-    } catch (error) {
-      if (!hasCode(error, 'BAD_INPUT')) throw error;
-      return error.message;
-    }
-  }
-  const [key, now] = [newRunKey(), new Date()];
-  const identity = { name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
+  const later = await planLaterRun(context, run, [task]).catch((error: unknown) => {
+    if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE')) throw error;
+    return error.message;
+  });
+  if (typeof later === 'string') return later;
   const continues = [...(await continuedRuns(context, run)), run.id];
   // A mismatch is found only in a result whose base may land.
   const inherited = { continues, withBase: { base, target: mismatch.target } };
-  const settings = {
-    ...rest,
-    roster: { ...earlier, ...identity, ...budgetLeft(run) },
-    worktrees: { ...place, ...inherited },
-  };
-  return { key, name: runName('land', now), settings, tasks: [task], changed: [], base, into: mismatch.into };
+  const roster = { ...later.settings.roster, ...budgetLeft(run) };
+  const settings = { ...later.settings, ...present({ revertsIn }), roster, worktrees: { ...place, ...inherited } };
+  return { ...later, name: runName('land', new Date()), settings, tasks: [task], base, into: mismatch.into };
 }
 
 function budgetLeft(run: RunJson): RunRecord['budget'] {

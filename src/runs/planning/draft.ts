@@ -348,7 +348,7 @@ async function consult(
   const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
   // A custom agent needs `envFrom` for its API key. Only the project file's is used: the plan may not be trusted.
   const envFrom = isCustomExecutor(planner) ? (planning.projectKeys.envFrom ?? []) : [];
-  const asked = { ...format, ...conversation, envFrom, ask, onSpent };
+  const asked = { ...format, ...conversation, envFrom, ask, onSpent, stallMs: settings.defaults.stallMs };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...asked });
   const lost = changed.dropped.map(
     ({ id, keys }) => `the revision removed task ${id}, and with it your ${keys.join(', ')}`,

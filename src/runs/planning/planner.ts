@@ -11,15 +11,13 @@ import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { rejectionMessage } from '#prompts/feedback.ts';
 import { causeText } from '#views/cause-text.ts';
-import { type ConsultedAgent, consultationOf } from '#work/attempt/reviewer/consultation.ts';
+import { type ConsultedAgent, consult } from '#work/attempt/reviewer/consultation.ts';
 import { ResumableCall } from '#work/attempt/reviewer/resumable-call.ts';
-import { outlastingOutages } from '#work/executors/calls/model-outage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { FAILED } from '#work/executors/results/failures.ts';
 import type { Worktree } from '#work/git/place.ts';
-import { type Confinement, guardSubmodules } from '#work/worktree/isolation/confinement.ts';
+import type { Confinement } from '#work/worktree/isolation/confinement.ts';
 import { PLANNING_OWNER, planningMark } from '#work/worktree/planning-checkout.ts';
-import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
 import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import type { PlanningEvent } from './goal-plan.ts';
 
@@ -57,6 +55,8 @@ export interface PlannerCall<Plan> extends PlannerRequest {
   readonly message: string;
   /** The time limit for all calls together. */
   readonly timeoutMs: Millis;
+  /** The key `stall` of the plan. */
+  readonly stallMs?: Millis | undefined;
   readonly signal: AbortSignal;
   readonly confinement: Confinement | undefined;
   /** Reads an answer, or says what is wrong with it. */
@@ -102,13 +102,7 @@ async function converse<Plan>(
   resumable: ResumableCall,
   spent: Spending,
 ): Promise<Plan> {
-  const { accept, agent, checkout, confinement, noun, onEvent, signal, timeoutMs } = conversation;
-  // An outage is waited out here, up to the time limit: there is no run yet that could be resumed, and a user waits for
-  // the plan.
-  const executor = outlastingOutages(agent.executor, {
-    limitMs: timeoutMs,
-    show: (reason) => reason !== undefined && onEvent({ type: 'output', text: `${reason}\n` }),
-  });
+  const { accept, noun, onEvent, signal, timeoutMs } = conversation;
   let state: CallState = { attempt: 1, message: conversation.message, timeoutMs, usage: undefined };
   let said = '';
   let rejections = 0;
@@ -117,10 +111,8 @@ async function converse<Plan>(
   const progress = () =>
     history === conversation.message ? { spent: totalOf(spent.earlier, spent.usage) } : undefined;
   for (;;) {
-    const question = { ...executionOf(conversation, state), ...present({ spentBeforeRetry: spent.earlier }) };
-    const execution = resumable.attach(question, progress);
-    const call = () => guardSubmodules(checkout, confinement, () => executor.execute(execution));
-    const result = await guardSharedState(checkout, 'client', call);
+    const { execution, executor } = prepareCall(conversation, { ...state, earlier: spent.earlier });
+    const result = await executor.execute(resumable.attach(execution, progress));
     const usage = totalOf(state.usage, result.usage);
     spent.usage = usage;
     await resumable.end(result);
@@ -175,29 +167,25 @@ interface CallState {
   readonly usage: Usage | undefined;
 }
 
-function executionOf(
+function prepareCall(
   { envFrom = [], environment, ...call }: PlannerCall<unknown>,
-  { attempt, followUp, message, timeoutMs, usage: spent = NO_USAGE }: CallState,
-): Execution {
-  const { agent, checkout, confinement, cwd, onEvent, rules, schema, signal, textFormat } = call;
+  { attempt, earlier, followUp, message, timeoutMs, usage: spent = NO_USAGE }: CallState & Pick<Spending, 'earlier'>,
+): ReturnType<typeof consult> {
+  const { checkout, onEvent, signal, stallMs } = call;
   const env = { ...planningMark(checkout.place), RAFT_PLAN_ATTEMPT: String(attempt) };
-  const variables = taskEnvironment({ env, envFrom }, environment, checkout);
-  const question = { rules, message, schema, ...present({ textFormat }) };
-  return {
-    ...consultationOf(agent, { ...question, checkout, base: checkout.place.head, cwd, variables }),
-    ...present({ followUp, sandbox: confinement?.policyIn(checkout.path) }),
-    taskId: 'plan',
-    title: 'Plan',
-    instanceId: '',
-    fence: 0,
-    attempt,
-    budget: { spent },
-    swarmBudget: {},
-    checkpoint: { load: async () => undefined, save: async () => undefined },
-    timeoutMs,
-    signal,
-    onOutput: (text) => onEvent({ type: 'output', text }),
-  };
+  const onOutput = (text: string): void => onEvent({ type: 'output', text });
+  return consult({
+    ...call,
+    question: { ...call, message },
+    base: checkout.place.head,
+    variables: taskEnvironment({ env, envFrom }, environment, checkout),
+    caller: {
+      ...{ taskId: 'plan', title: 'Plan', instanceId: '', fence: 0, budget: { spent }, swarmBudget: {} },
+      ...{ attempt, onOutput, signal, timeoutMs, ...present({ followUp, spentBeforeRetry: earlier }) },
+    },
+    // There is no run yet that could be resumed, and a user waits for the plan. So an outage counts against the time limit.
+    recovery: { limitMs: call.timeoutMs, show: (reason) => reason !== undefined && onOutput(`${reason}\n`), stallMs },
+  });
 }
 
 function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: PlannerCall<unknown>): string {

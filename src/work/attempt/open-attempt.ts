@@ -10,10 +10,6 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import { withinHardBudget } from '../executors/calls/hard-budget.ts';
-import { outlastingOutages } from '../executors/calls/model-outage.ts';
-import { outlastingStalls } from '../executors/calls/stall.ts';
-import { withTimedWaits } from '../executors/calls/timed-waits.ts';
 import { type RunPlace, taskBranch, type Worktree } from '../git/place.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
@@ -209,16 +205,8 @@ function reviewerOf(attempt: Omit<ActiveAttempt, 'reviewer'>, task: WorktreeTask
     swarmBudget: host.swarmBudget(),
     onHold: host.claimant === undefined ? 'release' : 'escalate',
     hasOtherReviewer: () => host.hasOtherReviewer?.() === true,
-    async agent() {
-      const { executor, ...agent } = await chooseReviewer(spec, { ...host, repository: worktree.place.repository });
-      const watched = outlastingStalls(executor, {
-        stallMs: task.stallMs,
-        onStall: () => attempt.timeline?.('stall')(),
-      });
-      const patient = outlastingOutages(withTimedWaits(watched, attempt.timeline), { show });
-      const facts = { name: executor.name, ...present({ streams: executor.streams }) };
-      return { ...agent, executor: { ...facts, ...withinHardBudget(patient, host.hardBudget) } };
-    },
+    recovery: { hardBudget: host.hardBudget, show, stallMs: task.stallMs, timeline: attempt.timeline },
+    agent: () => chooseReviewer(spec, { ...host, repository: worktree.place.repository }),
     task: () => lease.task(),
     level: () => lease.level(),
     commentsUpTo: () => lease.commentsUpTo,

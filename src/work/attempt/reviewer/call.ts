@@ -11,14 +11,14 @@ import { commandLineOf } from '#definitions/agents/executor-name.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { isFurtherReview, REVIEW_RULES, type ReviewBrief, reviewMessage } from '#prompts/reviewer.ts';
 import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
+import type { RecoveryOptions } from '../../executors/calls/recovery.ts';
 import type { TaskHistory } from '../../executors/history.ts';
 import type { Worktree } from '../../git/place.ts';
 import { enterDirectory } from '../../worktree/files/directory.ts';
 import { cargoVariables } from '../../worktree/isolation/cargo.ts';
-import { type Confinement, guardSubmodules } from '../../worktree/isolation/confinement.ts';
+import type { Confinement } from '../../worktree/isolation/confinement.ts';
 import { withReviewCheckout } from '../../worktree/open/review-checkout.ts';
-import { guardSharedState } from '../../worktree/shared-state/guard.ts';
-import { type Consultation, consultationOf } from './consultation.ts';
+import { consult } from './consultation.ts';
 import { type ReviewPlace, type ReviewSubject, requiredLines, writeMaterial } from './material.ts';
 import { type InformedAnswer, readToEnd } from './read-to-end.ts';
 import { ResumableCall } from './resumable-call.ts';
@@ -31,6 +31,7 @@ export interface CallSetting extends ReviewPlace {
   readonly swarmBudget: UsageLimits;
   /** The sandbox of a strict task, whose files the reviewer's program could execute. */
   readonly confinement: Confinement | undefined;
+  readonly recovery: RecoveryOptions;
   /** Records the reviewer's steps in the transcript. Absent if no transcript is kept. */
   readonly history?: Pick<TaskHistory, 'record'> | undefined;
   /** The environment of the task's commands in `checkout`. */
@@ -53,7 +54,7 @@ export type ReviewAnswer = InformedAnswer & Pick<ResumableCall, 'id' | 'isKept'>
 
 /** Lets the reviewer read the change in a disposable checkout, or continue an interrupted review, and returns its answer. */
 export function callReviewer(setting: CallSetting, given: ReviewCall): Promise<ReviewAnswer> {
-  const { confinement, place, signal, spec } = setting;
+  const { place, signal, spec } = setting;
   const { agent, order, task } = given;
   const owner = bareId(task.id);
   const request = { commit: order.commit, base: spec.base, trusted: filesNamedIn(agent.executor.name, spec), signal };
@@ -65,10 +66,8 @@ export function callReviewer(setting: CallSetting, given: ReviewCall): Promise<R
     const material = await writeMaterial(setting, call, cwd);
     const brief = { ...call, ...material, checkout: checkout.path, restored, spec };
     const lines = await requiredLines(place, brief);
-    const execution = await executionOf(setting, call, { checkout, cwd, message: reviewMessage(brief) });
-    const sandbox = confinement && { sandbox: confinement.policyIn(checkout.path) };
-    const review = () => readToEnd(agent.executor, { ...execution, ...sandbox }, { call: resumable, lines });
-    const answer = await guardSharedState(checkout, 'client', () => guardSubmodules(checkout, confinement, review));
+    const { execution, executor } = await prepareCall(setting, call, { checkout, cwd, message: reviewMessage(brief) });
+    const answer = await readToEnd(executor, execution, { call: resumable, lines });
     await resumable.end(answer);
     // A review is no more complete than the one that it relies on.
     const basis = isFurtherReview(brief) && brief.diff.parts.count > 0 ? task.evidence?.reviews.at(-1) : undefined;
@@ -92,25 +91,15 @@ export function filesNamedIn(executor: string, { directory = '' }: WorktreeSpec)
     .map((word) => posix.join(directory, word));
 }
 
-async function executionOf(
-  { environmentIn, fence, history, onOutput, signal, swarmBudget }: CallSetting,
+async function prepareCall(
+  { confinement, environmentIn, fence, history, onOutput, recovery, signal, swarmBudget }: CallSetting,
   { agent, id, onUsage, spent, task }: ReviewCall & ReviewSubject,
   { checkout, cwd, message }: { readonly checkout: Worktree; readonly cwd: string; readonly message: string },
-): Promise<Consultation> {
-  // Without the fence, a program cannot complete or fail the task by mistake.
-  const { FENCE: _fence, ...environment } = environmentIn(checkout);
+): Promise<ReturnType<typeof consult>> {
+  const environment = environmentIn(checkout);
   const variables = { ...environment, ...(await cargoVariables(checkout, { cwd, environment })), RAFT_REVIEW_ID: id };
-  const format = { schema: VERDICT_SCHEMA, textFormat: verdictFormat(id) };
-  return {
-    ...consultationOf(agent, {
-      checkout,
-      base: task.worktree?.base,
-      cwd,
-      variables,
-      rules: REVIEW_RULES,
-      message,
-      ...format,
-    }),
+  const question = { rules: REVIEW_RULES, message, schema: VERDICT_SCHEMA, textFormat: verdictFormat(id) };
+  const caller = {
     userDirectory: join(checkout.place.repository, task.worktree?.directory ?? ''),
     taskId: bareId(task.id),
     title: task.title,
@@ -121,13 +110,23 @@ async function executionOf(
     spentBeforeRetry: usageSince(spent, task.usage ?? spent),
     swarmBudget,
     onUsage,
-    checkpoint: { load: async () => undefined, save: ({ usage }) => onUsage(usage) },
     ...(history && { history: transcriptOnly(history) }),
     // The timeout of a command says nothing about how long a model needs.
     timeoutMs: (task.isPrompt === true ? task.timeoutMs : undefined) ?? DEFAULT_REVIEW_TIMEOUT_MS,
     signal,
     onOutput,
   };
+  return consult({
+    agent,
+    base: task.worktree?.base,
+    caller,
+    checkout,
+    confinement,
+    cwd,
+    question,
+    recovery,
+    variables,
+  });
 }
 
 /**

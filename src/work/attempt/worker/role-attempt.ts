@@ -24,9 +24,7 @@ import { gitIn } from '../../git/place.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import { findRepository } from '../../worktree/checkout/check.ts';
 import { enterDirectory } from '../../worktree/files/directory.ts';
-import { guardSubmodules } from '../../worktree/isolation/confinement.ts';
 import { testerEnvironment } from '../../worktree/isolation/environment.ts';
-import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { offerOf } from '../goal/agent-offer.ts';
 import type { RoleQuestion, RoleSetting } from '../goal/port.ts';
 import { replanQuestion } from '../goal/replanner.ts';
@@ -38,13 +36,14 @@ import type { OpenedAttempt } from '../open-attempt.ts';
 import { type AttemptOutcome, outcomeOfRound, reportOfRound } from '../outcome.ts';
 import { filesNamedIn } from '../reviewer/call.ts';
 import { chooseAgent } from '../reviewer/choice.ts';
-import { type ConsultedAgent, consultationOf } from '../reviewer/consultation.ts';
+import { type ConsultedAgent, consult } from '../reviewer/consultation.ts';
 import { ResumableCall } from '../reviewer/resumable-call.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { type AttemptSandbox, hasOwnLoopback, openSandbox } from './attempt-sandbox.ts';
 import { whyNotConfined } from './strict-attempt.ts';
+import { recoveryOf } from './supervise.ts';
 import { prepareInTurn } from './tester-turns.ts';
 
 /** How often the agent may answer: once, and then with two corrections. */
@@ -54,8 +53,8 @@ interface RoleAttempt extends AttemptContext, Pick<OpenedAttempt, 'task'> {
   readonly role: TaskRole;
   /** The execution that an ordinary task would get, which supplies the identity and the limits. */
   readonly execution: Execution;
-  /** Adds what every call of a task has: transcript, grants, hard budget, and the handling of stalls and outages. */
-  supervise(executor: ConsultedAgent['executor']): Pick<Executor, 'execute'>;
+  /** Calls `superviseExecutor` for this attempt. */
+  supervise(executor: Pick<Executor, 'execute'>): Pick<Executor, 'execute'>;
 }
 
 interface Conversation extends RoleAttempt {
@@ -147,16 +146,14 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
         : { ...call.environment, RAFT_PLAN_ATTEMPT: String(answers) };
     return agent.executor.execute({ ...withUpdates(call, question), environment });
   };
-  const inputs = { lease, isSteerable: () => false };
-  const rounds = new AgentRounds(
-    supervise({ ...agent.executor, execute }),
-    executionOf(conversation, question),
-    inputs,
+  const { execution, executor } = prepareCall(
+    { ...conversation, agent: { ...agent, executor: { ...agent.executor, execute } } },
+    question,
   );
+  const rounds = new AgentRounds(supervise(executor), execution, { lease, isSteerable: () => false });
   for (let correction: string | undefined; ; answers += 1) {
-    const call = () => guardSubmodules(worktree, host.confinement, () => rounds.run(correction));
     // Drops the `result` that a worker function reports: the role's result must come from its validated answer.
-    const { result: _result, ...answer } = await guardSharedState(worktree, 'client', call);
+    const { result: _result, ...answer } = await rounds.run(correction);
     await resumable.end(answer);
     if (answer.outcome !== 'completed') return outcomeOfRound(answer);
     const [report, changes] = [reportOfRound(answer), await checkout.changes()];
@@ -181,34 +178,29 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
   }
 }
 
-function executionOf(
-  { agent, call, checkout, commands, execution, role, sandbox, task }: Conversation,
-  question: RoleQuestion,
-): Execution {
-  const cwd = enterDirectory(checkout.worktree, task.worktree.directory);
-  const variables = { ...checkout.environment, ...question.variables };
-  const consultation = consultationOf(agent, {
-    ...question,
-    checkout: checkout.worktree,
-    base: task.worktree.base,
-    cwd,
-    variables,
-  });
-  const own: Execution = {
-    ...execution,
-    ...consultation,
+function prepareCall(conversation: Conversation, question: RoleQuestion): ReturnType<typeof consult> {
+  const { agent, call, checkout, commands, host, role, sandbox, task } = conversation;
+  const { base, directory, verify } = task.worktree;
+  const caller = {
+    ...conversation.execution,
     ...present({ sandbox }),
+    worktree: { verify: role.name === 'tester' ? verify : undefined },
     onNewConversation() {
       // A new conversation could take the files of the earlier one for a part of the result.
       if (call.inherited !== undefined) throw new ConversationLost();
     },
-    maxTurns: execution.maxTurns,
-    worktree: { ...consultation.worktree, verify: role.name === 'tester' ? task.worktree.verify : undefined },
   };
-  return call.attach(own, () => ({
+  const { execution, executor } = consult({
+    ...{ agent, base, caller, question, checkout: checkout.worktree, confinement: host.confinement },
+    cwd: enterDirectory(checkout.worktree, directory),
+    variables: { ...checkout.environment, ...question.variables },
+    recovery: recoveryOf(conversation),
+  });
+  const progress = () => ({
     baseline: { digest: checkout.digest, restored: checkout.restored },
     commands: commands.ends,
-  }));
+  });
+  return { execution: call.attach(execution, progress), executor };
 }
 
 /**

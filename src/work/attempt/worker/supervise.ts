@@ -2,10 +2,7 @@ import { timelineIn } from '#base/state/timeline.ts';
 import { stateAround } from '#base/state/user-folder.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { goalForTask } from '#prompts/goal-text.ts';
-import { withinHardBudget } from '../../executors/calls/hard-budget.ts';
-import { outlastingOutages } from '../../executors/calls/model-outage.ts';
-import { outlastingStalls } from '../../executors/calls/stall.ts';
-import { withTimedWaits } from '../../executors/calls/timed-waits.ts';
+import type { RecoveryOptions } from '../../executors/calls/recovery.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
 import type { Measure } from '../../merge-queue/measure.ts';
 import { copyPictures } from '../../worktree/steps/output-copies.ts';
@@ -19,22 +16,26 @@ interface Supervision extends AttemptContext {
   readonly measure: Measure;
 }
 
-/** Adds what every call of a task has: transcript, grants, hard budget, and the handling of stalls and outages. */
+/** How the calls of a task outlast stalls and outages. */
+export function recoveryOf({
+  host,
+  lease,
+  options: { clock, random, session },
+  record,
+}: AttemptContext): RecoveryOptions {
+  return {
+    ...{ clock, random, hardBudget: host.hardBudget, stallMs: record.spec.stallMs },
+    timeline: timelineIn(host.swarmRoot, host.variables(), bareId(record.id)),
+    show: (reason) => showDelay(lease, session, { phase: 'working', reason }),
+  };
+}
+
+/** Adds what every call of a task's own agent has: its pictures, the transcript, grants and measurements. */
 export function superviseExecutor(
-  inner: Pick<Executor, 'execute' | 'name' | 'streams'>,
+  executor: Pick<Executor, 'execute'>,
   { effort, host, lease, measure, options, record }: Supervision,
 ): Pick<Executor, 'execute'> {
-  const { clock, random, session } = options;
-  const timeline = timelineIn(host.swarmRoot, host.variables(), bareId(record.id));
-  const onStall = (): void => timeline?.('stall')();
-  const watched = outlastingStalls(inner, { clock, onStall, stallMs: record.spec.stallMs });
-  const patient = outlastingOutages(withTimedWaits(watched, timeline), {
-    clock,
-    random,
-    show: (reason) => showDelay(lease, session, { phase: 'working', reason }),
-  });
-  const { hardBudget, transcript } = host;
-  const executor = withinHardBudget(patient, hardBudget);
+  const { transcript } = host;
   const observed = (one: Execution) =>
     effort.observe(
       one.run === undefined ? 'agent' : 'command',

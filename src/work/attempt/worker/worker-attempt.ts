@@ -15,6 +15,7 @@ import { isPrompt, type TaskRecord } from '#consensus/tasks/task/task.ts';
 import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { limitsOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import type { HookPhase, HookReport } from '#definitions/hooks/runner.ts';
+import { withRecovery } from '../../executors/calls/recovery.ts';
 import type { Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { mayHelp } from '../../executors/results/failures.ts';
 import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
@@ -49,7 +50,7 @@ import { instanceVariables } from './queue-workspace.ts';
 import { refuseAttempt } from './refusal.ts';
 import { runRole } from './role-attempt.ts';
 import { confinementOfAttempt } from './strict-attempt.ts';
-import { superviseExecutor } from './supervise.ts';
+import { recoveryOf, superviseExecutor } from './supervise.ts';
 import { agentOfTask } from './task-agent.ts';
 
 /** Runs one attempt from pre hook to post hook. Never throws. */
@@ -277,7 +278,12 @@ class WorkerAttempt {
       passObstacle,
       coder:
         attempt.spec.commitPerItem &&
-        openConsultedCoder(attempt, { execution, executor: this.#options.executor, rounds }),
+        openConsultedCoder(attempt, {
+          clock: this.#options.clock,
+          execution,
+          executor: this.#options.executor,
+          rounds,
+        }),
       hasRetryLeft: this.#record.failures + 1 < allowedAttempts(this.#record, this.#options.machine.settings),
       last: merge?.result ?? last,
       submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,
@@ -290,7 +296,9 @@ class WorkerAttempt {
   }
 
   #executorFor(attempt: ActiveAttempt | undefined, pass: PassCalls | undefined): Pick<Executor, 'execute'> {
-    const supervised = this.#supervised(pass?.wrap(this.#options.executor) ?? this.#options.executor);
+    const supervised = this.#supervised(
+      withRecovery(pass?.wrap(this.#options.executor) ?? this.#options.executor, recoveryOf(this.#context)),
+    );
     if (attempt === undefined) return supervised;
     const { clock, machine } = this.#options;
     const { worktree } = attempt;
@@ -308,7 +316,7 @@ class WorkerAttempt {
     return withOvertime({ execute }, { ...this.#options, lease: this.#lease, record: this.#record, worktree });
   }
 
-  #supervised(inner: Pick<Executor, 'execute' | 'name' | 'streams'>): Pick<Executor, 'execute'> {
+  #supervised(inner: Pick<Executor, 'execute'>): Pick<Executor, 'execute'> {
     return superviseExecutor(inner, { ...this.#context, effort: this.#effort, measure: this.#measure });
   }
 

@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution } from '#work/executors/port.ts';
+import { FAILED } from '#work/executors/results/failures.ts';
+import { ManualClock } from '../../../../support/swarm/manual-clock.ts';
 import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
 import { installHooks, REJECTS_DUPLICATES, SIGN_OFF, SIGNS_OFF } from '../../../../support/worktree/message-hooks.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
@@ -302,4 +304,21 @@ test('a worker that stops during the question loses no work, and the next attemp
     a: coder(divide, (execution, round) => (round === 1 ? addLines(execution) : 'DONE')),
   });
   expect([a.failures, a.notes, subjects()]).toEqual([0, [], ['Do one', 'Do two']]);
+});
+
+test.each([
+  { outage: 'ends', failures: 2, commits: ['Do one', 'Do two'] },
+  { outage: 'outlasts the five minutes', failures: Infinity, commits: ['Do all'] },
+])('a division waits for an outage of the model that $outage', async ({ commits, failures }) => {
+  const clock = new ManualClock();
+  const { coder, subjects, swarm } = open({ clock });
+  const divide: Script = (_execution, round) => {
+    if (round > failures) return answer();
+    // The wait for the next try starts before this timer.
+    setImmediate(() => clock.advance(60_000));
+    return { outcome: 'failed', reason: 'overloaded', ...FAILED.OVERLOADED };
+  };
+  const { a } = await swarm.work({ a: coder(divide) });
+  expect([subjects(), a.attempts]).toEqual([commits, 1]);
+  expect(a.notes.some(({ text }) => text.includes('no answer within five minutes'))).toBe(commits.length === 1);
 });
