@@ -8,7 +8,7 @@ import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { countKinds } from './finding-text.ts';
 import { countItems, isClaimed } from './item-report.ts';
 import { listResultFindings } from './removed-work.ts';
-import type { ReportedTask } from './report-item.ts';
+import type { ReportedTask } from './report-row.ts';
 import { isCheckedEarlier } from './run-result.ts';
 
 const MAX_TITLE_CHARS = 200;

@@ -12,7 +12,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { findingRating } from './finding-text.ts';
 import { isTakenOut } from './removed-work.ts';
-import type { ReportedTask, ReportItem } from './report-item.ts';
+import type { ReportedTask, ReportRow } from './report-row.ts';
 import type { ItemWait } from './waiting-items.ts';
 
 /** The states in the order of a report: what needs attention comes first. */
@@ -63,7 +63,7 @@ interface RowContext {
  * One row for each item, with the open findings that name it or that a task for it alone has raised. Items that wait for
  * the same thing follow each other, and the last has the reason and the command.
  */
-export function listItemRows(items: readonly ItemJson[], context: RowContext): readonly ReportItem[] {
+export function listItemRows(items: readonly ItemJson[], context: RowContext): readonly ReportRow[] {
   const { findings = [], runId, waits } = context;
   const named = findings.filter(isOpenFinding).map((finding) => {
     const words = new Set(listWords(finding.summary));
@@ -94,7 +94,7 @@ export function listItemRows(items: readonly ItemJson[], context: RowContext): r
   });
 }
 
-function toRow(item: ItemJson, context: RowContext): ReportItem {
+function toRow(item: ItemJson, context: RowContext): ReportRow {
   const { commits, evidence, id, reason, run = context.runId, state, title } = item;
   const details = new Set(state === 'open' ? [reason] : [reason, evidence]);
   const needsUser = takesFollowUp(item) || context.waits?.get(item) !== undefined;
@@ -134,7 +134,7 @@ function outcomeText(item: ItemJson, { marksLanded, waits }: RowContext): string
 }
 
 /** One row for each task whose items share its commit because the division has failed, with the reason. */
-export function listUndividedRows(items: readonly ItemJson[], tasks: readonly ReportedTask[]): readonly ReportItem[] {
+export function listUndividedRows(items: readonly ItemJson[], tasks: readonly ReportedTask[]): readonly ReportRow[] {
   return tasks.filter(isInResult).flatMap(({ commit, id, notes, parts }) => {
     const reason = parts === undefined ? readUndividedReason(notes) : undefined;
     const sharing = items.filter(({ commits }) => commits?.some((one) => one.commit === commit)).map((item) => item.id);

@@ -5,7 +5,7 @@ import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { type ItemJson, isLeftOut, listWords } from '#consensus/tasks/goal/item.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { ReportedTask } from './report-item.ts';
+import type { ReportedTask } from './report-row.ts';
 
 /** Whether the run has removed the work on an item, and nothing has replaced it. */
 export function isTakenOut(item: ItemJson): boolean {

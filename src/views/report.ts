@@ -22,7 +22,7 @@ import { messagedTasks, plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
 import { formatCommits, listItemRows, listUndividedRows } from './item-report.ts';
 import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
-import { markOf, type ReportedTask, type ReportItem } from './report-item.ts';
+import { markOf, type ReportedTask, type ReportRow } from './report-row.ts';
 import { isCheckedEarlier } from './run-result.ts';
 import { findItemWait, type ReportedRun } from './waiting-items.ts';
 
@@ -43,9 +43,10 @@ export interface ReportSection {
     | 'undivided'
     | 'unchecked'
     | 'unmet';
-  /** The heading, in lower case. That of a folded section has the number of its items. */
+  /** The heading, in lower case. That of a folded section has the number of its rows. */
   readonly heading: string;
-  readonly items: readonly ReportItem[];
+  /** Its rows. The board's API and MCP have them under this name. */
+  readonly items: readonly ReportRow[];
   /** Present if only the heading is shown until the user asks for more. */
   readonly isFolded?: true;
 }
@@ -82,11 +83,11 @@ export function reportParts(
   const { assumptions = [], isInRepair, items = [] } = goal ?? {};
   const findings = byImportance(listResultFindings(goal, tasks));
   const kept = withoutRemovedWork(goal, tasks);
-  const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingItem);
-  const withVerdict = (...verdicts: readonly ReportItem['status'][]) =>
+  const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingRow);
+  const withVerdict = (...verdicts: readonly ReportRow['status'][]) =>
     plainCriteria(goal)
       .filter((one) => !one.isExempt && verdicts.includes(one.status))
-      .map(criterionItem);
+      .map(criterionRow);
   const age = isCheckedEarlier(goal) ? ', as checked on an earlier result' : '';
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
@@ -145,7 +146,7 @@ export function reportParts(
       ...fold('duplicate', (count) => counted(count, 'duplicate'), group('duplicate')),
       ...fold('criteria', criteriaThat(`met${age}${overridden}`), withVerdict('met')),
       ...fold('criteria', criteriaThat(`not checked${overridden}`), withVerdict('unchecked')),
-      ...fold('criteria', criteriaThat('about work that is not in the result'), exempt.map(criterionItem)),
+      ...fold('criteria', criteriaThat('about work that is not in the result'), exempt.map(criterionRow)),
       ...fold(
         'assumptions',
         (count) => `${counted(count, 'assumption')}${overridden}`,
@@ -182,37 +183,37 @@ export function taskSections(task: ReportedTask, runTasks: readonly ReportedTask
   }
   const sorted = byImportance([...findings.values()]);
   return [
-    ...section('criteria', 'criteria', (task.result?.check?.criteria ?? []).map(criterionItem)),
-    ...section('defects', 'open findings', sorted.filter(isOpenFinding).map(findingItem)),
-    ...section('closed', 'closed findings', sorted.filter((one) => !isOpenFinding(one)).map(findingItem)),
+    ...section('criteria', 'criteria', (task.result?.check?.criteria ?? []).map(criterionRow)),
+    ...section('defects', 'open findings', sorted.filter(isOpenFinding).map(findingRow)),
+    ...section('closed', 'closed findings', sorted.filter((one) => !isOpenFinding(one)).map(findingRow)),
   ];
 }
 
-/** A list with only its first `limit` items and the urgent ones. Its heading says if it has lost any. Changes for existing users are release notes, and all stay. */
-export function shortenedList({ heading, items, key }: ReportList, limit: number): ReportList {
-  const kept = items.filter(({ isUrgent }, at) => isUrgent || at < limit || key === 'behavior');
+/** A list with only its first `limit` rows and the urgent ones. Its heading says if it has lost any. Changes for existing users are release notes, and all stay. */
+export function shortenedList({ heading, items: rows, key }: ReportList, limit: number): ReportList {
+  const kept = rows.filter(({ isUrgent }, at) => isUrgent || at < limit || key === 'behavior');
   return {
-    heading: kept.length < items.length ? `${heading} (${kept.length} of ${items.length} shown)` : heading,
+    heading: kept.length < rows.length ? `${heading} (${kept.length} of ${rows.length} shown)` : heading,
     items: kept,
   };
 }
 
-/** An item without its details, such as `[defect, low] parser#2: Tabs are lost.` */
-export function itemText(item: ReportItem): string {
-  const { commits, label, text } = item;
-  const mark = markOf(item)?.label;
+/** A row without its details, such as `[defect, low] parser#2: Tabs are lost.` */
+export function formatRow(row: ReportRow): string {
+  const { commits, label, text } = row;
+  const mark = markOf(row)?.label;
   return `${mark === undefined ? '' : `[${mark}] `}${label === undefined ? '' : `${label}: `}${text}${commits ? ` (${formatCommits(commits.list)})` : ''}`;
 }
 
 /** A criterion of a plan, with what the planner says about an item that needs no task. */
-export function describeCriterion({ area, id, item, text }: PlannedCriterion): ReportItem {
+export function describeCriterion({ area, id, item, text }: PlannedCriterion): ReportRow {
   const { is, of, reason } = item?.outcome ?? {};
   const claim =
     is && ` (${is.replace('-', ' ')}${is === 'duplicate' ? ` of ${of}` : ''}${reason ? `: ${reason}` : ''})`;
   return { label: area === undefined ? id : `${id} (${area})`, text: text + (claim ?? '') };
 }
 
-function findingItem(finding: Finding): ReportItem {
+function findingRow(finding: Finding): ReportRow {
   const { evidence, id, summary } = finding;
   const details = { ...(evidence && { evidence }), provenance: findingProvenance(finding) };
   const rating =
@@ -220,26 +221,26 @@ function findingItem(finding: Finding): ReportItem {
   return { label: id, text: summary, rating, ...details, isUrgent: isUrgentFinding(finding) };
 }
 
-function criterionItem({ id, outcome, ...verdict }: GoalJson['criteria'][number]): ReportItem {
+function criterionRow({ id, outcome, ...verdict }: GoalJson['criteria'][number]): ReportRow {
   return { label: id, ...verdict, ...(outcome?.is === 'open' && { outcome: { state: 'open', text: 'open' } }) };
 }
 
 /** What each second pass has not searched, or why there was none. */
-function secondPassNotes(tasks: readonly ReportedTask[]): readonly ReportItem[] {
+function secondPassNotes(tasks: readonly ReportedTask[]): readonly ReportRow[] {
   return tasks.filter(isInResult).flatMap(({ id: label, secondPass: pass }) => {
     if (pass?.state === 'not-done') return { label, text: `no second pass: ${pass.reason}` };
     return pass?.state === 'done' && pass.notSearched ? { label, text: `not searched: ${pass.notSearched}` } : [];
   });
 }
 
-function changedInstructions(tasks: readonly ReportedTask[]): readonly ReportItem[] {
+function changedInstructions(tasks: readonly ReportedTask[]): readonly ReportRow[] {
   return tasks.filter(isInResult).flatMap(({ id, notes }) => {
     const text = readInstructionNote(notes);
     return text === undefined ? [] : { label: bareId(id), text, isUrgent: true };
   });
 }
 
-function abandonedRepairs(tasks: readonly ReportedTask[]): readonly ReportItem[] {
+function abandonedRepairs(tasks: readonly ReportedTask[]): readonly ReportRow[] {
   return tasks
     .filter(({ abandoned, role }) => abandoned && role === undefined)
     .map(({ branch, id, reason }) => ({
@@ -248,7 +249,7 @@ function abandonedRepairs(tasks: readonly ReportedTask[]): readonly ReportItem[]
     }));
 }
 
-function planChanges(tasks: readonly ReportedTask[]): readonly ReportItem[] {
+function planChanges(tasks: readonly ReportedTask[]): readonly ReportRow[] {
   return tasks
     .filter(({ reason, role, state }) => role === 'planner' && state === 'completed' && reason)
     .map(({ id, reason, result }) => ({
@@ -257,14 +258,14 @@ function planChanges(tasks: readonly ReportedTask[]): readonly ReportItem[] {
     }));
 }
 
-function section(key: ReportSection['key'], heading: string, items: readonly ReportItem[]): ReportSection[] {
-  return items.length === 0 ? [] : [{ key, heading, items }];
+function section(key: ReportSection['key'], heading: string, rows: readonly ReportRow[]): ReportSection[] {
+  return rows.length === 0 ? [] : [{ key, heading, items: rows }];
 }
 
 function fold(
   key: ReportSection['key'],
   heading: (count: number) => string,
-  items: readonly ReportItem[],
+  rows: readonly ReportRow[],
 ): ReportSection[] {
-  return section(key, heading(items.length), items).map((one) => ({ ...one, isFolded: true }));
+  return section(key, heading(rows.length), rows).map((one) => ({ ...one, isFolded: true }));
 }

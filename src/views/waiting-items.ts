@@ -5,7 +5,7 @@ import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf, isHeldBack, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { resumeArguments } from './interruption.ts';
-import type { ReportedTask } from './report-item.ts';
+import type { ReportedTask } from './report-row.ts';
 
 /** The fields of a run that say whether its items wait, and whether some have landed. */
 export type ReportedRun = Pick<RunJson, 'budget' | 'id' | 'result' | 'state'>;

@@ -13,7 +13,7 @@ import { goalHeadline, goalTitle, messagedTasks } from '#views/goal-report.ts';
 import { formatCommits } from '#views/item-report.ts';
 import { withoutRemovedWork } from '#views/removed-work.ts';
 import { type ReportSection, reportParts } from '#views/report.ts';
-import { markOf, type ReportItem } from '#views/report-item.ts';
+import { markOf, type ReportRow } from '#views/report-row.ts';
 import type { ReportedRun } from '#views/waiting-items.ts';
 import { sumOf } from '#views/whole-cost.ts';
 import { keyIn } from '../import/source.ts';
@@ -43,7 +43,7 @@ const OPENING =
 const MAX_BODY_CHARS = 65_536;
 /** Room in the description that is reserved for the markers, the headings, and the lines that count omissions. */
 const FRAME_CHARS = 2_500;
-/** Shared by the items of a section of the goal, so that a few long ones do not displace the others. */
+/** Shared by the rows of a section of the goal, so that a few long ones do not displace the others. */
 const SECTION_CHARS = 10_000;
 /** The length of a finding outside the folded details. */
 const MAX_LINE_CHARS = 160;
@@ -75,13 +75,10 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
   const tasks = work.tasks.filter(({ role, takesOut }) => (role ?? takesOut) === undefined);
   const kept = withoutRemovedWork(goal, tasks).filter(({ revertedBy }) => revertedBy === undefined);
   const { backlog, folded, open: waiting, problems, unchecked } = reportParts(goal, work.tasks, work);
-  const brief = ({ heading, items, key }: ReportSection): readonly string[] =>
-    headed(
-      heading,
-      room.take(itemLines(items.map(withoutDetails)), key === 'unmet' || key === 'behavior' ? 0.5 : 0.15),
-    );
+  const brief = ({ heading, items: rows, key }: ReportSection): readonly string[] =>
+    headed(heading, room.take(rowLines(rows.map(withoutDetails)), key === 'unmet' || key === 'behavior' ? 0.5 : 0.15));
   const intro = room.take(goalLines(work), 0.5);
-  const rows = [...waiting, ...backlog].flatMap((list) =>
+  const itemBlocks = [...waiting, ...backlog].flatMap((list) =>
     headed(list.heading, backlogLines(list, { goal, path, room })),
   );
   const found = problems.flatMap(brief);
@@ -91,7 +88,7 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
     baseCommits.map(({ id, subject }) => `- ${id.slice(0, 12)} ${markdownText(subject)}`),
     0.1,
   );
-  const findings = problems.flatMap(({ items }) => items.filter(({ rating }) => rating !== undefined));
+  const findings = problems.flatMap(({ items: rows }) => rows.filter(({ rating }) => rating !== undefined));
   const usage = sumOf(work.tasks.flatMap((task) => task.usage ?? []));
   const open = [
     ...headed(
@@ -108,7 +105,7 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
   const result = open.length === 0 ? [] : [`${merged.length} of ${counted(tasks.length, 'task')} merged`];
   const blocks = [
     ...(intro.length === 0 ? headed('result', result) : headed('goal', [intro.join('\n\n')])),
-    ...rows,
+    ...itemBlocks,
     ...open,
     ['### Tasks', ...(merged.length > MAX_UNFOLDED_TASKS ? fold(`${merged.length} tasks`, listed) : listed)].join('\n'),
     ...headed('earlier commits that are not from this run', commits),
@@ -116,7 +113,7 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
     ...unchecked.flatMap(brief),
     ...(usage.costMicros === 0 ? [] : [`Cost of the tasks: ${markdownText(costText(usage))}`]),
     ...[{ heading: 'Details of the findings above', items: findings }, ...folded].flatMap(({ heading, items }) =>
-      fold(heading, room.take(itemLines(items), 0.4)),
+      fold(heading, room.take(rowLines(items), 0.4)),
     ),
     ...fold('Evidence per task', room.take(kept.filter(({ state }) => state === 'completed').flatMap(detailsOf), 1)),
   ];
@@ -132,7 +129,7 @@ function userText(body: string): { readonly above: string; readonly below: strin
   return { above: parts.slice(0, at).join(MARKER), below: parts.slice(at + 1).join(MARKER) };
 }
 
-/** The characters that remain for the lists of a description. An item is counted in UTF-16 code units, which is never less. */
+/** The characters that remain for the lists of a description. A line is counted in UTF-16 code units, which is never less. */
 class Room {
   #chars: number;
 
@@ -140,16 +137,16 @@ class Room {
     this.#chars = chars;
   }
 
-  /** The first items that fit in a `share` (0 to 1) of what remains, and a line that counts the others. */
-  take(items: readonly string[], share: number, more = 'more'): readonly string[] {
+  /** The first lines that fit in a `share` (0 to 1) of what remains, and a line that counts the others. */
+  take(lines: readonly string[], share: number, more = 'more'): readonly string[] {
     const reserved = this.#chars * (1 - share);
     const taken: string[] = [];
-    for (const item of items) {
-      if (this.#chars - item.length - 1 < reserved) break;
-      this.#chars -= item.length + 1;
-      taken.push(item);
+    for (const line of lines) {
+      if (this.#chars - line.length - 1 < reserved) break;
+      this.#chars -= line.length + 1;
+      taken.push(line);
     }
-    const omitted = items.length - taken.length;
+    const omitted = lines.length - taken.length;
     return omitted === 0 ? taken : [...taken, `- … and ${omitted} ${more}; see \`raft-manager runs show\``];
   }
 }
@@ -170,25 +167,25 @@ function fold(summary: string, lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : [`<details><summary>${summary}</summary>\n\n${lines.join('\n')}\n\n</details>`];
 }
 
-/** A finding as one short line. Other items are unchanged. */
-function withoutDetails(item: ReportItem): ReportItem {
-  const { rating, text } = item;
-  return rating === undefined ? item : { rating, text: shortened(text, MAX_LINE_CHARS) };
+/** A finding as one short line. Other rows are unchanged. */
+function withoutDetails(row: ReportRow): ReportRow {
+  const { rating, text } = row;
+  return rating === undefined ? row : { rating, text: shortened(text, MAX_LINE_CHARS) };
 }
 
-function itemLines(items: readonly ReportItem[]): readonly string[] {
-  const limit = Math.ceil(SECTION_CHARS / Math.min(items.length, MAX_CRITERIA));
-  return items.map((item) => {
-    const { evidence, provenance, text } = item;
+function rowLines(rows: readonly ReportRow[]): readonly string[] {
+  const limit = Math.ceil(SECTION_CHARS / Math.min(rows.length, MAX_CRITERIA));
+  return rows.map((row) => {
+    const { evidence, provenance, text } = row;
     const texts = [text, evidence || [], provenance ?? []].flat().map((one) => markdownText(one, limit));
-    return `${rowStart(item)}${texts.join('\n  - ')}`;
+    return `${rowStart(row)}${texts.join('\n  - ')}`;
   });
 }
 
 /** The bullet of a row, with its mark and its id. */
-function rowStart(item: ReportItem): string {
-  const mark = markOf(item)?.label;
-  return `- ${mark ? `**${markdownText(mark)}** ` : ''}${item.label ? `${markdownCode(item.label)}: ` : ''}`;
+function rowStart(row: ReportRow): string {
+  const mark = markOf(row)?.label;
+  return `- ${mark ? `**${markdownText(mark)}** ` : ''}${row.label ? `${markdownCode(row.label)}: ` : ''}`;
 }
 
 /** Why the work of a task is not part of the result. Empty if it is, or if no one waits for a task without changes. */

@@ -10,7 +10,7 @@ import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import { ITEM_OUTCOMES, needsNoWork } from '#consensus/tasks/goal/item.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
 import { CANNOT_ASK } from '#prompts/planner.ts';
-import { describeCriterion, itemText } from '#views/report.ts';
+import { describeCriterion, formatRow } from '#views/report.ts';
 import {
   ANSWER_VALUES,
   findAnswer,
@@ -182,7 +182,7 @@ function whyItemsAreNoPlan(
   const example = items.find(({ item }) => item?.outcome?.is === 'open') ?? items[0];
   return [
     'the planner has found no item to work on, and no tester has checked its reasons:',
-    ...items.map((item) => `  - ${plain(oneLine(itemText(describeCriterion(item))))}`),
+    ...items.map((item) => `  - ${plain(oneLine(formatRow(describeCriterion(item))))}`),
     `to continue, repeat the command with your answers as a further argument, such as "${plain(example?.id ?? '')}: ANSWER"`,
   ].join('\n');
 }

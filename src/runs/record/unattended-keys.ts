@@ -1,4 +1,8 @@
-/** Checks the keys of log levels 7 to 9 by name, because an older member only calls their commands malformed. */
+/**
+ * Compares the keys of a new run with the log level of its swarm, which is low while a member has an earlier release. A key
+ * that needs a higher level is rejected or dropped here, with its name. That member would only report a malformed command.
+ */
+
 import { setTimeout } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CRITERIA } from '#base/limits/tasks.ts';

@@ -8,8 +8,8 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { witnessName } from '#views/finding-text.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { listResultFindings } from '#views/removed-work.ts';
-import { itemText, type ReportSection, reportSections, shortenedList } from '#views/report.ts';
-import type { ReportItem } from '#views/report-item.ts';
+import { formatRow, type ReportSection, reportSections, shortenedList } from '#views/report.ts';
+import type { ReportRow } from '#views/report-row.ts';
 import { currentGoalStatus } from '#views/run-result.ts';
 
 const MAX_ITEMS = 10;
@@ -26,13 +26,13 @@ export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
     ...sections
       .filter(({ isFolded }) => !isFolded)
       .map((list) => shortenedList(list, MAX_ITEMS))
-      .map(({ heading, items }) => ({ heading, items: items.map(itemLine) })),
+      .map(({ heading, items: rows }) => ({ heading, items: rows.map(rowLine) })),
     ...(folded.length === 0 ? [] : [{ heading: `not listed; ${see}`, items: folded }]),
   ];
   const lists = Object.entries(releasedLists(sections, bySeverity(listResultFindings(goal, tasks)))).flatMap(
-    ([key, items]) => {
-      const rows = items.slice(0, key === 'criteria' ? MAX_CRITERIA : MAX_ITEMS).map(rowOf);
-      const more = items.length > rows.length ? [{ text: `and ${items.length - rows.length} more; ${see}` }] : [];
+    ([key, all]) => {
+      const rows = all.slice(0, key === 'criteria' ? MAX_CRITERIA : MAX_ITEMS).map(rowOf);
+      const more = all.length > rows.length ? [{ text: `and ${all.length - rows.length} more; ${see}` }] : [];
       return rows.length === 0 ? [] : [[key, [...rows, ...more]] as const];
     },
   );
@@ -54,41 +54,41 @@ export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
   };
 }
 
-/** An item on one line. Only a criterion has its evidence, because a decision depends on that, and an item that needs the user its reason and its command. */
-function itemLine(item: ReportItem): string {
-  if (item.needsUser) return oneLine([itemText(item), item.evidence ?? [], item.notes ?? []].flat().join(' | '));
-  const texts = [itemText(item), ...(item.status && item.evidence ? [item.evidence] : [])];
+/** A row on one line. Only a criterion has its evidence, because a decision depends on that, and an item that needs the user its reason and its command. */
+function rowLine(row: ReportRow): string {
+  if (row.needsUser) return oneLine([formatRow(row), row.evidence ?? [], row.notes ?? []].flat().join(' | '));
+  const texts = [formatRow(row), ...(row.status && row.evidence ? [row.evidence] : [])];
   return texts.map((text) => shortened(oneLine(text), MAX_TEXT_CHARS)).join(' Evidence: ');
 }
 
-type ReleasedItem = ReportItem & Partial<Pick<Finding, 'severity'>>;
+type ReleasedRow = ReportRow & Partial<Pick<Finding, 'severity'>>;
 
 /** The lists that `goal` has had since release 0.7.0 or earlier. They group findings by who has reported them. */
 function releasedLists(
   sections: readonly ReportSection[],
   findings: readonly Finding[],
-): Record<string, readonly ReleasedItem[]> {
+): Record<string, readonly ReleasedRow[]> {
   const listed = (key: ReportSection['key']) => sections.flatMap((one) => (one.key === key ? one.items : []));
   const isDefect = (one: Finding): boolean => needsRepair(one) && one.state.role === 'tester';
   const others = findings.filter((one) => isOpenFinding(one) && !isDefect(one));
-  const itemOf = ({ evidence, raisedBy, severity, state, summary }: Finding): ReleasedItem => {
+  const findingRow = ({ evidence, raisedBy, severity, state, summary }: Finding): ReleasedRow => {
     const isConfirmed = state.is === 'reproduced' && state.role === 'tester' && raisedBy.role !== 'tester';
     const label = `${witnessName(raisedBy)}${isConfirmed ? ', confirmed by the tester' : ''}`;
     return { label, text: summary, ...present({ evidence }), ...(severity !== 'unrated' && { severity }) };
   };
   return {
-    repaired: findings.filter(({ state }) => state.is === 'repaired').map(({ evidence: _, ...one }) => itemOf(one)),
-    defects: findings.filter(isDefect).map(itemOf),
+    repaired: findings.filter(({ state }) => state.is === 'repaired').map(({ evidence: _, ...one }) => findingRow(one)),
+    defects: findings.filter(isDefect).map(findingRow),
     abandoned: listed('abandoned'),
-    uncovered: others.filter(({ raisedBy }) => raisedBy.role === 'tester').map(itemOf),
-    concerns: others.filter(({ raisedBy }) => raisedBy.role !== 'tester').map(itemOf),
+    uncovered: others.filter(({ raisedBy }) => raisedBy.role === 'tester').map(findingRow),
+    concerns: others.filter(({ raisedBy }) => raisedBy.role !== 'tester').map(findingRow),
     criteria: [...listed('unmet'), ...listed('criteria')],
     assumptions: listed('assumptions'),
     changes: listed('changes'),
   };
 }
 
-function rowOf({ evidence, label, severity, status, text }: ReleasedItem) {
+function rowOf({ evidence, label, severity, status, text }: ReleasedRow) {
   const row = present({ id: label, status, severity, text: shortened(text, MAX_TEXT_CHARS) });
   return evidence ? { ...row, evidence: shortened(evidence, 2 * MAX_TEXT_CHARS) } : row;
 }

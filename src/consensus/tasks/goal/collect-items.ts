@@ -143,7 +143,10 @@ function coveringTasks({ coveredBy, item }: PlannedCriterion, work: readonly Tas
   );
 }
 
-/** The last claim that an item is not simply done. One task's share of it being done says nothing about another's. */
+/**
+ * The latest claim of `tasks` with another outcome than `done` for an item. Several tasks may work on one item, so a claim of
+ * `done` by one does not cancel what another has reported.
+ */
 function findClaim(id: string, tasks: readonly TaskJson[]): ItemOutcome | undefined {
   const claims = tasks.flatMap(
     ({ result, state, takesOut }) => (state === 'completed' && !takesOut && result?.items) || [],

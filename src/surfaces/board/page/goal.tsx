@@ -2,25 +2,25 @@
 import type { JSX } from 'preact';
 import { formatCommits } from '#views/item-report.ts';
 import type { ReportList } from '#views/report.ts';
-import { markOf, type ReportItem } from '#views/report-item.ts';
+import { markOf, type ReportRow } from '#views/report-row.ts';
 import { Fold, Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
 import { dialog } from './state.ts';
 import { StatusLabel } from './status-label.tsx';
 
-export function GoalList({ heading, isFolded, items }: Omit<ReportList, 'key'>): JSX.Element | null {
-  if (items.length === 0) return null;
+export function GoalList({ heading, isFolded, items: rows }: Omit<ReportList, 'key'>): JSX.Element | null {
+  if (rows.length === 0) return null;
   // Only the start of a long list is in view.
-  const sorted = items.toSorted((one, other) => Number(one.status === 'met') - Number(other.status === 'met'));
+  const sorted = rows.toSorted((one, other) => Number(one.status === 'met') - Number(other.status === 'met'));
   const list = (
     <ul>
-      {sorted.map((item, index) => (
-        <li key={item.rating === undefined ? index : item.label}>
-          {item.rating === undefined ? (
-            <Item {...item} />
+      {sorted.map((row, index) => (
+        <li key={row.rating === undefined ? index : row.label}>
+          {row.rating === undefined ? (
+            <Row {...row} />
           ) : (
-            <Fold name={item.rating} detail={item.text} isError={item.isUrgent === true}>
-              <Item {...item} />
+            <Fold name={row.rating} detail={row.text} isError={row.isUrgent === true}>
+              <Row {...row} />
             </Fold>
           )}
         </li>
@@ -35,12 +35,12 @@ export function GoalList({ heading, isFolded, items }: Omit<ReportList, 'key'>):
   );
 }
 
-function Item(item: ReportItem): JSX.Element {
-  const { commits, evidence, label, notes = [], provenance, rating, text } = item;
+function Row(row: ReportRow): JSX.Element {
+  const { commits, evidence, label, notes = [], provenance, rating, text } = row;
   const showDiff = (): void => {
-    dialog.value = { kind: 'item', item };
+    dialog.value = { kind: 'item', item: row };
   };
-  const mark = rating === undefined && markOf(item);
+  const mark = rating === undefined && markOf(row);
   return (
     <>
       {mark && <StatusLabel status={{ kind: mark.tone, label: capitalized(mark.label) }} />}{' '}

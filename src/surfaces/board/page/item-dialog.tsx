@@ -1,6 +1,6 @@
 /** The diff of an item of a backlog. */
 import type { JSX } from 'preact';
-import type { ReportItem } from '#views/report-item.ts';
+import type { ReportRow } from '#views/report-row.ts';
 import type { ReviewedChanges } from '../task-wire.ts';
 import { Files } from './changes.tsx';
 import { diffPath } from './file-lines.tsx';
@@ -8,7 +8,7 @@ import { visible } from './format.ts';
 import { CloseButton, DialogError, Modal } from './modal.tsx';
 import { useFetch } from './requests.ts';
 
-export function ItemDialog({ item: { commits, label, text } }: { item: ReportItem }): JSX.Element {
+export function ItemDialog({ item: { commits, label, text } }: { item: ReportRow }): JSX.Element {
   return (
     <Modal name={visible(`${label}: ${text}`)}>
       {commits?.list.map(({ commit, task }) => (

@@ -74,11 +74,11 @@ export function RunHead(): JSX.Element | null {
 function Goal({ run }: { run: RunEntry }): JSX.Element | null {
   const { headline, sections = [], text } = foot.value?.goal ?? {};
   if (sections.length === 0) return null;
-  const sizes = sections.flatMap(({ heading, isFolded, items, key }) =>
-    isFolded || key === 'evidence' ? [] : `${heading}: ${items.length}`,
+  const sizes = sections.flatMap(({ heading, isFolded, items: rows, key }) =>
+    isFolded || key === 'evidence' ? [] : `${heading}: ${rows.length}`,
   );
   const name = capitalized(headline ?? 'report');
-  const hasNews = headline !== undefined || sections.some(({ items }) => items.some(({ rating }) => rating));
+  const hasNews = headline !== undefined || sections.some(({ items: rows }) => rows.some(({ rating }) => rating));
   // An open task needs the height.
   const isOpen = hasNews && opened.value === undefined;
   return (

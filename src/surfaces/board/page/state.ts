@@ -2,7 +2,7 @@
 
 import { batch, computed, effect, signal } from '@preact/signals';
 import { hasFailedVerification } from '#views/failed-verification.ts';
-import type { ReportItem } from '#views/report-item.ts';
+import type { ReportRow } from '#views/report-row.ts';
 import type { Decision, Message, Review, Revision, ToldCard } from '../task-wire.ts';
 import type {
   AddedTask,
@@ -42,7 +42,7 @@ export type Dialog =
   | { readonly kind: 'cancel' | 'follow-up' | 'revert'; readonly card: Card }
   | { readonly kind: 'check'; readonly card: Card; readonly choice: 'approve' | 'cancel' }
   | { readonly kind: 'unsent'; readonly card: Card; readonly choice: 'approve' | 'retry' }
-  | { readonly kind: 'item'; readonly item: ReportItem }
+  | { readonly kind: 'item'; readonly item: ReportRow }
   | { readonly kind: 'run'; readonly action: RunChoice; readonly run: RunEntry };
 
 interface Notice {

@@ -10,7 +10,7 @@ import { NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';
 import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
 import type { Notice } from '#swarm/port.ts';
 import { countItems, listItemRows } from '#views/item-report.ts';
-import { itemText } from '#views/report.ts';
+import { formatRow } from '#views/report.ts';
 import { PhaseEvents } from './phase-events.ts';
 import { supervisorWarning } from './supervisor.ts';
 import type { Paint, Style } from './table.ts';
@@ -105,7 +105,7 @@ export class DemoView {
       ...outcome,
       '',
       paint('bold', `Report: ${countItems(items)}`),
-      ...listItemRows(items, { runId: report.run.id }).map((row) => `  ${plain(itemText(row))}`),
+      ...listItemRows(items, { runId: report.run.id }).map((row) => `  ${plain(formatRow(row))}`),
       '',
       paint('bold', '$ git log --oneline main'),
       ...log.map((line) => plain(line).replace(/^\S+/, (hash) => paint('yellow', hash))),

@@ -4,7 +4,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
 import { formatCommits } from '#views/item-report.ts';
 import type { ReportSection } from '#views/report.ts';
-import { markOf, type ReportItem } from '#views/report-item.ts';
+import { markOf, type ReportRow } from '#views/report-row.ts';
 import { html, type Markup } from './html-page.ts';
 
 export const EVIDENCE_STYLE = `
@@ -22,19 +22,19 @@ export const EVIDENCE_STYLE = `
 
 const TONE_CLASSES = { done: 'good', failed: 'bad', review: 'wait', ready: 'muted', stopped: 'muted' };
 
-export function sectionMarkup({ heading, isFolded, items }: ReportSection): Markup {
-  const list = html`<ul>${items.map(itemMarkup)}</ul>`;
+export function sectionMarkup({ heading, isFolded, items: rows }: ReportSection): Markup {
+  const list = html`<ul>${rows.map(rowMarkup)}</ul>`;
   return isFolded
     ? html`<details class="goal"><summary>${heading}</summary>${list}</details>`
     : html`<section class="goal"><h2>${heading}</h2>${list}</section>`;
 }
 
-/** An item of a list. A finding takes one line until it is expanded. */
-function itemMarkup(item: ReportItem): Markup {
-  const { commits, evidence, label, notes = [], provenance, rating, text } = item;
+/** A row of a list. A finding takes one line until it is expanded. */
+function rowMarkup(row: ReportRow): Markup {
+  const { commits, evidence, label, notes = [], provenance, rating, text } = row;
   const details = [evidence ?? [], notes].flat().join('\n');
   const proof = details && html`<pre class="muted">${details}</pre>`;
-  const mark = markOf(item);
+  const mark = markOf(row);
   const lead = mark && html`<strong class="${TONE_CLASSES[mark.tone]}">${mark.label}</strong> `;
   if (rating === undefined)
     return html`<li>${lead}${label && `${label}: `}${text}${commits && ` (${formatCommits(commits.list)})`}${proof}</li>`;

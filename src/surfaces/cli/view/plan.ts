@@ -7,7 +7,7 @@ import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import { commandText } from '#views/evidence-text.ts';
-import { describeCriterion, itemText } from '#views/report.ts';
+import { describeCriterion, formatRow } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
 import { type Column, pad, type TableOptions, table, width } from './table.ts';
 import { wrapLines } from './wrap.ts';
@@ -58,14 +58,14 @@ function summaryLines({ assumptions = [], criteria = [], title }: GoalPlan): rea
       criteria
         .filter(({ item }) => item)
         .map(describeCriterion)
-        .map(itemText),
+        .map(formatRow),
     ),
     ...list(
       'criteria',
       criteria
         .filter(({ item }) => !item)
         .map(describeCriterion)
-        .map(itemText),
+        .map(formatRow),
     ),
     ...list('assumptions', assumptions),
   ];

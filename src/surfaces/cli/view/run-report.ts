@@ -66,13 +66,13 @@ const COLUMNS: readonly Column<TaskJson>[] = [
 /** The height for which a summary is shortened even on a taller screen. With the lines around it, it has at most 40. */
 const MAX_ROWS = 39;
 
-/** The summary of a run. Without `rows`, it has every item with its details. */
+/** The summary of a run. Without `rows`, it shows every list in full. */
 export function reportLines(report: StoppedRun, options: ReportOptions): readonly string[] {
   const { exhausted = null, landing, tasks, toFollow } = report;
   const { command, rows } = options;
   const run = { ...report.run, budget: { ...report.run.budget, exhausted: report.run.budget.exhausted ?? exhausted } };
   const parts = reportParts(run.goal, tasks, { run });
-  const shown = parts.open.flatMap(({ items }) => items.flatMap(({ notes = [] }) => notes));
+  const shown = parts.open.flatMap((list) => list.items.flatMap(({ notes = [] }) => notes));
   const waiting = hasEnded(run.state) ? [] : tasks.filter((task) => waitsForPerson(task, 'run'));
   const context = { command, run, shown, isExecutorSuspect: isExecutorSuspect(tasks) };
   const own = runNeed(run, { command, hasDecisions: waiting.length > 0 });

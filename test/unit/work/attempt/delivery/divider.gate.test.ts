@@ -4,7 +4,6 @@ import { expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution } from '#work/executors/port.ts';
 import { FAILED } from '#work/executors/results/failures.ts';
-import { ManualClock } from '../../../../support/swarm/manual-clock.ts';
 import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
 import { installHooks, REJECTS_DUPLICATES, SIGN_OFF, SIGNS_OFF } from '../../../../support/worktree/message-hooks.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
@@ -310,12 +309,23 @@ test.each([
   { outage: 'ends', failures: 2, commits: ['Do one', 'Do two'] },
   { outage: 'outlasts the five minutes', failures: Infinity, commits: ['Do all'] },
 ])('a division waits for an outage of the model that $outage', async ({ commits, failures }) => {
-  const clock = new ManualClock();
+  let now = 0;
+  const timers = new Set<{ at: number; callback: () => void }>();
+  const setTimer = (at: number, callback: () => void) => {
+    const timer = { at, callback };
+    timers.add(timer);
+    return () => void timers.delete(timer);
+  };
+  const passMinute = () => {
+    now += 60_000;
+    for (const timer of [...timers]) if (timer.at <= now && timers.delete(timer)) timer.callback();
+  };
+  const clock = { now: () => now, setTimer, defer: setImmediate };
   const { coder, subjects, swarm } = open({ clock });
   const divide: Script = (_execution, round) => {
     if (round > failures) return answer();
     // The wait for the next try starts before this timer.
-    setImmediate(() => clock.advance(60_000));
+    setImmediate(passMinute);
     return { outcome: 'failed', reason: 'overloaded', ...FAILED.OVERLOADED };
   };
   const { a } = await swarm.work({ a: coder(divide) });

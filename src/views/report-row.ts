@@ -8,7 +8,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 export type ReportedTask = Omit<TaskJson, 'hooks' | 'output'>;
 
 /** A finding, a criterion, an item of a backlog or a remark in a report. */
-export interface ReportItem {
+export interface ReportRow {
   /** The id of a finding or criterion, or the tasks that the text is about. */
   readonly label?: string;
   readonly text: string;
@@ -27,7 +27,7 @@ export interface ReportItem {
   readonly evidence?: string;
   /** Who has established the state of a finding, and on which commit. */
   readonly provenance?: string;
-  /** Whether a shortened list must keep the item. */
+  /** Whether a shortened list must keep the row. */
   readonly isUrgent?: boolean;
 }
 
@@ -51,7 +51,7 @@ const TONES = {
 } as const;
 
 /** The outcome of an item, the verdict on a criterion or the rating of a finding. Undefined for a remark. */
-export function markOf({ isUrgent, outcome, rating, status }: ReportItem): RowMark | undefined {
+export function markOf({ isUrgent, outcome, rating, status }: ReportRow): RowMark | undefined {
   if (rating !== undefined) return { label: rating, tone: isUrgent ? 'failed' : 'ready' };
   return outcome
     ? { label: outcome.text, tone: TONES[outcome.state] }
