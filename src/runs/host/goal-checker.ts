@@ -46,8 +46,10 @@ async function planOf(store: RunStore, saved: readonly TaskSpec[]): Promise<read
  */
 export async function recordIssueChanges(
   { client, readIssues, store }: CheckAccess,
+  planned: PlannedRun,
   { held, warn }: { readonly held: RunFence; warn(text: string): void },
 ): Promise<void> {
+  if (!planned.goal?.criteria.some(({ item }) => item?.source !== undefined)) return;
   const { goal, plannedGoal, reason = '' } = await store.run();
   const read = goal?.items && plannedGoal && (await readIssues({ goal: wholeGoal(plannedGoal), items: goal.items }));
   if (read === undefined) return;

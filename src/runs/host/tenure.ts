@@ -244,7 +244,7 @@ export class Tenure implements TenureSteps {
    * the goal need an agent, so they are handled while the run still takes tasks.
    */
   async #prepareLanding(settled: AbortSignal): Promise<void> {
-    await recordIssueChanges(this.#checkAccess, { held: this.#log.held, warn: this.#options.warn });
+    await recordIssueChanges(this.#checkAccess, this.#run, { held: this.#log.held, warn: this.#options.warn });
     const task =
       (await planDueRemoval(this.#checkAccess, this.#run)) ??
       (await this.#workplace.updateResult(AbortSignal.any([this.#stopping.signal, settled])));

@@ -22,8 +22,9 @@ import {
   type TaskDefaults,
 } from '#definitions/task-file/fields.ts';
 import type { Keys } from '#definitions/task-file/key.ts';
-import { FILE_ONLY, FORGES, REVIEWER, SHARED } from '#definitions/task-file/keys.ts';
+import { FILE_ONLY, FORGES, SHARED } from '#definitions/task-file/keys.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { REVIEWER } from '#definitions/task-file/reviewer-keys.ts';
 import type { Form } from '#definitions/task-file/value-types.ts';
 import { BOOLEAN } from '#definitions/task-file/value-types.ts';
 import { changePaths, fromStored, parseRoster, type Roster, toStored } from '#swarm/data-dir/roster.ts';
