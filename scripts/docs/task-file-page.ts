@@ -4,7 +4,8 @@ import { MAX_TASK_FILE_BYTES } from '#base/limits/task-files.ts';
 import { GOAL } from '#definitions/task-file/goal-keys.ts';
 import { SCHEMA_NAME } from '#definitions/task-file/json-schema.ts';
 import type { Keys } from '#definitions/task-file/key.ts';
-import { FILE_ONLY, REVIEWER, SHARED, TASK_ONLY } from '#definitions/task-file/keys.ts';
+import { FILE_ONLY, SHARED, TASK_ONLY } from '#definitions/task-file/keys.ts';
+import { REVIEWER } from '#definitions/task-file/reviewer-keys.ts';
 import { code, page, table } from './markdown.ts';
 
 const INTRODUCTION = `A task file is one YAML or JSON document of at most ${MAX_TASK_FILE_BYTES / 2 ** 20} MiB. Unknown keys, duplicate keys and YAML aliases are

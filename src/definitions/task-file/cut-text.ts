@@ -5,8 +5,8 @@ import { COMMENT_GAP } from '../agents/yaml-properties.ts';
 import { type Slip, slipsIn, type TypedText } from '../agents/yaml-slips.ts';
 import { KEYS, type KeyName, namesOf } from './fields.ts';
 import type { Keys } from './key.ts';
-import { REVIEWER } from './keys.ts';
 import { type Problem, quoted } from './problems.ts';
+import { REVIEWER } from './reviewer-keys.ts';
 
 const USES = new Map<string, TypedText['use']>([
   ...[KEYS, REVIEWER].flatMap((keys: Keys) =>

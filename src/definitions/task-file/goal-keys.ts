@@ -16,8 +16,8 @@ import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import * as agentTypes from './agent-value-types.ts';
 import { findItemErrors, ITEM_SCHEMA, readItem } from './item-key.ts';
 import type { Keys } from './key.ts';
-import { REVIEWER } from './keys.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
+import { REVIEWER } from './reviewer-keys.ts';
 import * as types from './value-types.ts';
 import { checkText, entriesOf, kindName, limitedList, type Placed, readNames, reject } from './values.ts';
 

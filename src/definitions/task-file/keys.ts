@@ -1,5 +1,5 @@
 /**
- * Declares the keys of the task file, with `execution-keys.ts` and `goal-keys.ts`. The reader, the JSON Schema, the
+ * Declares the keys of the task file, with the other `*-keys.ts` files. The reader, the JSON Schema, the
  * reference, the flags, the schemas of the other surfaces and the stored defaults of a run are derived from these rows.
  */
 
@@ -17,41 +17,15 @@ import {
   MAX_USAGE,
 } from '#base/limits/tasks.ts';
 import { PRIORITIES } from '#consensus/tasks/commands/command.ts';
-import { REVIEW_CONDITIONS, type ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { SANDBOX_MODES } from '#consensus/tasks/task/sandbox.ts';
 import * as agentTypes from './agent-value-types.ts';
 import { EXECUTION } from './execution-keys.ts';
 import type { Keys } from './key.ts';
+import { REVIEWER } from './reviewer-keys.ts';
 import * as types from './value-types.ts';
 
 export const FORGES = ['github', 'gitlab'] as const;
-
-/** The keys of `review` if it is a map. */
-export const REVIEWER = {
-  agent: {
-    type: agentTypes.ROLE_AGENT,
-    isFreeText: true,
-    default: "the project's or your own agent named `reviewer`, otherwise the packaged one",
-    description: "The name of an agent in the project's or your own `.claude/agents`.",
-  },
-  executor: {
-    type: agentTypes.executorOf('reviewer'),
-    default: "that of the task's worker",
-    description: 'The executor that runs the reviewer.',
-  },
-  model: {
-    type: agentTypes.ROLE_MODEL,
-    default: "that of the agent file, otherwise the worker's if the executor is the same",
-    description: 'The model of the reviewer.',
-  },
-  when: {
-    type: types.choice(REVIEW_CONDITIONS),
-    default: '`always`',
-    description:
-      '`findings` calls the reviewer only for work that a check would hold, or whose second pass has failed.',
-    flag: ['--review-when <when>', 'like --review; "findings" reviews only work that a check would hold'],
-  },
-} satisfies Keys;
 
 /** Keys that only the top level has. */
 export const FILE_ONLY = {

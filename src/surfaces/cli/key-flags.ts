@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { isSandboxHost, SANDBOX_HOST_RULE } from '#consensus/tasks/task/sandbox.ts';
 import { fieldOf, KEYS, type KeyName } from '#definitions/task-file/fields.ts';
 import { parseFileSize } from '#definitions/task-file/file-size.ts';
-import { REVIEWER } from '#definitions/task-file/keys.ts';
+import { REVIEWER } from '#definitions/task-file/reviewer-keys.ts';
 import { type Form, testReportError } from '#definitions/task-file/value-types.ts';
 import { collect, parseInteger, parseTime, parseUsd } from './options.ts';
 

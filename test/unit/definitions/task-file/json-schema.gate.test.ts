@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { FILE_KEYS, TASK_KEYS } from '#definitions/task-file/fields.ts';
 import { schemaText } from '#definitions/task-file/json-schema.ts';
-import { REVIEWER } from '#definitions/task-file/keys.ts';
+import { REVIEWER } from '#definitions/task-file/reviewer-keys.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { ROOT } from '../../../support/process/harness.ts';
 
