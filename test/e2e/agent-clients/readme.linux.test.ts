@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { stepsOf } from '../../support/cli/page-steps.ts';
-import { BACKLOG } from '../../support/guides/backlog.ts';
+import { NIGHT_WITH_FAILURE } from '../../support/guides/backlog.ts';
 import { followPage, openScene } from '../../support/guides/reader.ts';
 import { watchProcess } from '../../support/process/command.ts';
 import { eventually, ROOT } from '../../support/process/harness.ts';
@@ -53,8 +53,8 @@ function sectionOf(heading: string): string {
 
 test("the README's backlog prints what it shows", () =>
   followPage(sectionOf('Your issues, by morning'), {
-    ...BACKLOG,
-    failing: ['plan --label ready --run --yes --budget-usd 5 --hard-budget'],
+    ...NIGHT_WITH_FAILURE,
+    failing: ['plan --label ready --limit 4 --run --yes'],
   }));
 
 test("the README's agent file runs a task without a warning", async () => {

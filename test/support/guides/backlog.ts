@@ -1,5 +1,5 @@
 /** The issues of the shop, as the README and the guide to issues have them. */
-import { discount, done, SHIPPING, tested } from './shop.ts';
+import { discount, done, RECEIPT, SHIPPING, tested } from './shop.ts';
 
 const TITLES = { 11: 'Discount codes', 12: 'Free shipping', 13: 'Gift wrapping', 14: 'Show cents' };
 
@@ -46,4 +46,20 @@ export const BACKLOG = {
     { module: 'discount', message: 'Add discount codes (#11)', items: ['item-11'] },
     { module: 'shipping', message: 'Add free shipping (#12)', items: ['item-12'] },
   ],
+};
+
+/** A night in which the tester rejects one issue, and the planner has no repair for it. */
+export const NIGHT_WITH_FAILURE = {
+  ...BACKLOG,
+  issues: [...BACKLOG.issues.slice(0, 3), LATER_ISSUE],
+  plans: [
+    {
+      title: 'Issues of the shop',
+      criteria: [...BACKLOG.plans[0].criteria.slice(0, 3), item(15, ['receipt'])],
+      tasks: [...BACKLOG.plans[0].tasks, { id: 'receipt', title: 'Print a receipt', prompt: 'Do #15.' }],
+    },
+    { summary: 'I have no repair.', tasks: [] },
+  ],
+  tasks: { ...BACKLOG.tasks, receipt: [RECEIPT] },
+  unmet: { 'item-15': 'The receipt has no total.' },
 };

@@ -50,15 +50,16 @@ function test(prompt) {
   return { answer: { criteria: [...criteria, ...testItems(prompt)] } };
 }
 
-/** Confirms what is claimed about each item, if the tests pass. */
+/** Confirms what is claimed about each item, if the tests pass and the cast does not list it as `unmet`. */
 function testItems(prompt) {
   const items = (prompt.match(/(?<=^item: ).*/gm) ?? []).map((line) => JSON.parse(line));
   if (items.length > 0) useTool('Bash', { command: 'npm test' }, execSync('npm test', { encoding: 'utf8' }));
-  return items.map(({ claim: { is }, id }) =>
-    is === 'open'
+  return items.map(({ claim: { is }, id }) => {
+    if (cast.unmet?.[id]) return { id, status: 'unmet', evidence: cast.unmet[id] };
+    return is === 'open'
       ? { id, status: 'unmet', evidence: 'Nothing was built.', outcome: { is } }
-      : { id, status: 'met', evidence: 'Its test passes.', outcome: { is } },
-  );
+      : { id, status: 'met', evidence: 'Its test passes.', outcome: { is } };
+  });
 }
 
 /** Gives each commit of the cast the numbered lines of its module. */

@@ -11,7 +11,7 @@ import { SCENES, type Scene, type Stage } from './scenes.ts';
 import { CAST, SHOP } from './shop.ts';
 
 /** Fills a directory for the start of `PATH`. The database of project.md is not needed by any test of the shop. */
-function installPrograms(bin: string, { commits, issues, plans = CAST.plans, tasks }: Scene): void {
+function installPrograms(bin: string, { commits, issues, plans = CAST.plans, tasks, unmet }: Scene): void {
   const client = (name: string) => `exec node '${join(import.meta.dirname, 'client.mjs')}' ${name} '${bin}' "$@"`;
   const gh = issues && { gh: `exec node '${bin}/gh.mjs' "$@"` };
   const programs = { claude: client('claude'), codex: client('codex'), createdb: '', dropdb: '', ...gh };
@@ -20,7 +20,7 @@ function installPrograms(bin: string, { commits, issues, plans = CAST.plans, tas
   for (const [name, script] of Object.entries(programs))
     writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   symlinkSync(join(ROOT, 'bin/raft-manager'), join(bin, 'raft-manager'));
-  write(bin, { 'cast.json': JSON.stringify({ commits, plans, tasks: { ...CAST.tasks, ...tasks } }) });
+  write(bin, { 'cast.json': JSON.stringify({ commits, plans, tasks: { ...CAST.tasks, ...tasks }, unmet }) });
 }
 
 /** The repository of a scene, and a user who has the scripted clients. */

@@ -89,7 +89,7 @@ export const SCENES: Readonly<Record<string, Scene>> = {
   'issues.md': {
     ...BACKLOG,
     before: { 'raft-manager plan --label ready --out tuesday.yaml': ({ openIssue }) => openIssue(LATER_ISSUE) },
-    failing: ['plan --label ready --run --yes --pr --budget-usd 5 --hard-budget'],
+    failing: ['plan --label ready --run --yes --pr'],
   },
   'landing.md': {
     files: PLANNED,

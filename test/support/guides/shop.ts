@@ -20,6 +20,8 @@ export interface Cast {
   readonly plans: readonly object[];
   /** The commits into which a task is divided. Each has the files of its `module`. */
   readonly commits?: readonly object[];
+  /** The tester's evidence against items, by their ids. */
+  readonly unmet?: Readonly<Record<string, string>>;
   /** Every call of Claude Code meets the usage limit, whatever its role. */
   readonly isLimited?: true;
 }
