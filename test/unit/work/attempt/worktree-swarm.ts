@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
@@ -133,6 +134,10 @@ export class WorktreeSwarm {
       this.#factories.set(`agent-${agent}`, create);
       this.#workers.set(`agent-${agent}`, create());
     }
+    // Workers clean up after their last report. This runs before the repository is removed.
+    onTestFinished(async () => {
+      await Promise.all([...this.#workers.values()].map((worker) => worker.abandon('lost')));
+    });
   }
 
   #makeRemote(): void {
