@@ -52,7 +52,7 @@ export const FOLLOWING_MUTANTS: readonly Mutant[] = [
     file: 'runs/follow/clean-up.ts',
     find: 'from: head, to: undefined',
     replace: 'from: tip.commit, to: undefined',
-    killedBy: 'unit/runs/follow/clean-up.test.ts',
+    killedBy: 'unit/runs/follow/clean-up.gate.test.ts',
     test: 'stays if someone has pushed',
   },
 ];

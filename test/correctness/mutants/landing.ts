@@ -52,7 +52,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/result-update.ts',
     find: 'onto === undefined || !(await result.port.isMergedInto(place, start, onto.commit))',
     replace: 'onto === undefined',
-    killedBy: 'unit/runs/land/pull-request.test.ts',
+    killedBy: 'unit/runs/land/pull-request.gate.test.ts',
     test: 'force-pushed off the branch of a pull request',
   },
   {

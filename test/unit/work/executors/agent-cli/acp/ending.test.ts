@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
-import { endOfError, endOfTurn } from '#work/executors/agent-cli/acp/ending.ts';
+import { endOfError, endOfTurn, isFinal } from '#work/executors/agent-cli/acp/ending.ts';
 import { tokensSchema, usageOf } from '#work/executors/agent-cli/acp/usage.ts';
 import { endIn } from '#work/executors/agent-cli/outcome.ts';
 
@@ -59,6 +59,20 @@ test.each([
     expect(endOfTurn(stopReason, reply, { followUp, prompt, title: 'roses' })).toMatchObject(end);
   },
 );
+
+const PROMPT = 'Prune, and end with\nCOMMIT: Prune\nif you have changed files.';
+
+test.each([
+  { why: 'the answer', text: 'Pruned.\n\nCOMMIT: Prune', counts: true },
+  { why: 'a copy of the prompt', text: `You wrote:\n${PROMPT}`, counts: false },
+  { why: 'a report of progress', text: '**DONE:** the roses\n\nNext I will', counts: false },
+  { why: 'a code block that is cut off', text: 'It prints:\n```\nDONE', counts: false },
+  { why: 'a note about tests', text: 'TESTS: I will update', counts: false },
+])('a marker in $why finishes the turn: $counts', ({ counts, text }) => {
+  const task = { prompt: PROMPT, title: 'roses' };
+  const end = endOfTurn('end_turn', { text, lastChunk: text, lastCall: undefined }, task);
+  expect(end.kind === 'done' && isFinal(end.answer, task)).toBe(counts);
+});
 
 test('the marker of a cancelled turn is no result', () => {
   const reply = { text: 'DONE', lastChunk: 'DONE', lastCall: undefined };

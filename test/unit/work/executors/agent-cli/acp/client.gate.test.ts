@@ -175,17 +175,10 @@ describe('a turn without a marker', () => {
     expect(agent.prompts()).toHaveLength(2);
   });
 
-  const PROMPT = 'Prune, and end with\nCOMMIT: Prune\nif you have changed files.';
   const call = (status: string) => ({ update: { sessionUpdate: 'tool_call_update', toolCallId: 'c', status } });
 
-  test.each<{ why: string; steps: readonly AcpStep[] }>([
-    { why: 'a copy of the prompt', steps: [{ say: `You wrote:\n${PROMPT}` }] },
-    { why: 'a report of progress', steps: [{ say: '**DONE:** the roses\n\nNext I will' }] },
-    { why: 'a code block that is cut off', steps: [{ say: 'It prints:\n```\nDONE' }] },
-    { why: 'a note about tests', steps: [{ say: 'TESTS: I will update' }] },
-    { why: 'text before the end of a tool call', steps: [call('in_progress'), DONE, call('completed')] },
-  ])('is not finished by the marker in $why', async ({ steps }) => {
-    const result = await setUp({ turns: [steps] }).call({ prompt: PROMPT });
+  test('is not finished by a marker before the end of a tool call', async () => {
+    const result = await setUp({ turns: [[call('in_progress'), DONE, call('completed')]] }).call();
     expect([result.doubt, result.result]).toEqual([expect.stringMatching(/unmarked|silent/), undefined]);
   });
 
