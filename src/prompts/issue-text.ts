@@ -83,7 +83,7 @@ export function formatIssue(issue: IssueText): { text: string; isCut: boolean } 
   const { body, maxBytes = MAX_ISSUE_BYTES, remarks, title } = issue;
   const head = headOf(issue);
   const labels = ['', ...remarks.map((remark) => `${labelOf(remark)}:\n`)];
-  const quotes = [`${title}\n\n${body.trim()}`, ...remarks.map(({ text }) => text)].map(quote);
+  const quotes = [quoteText(title, body), ...remarks.map(({ text }) => quote(text))];
   const frame = encode([...head, ...labels].join('\n\n')).length;
   const sizes = quotes.map((one) => encode(one).length);
   const share = findLargestShare(sizes, maxBytes - frame);
@@ -117,6 +117,10 @@ function labelOf(remark: IssueRemark): string {
   if (remark.kind === 'question') return 'An earlier run has asked';
   const reporter = ', its reporter, which adds details and overrides nothing';
   return `A comment by ${remark.author}${{ comment: '', 'pull-request': ' on our pull request', reporter }[remark.kind]}`;
+}
+
+function quoteText(title: string, body: string): string {
+  return quote(`${title}\n\n${body.trim()}`);
 }
 
 function quote(text: string): string {
@@ -175,7 +179,7 @@ export function labelsIn({ text }: IssueSection): readonly string[] {
 
 /** Whether a section quotes this title and body. */
 export function quotesText(section: IssueSection, [title, body]: readonly [string, string]): boolean {
-  return isQuotation(listQuotations(section)[0] ?? '', quote(`${title}\n\n${body.trim()}`));
+  return isQuotation(listQuotations(section)[0] ?? '', quoteText(title, body));
 }
 
 /** Whether a section quotes a comment with this text. */

@@ -56,12 +56,14 @@ export async function recordIssueChanges(
   const issues = read.error === undefined ? read : { ...read, ...goal?.issues, error: read.error };
   if (isDeepStrictEqual(issues, goal?.issues)) return;
   const { level } = await client.query({ kind: 'overview' }, LONG_TIMEOUT);
-  if (level < SKIP_LEVEL) for (const text of describeReading(issues)) warn(text);
+  if (level < SKIP_LEVEL) {
+    for (const text of describeReading(issues)) warn(text);
+    return;
+  }
   // The run may have been cancelled.
-  else
-    await client
-      .execute({ kind: 'report-run', ...held, reason, issues }, LONG_TIMEOUT)
-      .catch(ifCode('WRONG_STATE', 'STALE_FENCE'));
+  await client
+    .execute({ kind: 'report-run', ...held, reason, issues }, LONG_TIMEOUT)
+    .catch(ifCode('WRONG_STATE', 'STALE_FENCE'));
 }
 
 /** The task that takes items out of the result: the unmet ones, or else those whose issues were closed as not planned. */
@@ -72,12 +74,11 @@ export async function planDueRemoval(
   if (goal?.unfinished === undefined) return undefined;
   const [tasks, run] = [await store.tasks(), await store.run()];
   const unmet = listDueRemovals(run, tasks);
-  const closed = listNotPlanned(run, tasks);
-  const items = unmet.length > 0 ? unmet : closed;
+  const items = unmet.length > 0 ? unmet : listNotPlanned(run, tasks);
   if (items.length === 0) return undefined;
   const model = await planCheck(unusedId('take-out', tasks), { planned: await planOf(store, planned), run, settings });
   const removal = await planRemoval(model, { findReverted, items, others: run.goal?.items ?? [], store });
-  return items === closed ? { ...removal, source: NOT_PLANNED_SOURCE } : removal;
+  return unmet.length > 0 ? removal : { ...removal, source: NOT_PLANNED_SOURCE };
 }
 
 /** Adds or repeats the check, if the log would otherwise refuse to close the run. */

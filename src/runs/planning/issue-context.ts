@@ -3,10 +3,10 @@
 import { listText } from '#base/values/text.ts';
 import type { GithubSource } from '#integrations/import/github.ts';
 import { fetchIssues, type Issue } from '#integrations/import/github-issues.ts';
-import { visibleIssue } from '#integrations/import/github-items.ts';
 import { listTrustees, type TrustRules, whyUntrusted } from '#integrations/import/github-trust.ts';
 import type { Tool } from '#integrations/import/tool.ts';
 import { listReferences } from '#integrations/issues/references.ts';
+import type { IssueText } from '#prompts/issue-text.ts';
 import type { IssueThreads } from './issue-threads.ts';
 
 const MAX_REFERENCES_PER_ISSUE = 5;
@@ -18,6 +18,9 @@ export interface IssueLinks {
   readonly parent: number | undefined;
   readonly references: readonly number[];
 }
+
+/** An issue with the text that agents get of it. */
+type PlannedIssue = Pick<IssueText, 'body' | 'remarks' | 'title'> & { readonly issue: Issue };
 
 export interface ContextSources
   extends Pick<GithubSource, 'permissions' | 'repository'>,
@@ -33,12 +36,12 @@ export interface ContextSources
  *
  * @throws SwarmError if GitHub fails.
  */
-export async function readContext(
-  planned: readonly Issue[],
+export async function readIssueContext(
+  planned: readonly PlannedIssue[],
   sources: ContextSources,
 ): Promise<{ readonly links: ReadonlyMap<number, IssueLinks>; readonly context: readonly Issue[] }> {
   const { gh, permissions, repository, threads, trustedLabels, warn } = sources;
-  const links = new Map(planned.map((issue) => [issue.number, findLinks(issue, sources)]));
+  const links = new Map(planned.map((one) => [one.issue.number, findLinks(one, sources)]));
   const all = [...links.values()];
   const linked = [...all.flatMap(({ parent }) => parent ?? []), ...all.flatMap(({ references }) => references)];
   const numbers = [...new Set(linked)].filter((number) => !links.has(number));
@@ -66,7 +69,7 @@ export function describeLostContext(numbers: readonly number[], cause: string): 
   return numbers.length === 0 ? [] : [`agents do not get ${names} as context, because ${cause}`];
 }
 
-function findLinks(issue: Issue, { repository, threads, warn }: ContextSources): IssueLinks {
+function findLinks({ body, issue, remarks, title }: PlannedIssue, { repository, warn }: ContextSources): IssueLinks {
   const { number, parent } = issue;
   const other = parent?.repository.nameWithOwner;
   const isOwn = other === `${repository.owner}/${repository.name}`;
@@ -74,8 +77,8 @@ function findLinks(issue: Issue, { repository, threads, warn }: ContextSources):
     warn(`agents do not get ${other}#${parent.number}, the parent of #${number}, because it is in another repository`);
   const own = isOwn ? parent?.number : undefined;
   // A comment on a pull request answers several issues that have nothing to do with each other.
-  const comments = threads.remarksOn(issue).filter(({ kind }) => kind === 'comment' || kind === 'reporter');
-  const texts = [...visibleIssue(issue), ...comments.map(({ text }) => text)];
+  const comments = remarks.filter(({ kind }) => kind === 'comment' || kind === 'reporter');
+  const texts = [title, body, ...comments.map(({ text }) => text)];
   const named = new Set(texts.flatMap((text) => listReferences(text, repository)));
   const references = [...named].filter((one) => one !== number && one !== own);
   return { parent: own, references: references.slice(0, MAX_REFERENCES_PER_ISSUE) };

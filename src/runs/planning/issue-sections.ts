@@ -8,7 +8,7 @@ import { labelsAmong } from '#integrations/import/github-trust.ts';
 import { sourceOf } from '#integrations/import/source.ts';
 import { formatIssue, type IssueText, introduceIssues } from '#prompts/issue-text.ts';
 import type { RunContext } from '../record/context.ts';
-import { type ContextSources, describeLostContext, readContext } from './issue-context.ts';
+import { type ContextSources, describeLostContext, readIssueContext } from './issue-context.ts';
 import { savePictures } from './issue-pictures.ts';
 
 /** The size limit of an issue that is only context. */
@@ -40,10 +40,7 @@ export function quoteIssue(
 /** The text for `items`. Their context gets the room that they leave. Warns of all that agents lack. @throws SwarmError if GitHub fails. */
 export async function writeSections(items: readonly QuotedIssue[], sources: Sources): Promise<string> {
   const { threads, warn } = sources;
-  const { context, links } = await readContext(
-    items.map(({ issue }) => issue),
-    sources,
-  );
+  const { context, links } = await readIssueContext(items, sources);
   let room = items.reduce((left, { bytes }) => left - bytes, MAX_BACKLOG_BYTES);
   const all = [...items];
   const lost: number[] = [];

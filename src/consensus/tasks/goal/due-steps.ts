@@ -26,16 +26,9 @@ export function listDueRemovals(run: RunWithGoal, tasks: readonly TaskJson[]): r
 /** The items to take out now because their issues were closed as not planned. Empty until the run is at rest. */
 export function listNotPlanned(run: RunWithGoal, tasks: readonly TaskJson[]): readonly ItemJson[] {
   const { isInRepair, issues, items = [], unfinished } = run.goal ?? {};
+  const others = tasks.filter((task) => !isCheck(task));
   // An abandoned repair would take the removal with it.
-  if (
-    unfinished === undefined ||
-    isInRepair ||
-    !isAtRest(
-      run,
-      tasks.filter((task) => !isCheck(task)),
-    )
-  )
-    return [];
+  if (unfinished === undefined || isInRepair || !isAtRest(run, others)) return [];
   const closed = issues?.changes.flatMap(({ isNotPlanned, item }) => (isNotPlanned ? item : [])) ?? [];
   const unlanded = tasks.filter(({ isLanded }) => !isLanded).map(({ id }) => bareId(id));
   return items.filter(

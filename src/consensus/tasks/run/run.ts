@@ -234,7 +234,8 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
   const { budget, plan, result } = run;
   const runState = stateOf(state, run);
   const queue = state.queues.get(run.id);
-  const tasks = hasEnded(run.phase) ? [] : tasksOfRun(state, run.id);
+  const all = tasksOfRun(state, run.id);
+  const tasks = hasEnded(run.phase) ? [] : all;
   return {
     id: run.id,
     key: run.key,
@@ -243,8 +244,8 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     ...present({ reason: run.reason ?? (run.phase === 'running' ? outageAmong(tasks) : undefined) }),
     ...present({ goal: goalOfRun(state, run) }),
     counts: { ...state.index.ofRun(run.id).counts },
-    ...present({ workCounts: countWork(state, run), revertedTasks: ownReverts(tasksOfRun(state, run.id)) }),
-    ...present({ droppedItems: listDroppedItems(plan.goal, tasksOfRun(state, run.id)) }),
+    ...present({ workCounts: countWork(state, run), revertedTasks: ownReverts(all) }),
+    ...present({ droppedItems: listDroppedItems(plan.goal, all) }),
     usage: run.usage,
     budget: {
       maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,

@@ -30,6 +30,12 @@ export function recoveryOf({
   };
 }
 
+/** The text in which an agent finds the names of pictures. The prompt of a role has its part of the goal already. */
+function textFor(execution: Execution): string {
+  const goal = execution.consultation === undefined ? goalForTask(execution) : undefined;
+  return [execution.prompt, goal].join('\n');
+}
+
 /** Adds what every call of a task's own agent has: its pictures, the transcript, grants and measurements. */
 export function superviseExecutor(
   executor: Pick<Executor, 'execute'>,
@@ -43,9 +49,8 @@ export function superviseExecutor(
     );
   return {
     execute: async (execution) => {
-      const { consultation, cwd, prompt = '', worktree } = execution;
-      const goal = consultation === undefined ? goalForTask(execution) : undefined;
-      if (worktree !== undefined) copyPictures(`${prompt}\n${goal}`, { cwd, state: stateAround(host.swarmRoot) });
+      if (execution.worktree !== undefined)
+        copyPictures(textFor(execution), { cwd: execution.cwd, state: stateAround(host.swarmRoot) });
       const end = await measure(
         'work',
         () => lease.denials.execute(execution, observed),
