@@ -1,9 +1,6 @@
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { get, type IncomingHttpHeaders, request } from 'node:http';
 import { connect } from 'node:net';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { SwarmError } from '#base/errors/errors.ts';
@@ -228,14 +225,6 @@ describe('the server', () => {
     await server.close();
     const again = await lab.join(A, { port });
     expect(again.server.port).toBe(port);
-  });
-
-  test('leaves no handle that would keep the process alive after closing', async () => {
-    const script = fileURLToPath(new URL('./fixtures/open-and-close.ts', import.meta.url));
-    const { stdout } = await promisify(execFile)(process.execPath, ['--import', 'tsx', script], {
-      timeout: 60_000,
-    });
-    expect(stdout).toBe('closed\n');
   });
 });
 

@@ -1,11 +1,5 @@
-import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { OUTPUT, recorded, resultsOf } from './recorded.ts';
-
-const NAMES = readdirSync(OUTPUT)
-  .flatMap((runner) => readdirSync(`${OUTPUT}${runner}`))
-  .map((file) => file.replace(/\.txt$/, ''))
-  .filter((name) => !name.startsWith('report-'));
+import { NAMES, recorded, resultsOf } from './recorded.ts';
 
 /**
  * Passed, failed and skipped tests of the projects in projects.sh, and how many of the passed ones are packages. The first
@@ -79,18 +73,6 @@ describe('recorded output', () => {
     ['pnpm-recursive', 'packages/mocha > math > adds'],
   ])('%s puts the package before a name', (name, expected) => {
     expect(resultsOf(recorded(name))?.names?.passed).toContain(expected);
-  });
-
-  test('the counts of any two runners in a row add up', () => {
-    const runs = NAMES.filter((name) => !/noise|colour|skipped|filtered|blank|^npm-|^pnpm|^turbo/.test(name));
-    const read = (output: string) => Object.values<number>({ packages: 0, ...resultsOf(output)?.counts });
-    const all = runs.map((name) => ({ name, output: recorded(name), counts: read(recorded(name)) }));
-    const wrong = all.flatMap((a) =>
-      all
-        .filter((b) => `${read(a.output + b.output)}` !== `${a.counts.map((n, index) => n + (b.counts[index] ?? 0))}`)
-        .map((b) => `${a.name}, ${b.name}`),
-    );
-    expect(wrong).toEqual([]);
   });
 });
 

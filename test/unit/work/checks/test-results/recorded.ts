@@ -1,12 +1,12 @@
 /** Output of real test runners, from test/fixtures/runners. */
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { Checkout } from '#work/checks/test-results/checkout.ts';
 import { TestOutputReader } from '#work/checks/test-results/output.ts';
 import type { TestResults } from '#work/checks/test-results/results.ts';
 
-export const OUTPUT = fileURLToPath(new URL('../../../../fixtures/runners/output/', import.meta.url));
+const OUTPUT = fileURLToPath(new URL('../../../../fixtures/runners/output/', import.meta.url));
 
 export function recorded(name: string): string {
   const [runner] = name.split(/[^a-z]/);
@@ -30,3 +30,9 @@ export function resultsOf(output: string, chunkChars = output.length): TestResul
   for (let start = 0; start < output.length; start += chunkChars) reader.write(output.slice(start, start + chunkChars));
   return reader.end();
 }
+
+/** The names of all recordings of a runner's output. */
+export const NAMES = readdirSync(OUTPUT)
+  .flatMap((runner) => readdirSync(`${OUTPUT}${runner}`))
+  .map((file) => file.replace(/\.txt$/, ''))
+  .filter((name) => !name.startsWith('report-'));

@@ -42,10 +42,10 @@ const READ_ELSEWHERE = {
   snapshot: 'replay.test.ts',
   'state in a snapshot': 'replay.test.ts',
   'shared documents': '../e2e/cli/release-stories.ts',
-  'journal of a follower': 'unattended-runs.test.ts',
-  'setup/*.json': 'unattended-runs.test.ts',
-  'entry.json': 'unattended-runs.test.ts',
-  'output.json': 'unattended-runs.test.ts',
+  'journal of a follower': 'unattended-runs.gate.test.ts',
+  'setup/*.json': 'unattended-runs.gate.test.ts',
+  'entry.json': 'unattended-runs.gate.test.ts',
+  'output.json': 'unattended-runs.gate.test.ts',
 };
 
 /** Formats that need no test with every release, and why. */
