@@ -34,3 +34,8 @@ export function clientFiles(
 export function clientEntries(kind: 'passive' | 'rules' | 'scratch' | 'setup'): readonly string[] {
   return CLIENTS.flatMap(({ files }) => files[kind]?.map((entry) => `${files.directory}/${entry}`) ?? []);
 }
+
+/** Whether `path` is a scratch directory that a client's sandbox leaves where it has worked. */
+export function isScratch(path: string): boolean {
+  return clientEntries('scratch').some((one) => `/${path}`.endsWith(`/${one}`));
+}

@@ -1,8 +1,9 @@
-import { lstat } from 'node:fs/promises';
+import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ifCode } from '#base/errors/errors.ts';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
+import { isScratch } from '../clients/catalog.ts';
 
 const MAX_TURN_MS = 10;
 
@@ -56,8 +57,15 @@ async function look(repository: string): Promise<ReadonlyMap<string, string>> {
     // Changed (eight fields before the path), in conflict (ten), and untracked (one).
     const [, fields = '', path] = /^(1(?: \S+){7}|u(?: \S+){9}|\?) (.+)$/s.exec(entry) ?? [];
     if (path === undefined) continue;
-    const there = await lstat(join(repository, path)).catch(ifCode('ENOENT', 'ENOTDIR'));
-    found.set(path, `${fields} ${there?.size} ${there?.mtimeMs}`);
+    const state = await stateOnDisk(join(repository, path)).catch(ifCode('ENOENT', 'ENOTDIR', 'EACCES'));
+    found.set(path, `${fields} ${state}`);
   }
   return found;
+}
+
+/** The size and time of a file, or the entries of an untracked directory, whose path ends with `/`. */
+async function stateOnDisk(path: string): Promise<string> {
+  if (path.endsWith('/')) return (await readdir(path)).filter((name) => !isScratch(path + name)).join('/');
+  const { mtimeMs, size } = await lstat(path);
+  return `${size} ${mtimeMs}`;
 }

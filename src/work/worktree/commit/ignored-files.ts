@@ -2,7 +2,7 @@ import type { Stats } from 'node:fs';
 import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
-import { clientEntries } from '../../clients/catalog.ts';
+import { isScratch } from '../../clients/catalog.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';
 import { scanFiles } from '../files/path-scan.ts';
@@ -14,8 +14,6 @@ type Folder = Pick<Worktree, 'path' | 'record'>;
 const MAX_FILES_OF_FOLDER = 10;
 /** The largest file whose content is compared. Larger files are compared by size only. */
 const MAX_COMPARED_BYTES = 1024 * 1024;
-/** Whether `path` is a scratch directory that a client's sandbox leaves where it has worked. */
-const isScratch = (path: string): boolean => clientEntries('scratch').some((one) => `/${path}`.endsWith(`/${one}`));
 
 /** Paths that git does not track, which after a commit are the ignored ones. A folder is one entry, and ends with `/`. */
 async function untrackedIn(worktree: Folder): Promise<readonly string[]> {

@@ -151,6 +151,16 @@ test('tells what has changed in the checkout of the person', async () => {
   );
 });
 
+test("a client's scratch directory is no change of an untracked directory, but a new file is", async () => {
+  const { top } = await startedRun({ 'a.txt': 'a' });
+  write(top, { '.claude/settings.json': '{}' });
+  const changes = await watchCheckout(top);
+  mkdirSync(join(top, '.claude/.cc-writes'));
+  expect(await changes()).toEqual([]);
+  write(top, { '.claude/notes.md': '' });
+  expect(await changes()).toEqual(['.claude/ has changed']);
+});
+
 test("neither the agent's commits nor its final message close an unrelated issue", async () => {
   const { repository, worktree } = await startedTask();
   write(worktree.path, { 'a.txt': 'b' });
