@@ -3,7 +3,6 @@
 import { hasCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { limitsLeft } from '#consensus/tasks/task/usage.ts';
 import type { Mismatch } from '#views/landing-outcome.ts';
 import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
@@ -43,7 +42,8 @@ export async function planLandingRun(
     return `run ${open.run.id} continues this result and is ${open.run.state}; finish or cancel it`;
   const task = await planLandingTask(mismatch, { context, run, store });
   if (typeof task === 'string') return task;
-  const later = await planLaterRun(context, run, [task]).catch((error: unknown) => {
+  const budget = limitsLeft(limitsOfRun(run), run.usage);
+  const later = await planLaterRun(context, run, [task], budget).catch((error: unknown) => {
     if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE')) throw error;
     return error.message;
   });
@@ -51,18 +51,8 @@ export async function planLandingRun(
   const continues = [...(await continuedRuns(context, run)), run.id];
   // A mismatch is found only in a result whose base may land.
   const inherited = { continues, withBase: { base, target: mismatch.target } };
-  const roster = { ...later.settings.roster, ...budgetLeft(run) };
-  const settings = { ...later.settings, ...present({ revertsIn }), roster, worktrees: { ...place, ...inherited } };
+  const settings = { ...later.settings, ...present({ revertsIn }), worktrees: { ...place, ...inherited } };
   return { ...later, name: runName('land', new Date()), settings, tasks: [task], base, into: mismatch.into };
-}
-
-function budgetLeft(run: RunJson): RunRecord['budget'] {
-  const { maxCostMicros, maxTokens } = limitsLeft(limitsOfRun(run), run.usage);
-  return present({
-    maxTokens: maxTokens ?? undefined,
-    maxCostMicros: maxCostMicros ?? undefined,
-    hardBudget: run.budget.hard,
-  });
 }
 
 /** Hosts the run in this process until it stops. Only warnings and the progress of landing reach `onEvent`. */

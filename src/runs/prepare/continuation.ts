@@ -5,9 +5,10 @@ import { present } from '#base/values/present.ts';
 import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
 import { resultComments } from '#prompts/passages.ts';
-import { newClusterId } from '#swarm/data-dir/roster.ts';
+import { newClusterId, withBudget } from '#swarm/data-dir/roster.ts';
 import { newRunKey, type RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { isResultEmpty } from '#views/run-result.ts';
 import { commitOf, type RunPlace, resultBranch, resultTip } from '#work/git/place.ts';
@@ -84,6 +85,7 @@ const EARLIER_MESSAGES =
 
 /**
  * A new run with the workers, messages and settings of `run`, but without its branches. It does not follow a pull request.
+ * Its `budget` defaults to the one that `run` had last.
  *
  * @throws SwarmError BAD_INPUT if the executor or a variable of `specs` is not available; SANDBOX_UNAVAILABLE.
  */
@@ -91,6 +93,7 @@ export async function planLaterRun(
   context: RunContext,
   run: RunJson,
   specs: readonly TaskSpec[],
+  budget: UsageLimits = limitsOfRun(run),
 ): Promise<Pick<PlannedRun, 'attachments' | 'changed' | 'key' | 'settings'>> {
   const { environment, project } = context;
   const settings = settingsOf(project, run);
@@ -106,7 +109,12 @@ export async function planLaterRun(
   await checkFurtherWorkers({ environment, project }, settings, specs);
   await checkStrict(specs, { environment, repository: worktrees?.repository });
   const key = newRunKey();
-  const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: new Date().toISOString() };
+  const roster = {
+    ...withBudget(earlier, budget),
+    name: key,
+    clusterId: newClusterId(),
+    createdAt: new Date().toISOString(),
+  };
   const messagesFrom = [...new Set([...(rest.messagesFrom ?? []), ...(await continuedRuns(context, run)), run.id])];
   const [attachments] = resultComments(await readResultMessages(context, messagesFrom), EARLIER_MESSAGES);
   // Pushing that was only the default of `run` stops if the repository has a pre-commit hook by now.

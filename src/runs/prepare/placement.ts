@@ -26,6 +26,7 @@ import {
   newClusterId,
   type Roster,
   updateRoster,
+  withBudget,
 } from '#swarm/data-dir/roster.ts';
 import { runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
@@ -96,9 +97,9 @@ function mayReshape(standing: SwarmFolder): boolean {
 }
 
 /** Turns the roster of a run into one for the project's swarm, without the budget and the lease, which belong to the run. */
-function sharedRoster({ hardBudget: _hard, maxCostMicros: _cost, maxTokens: _tokens, ...roster }: Roster): Roster {
+function sharedRoster(roster: Roster): Roster {
   return {
-    ...roster,
+    ...withBudget(roster, {}),
     name: 'swarm',
     clusterId: newClusterId(),
     createdAt: new Date().toISOString(),

@@ -9,6 +9,7 @@ import { isWithin, renameSync, rmSync } from '#base/shell/files.ts';
 import { ROSTER_FORMAT, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import { stateAround } from '#base/state/user-folder.ts';
 import { isId, type NodeId } from '#base/values/ids.ts';
+import { hasLimits, isBound, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import { COMMAND_PREFIXES, EXECUTOR_NAMES, type ExecutorName } from '#definitions/agents/executor-name.ts';
 import { PACKAGE_AGENTS, packagedName, presentAgentFile } from '#definitions/agents/places.ts';
 import { readJsonText } from './checked-json.ts';
@@ -314,4 +315,11 @@ export function letBackIn(folder: SwarmFolder, memberId: string): void {
   const own = loadRoster(folder).nodes.map((node) => node.id as NodeId);
   const name = own.find((one) => memberIdOf(folder, one) === memberId);
   if (name !== undefined) forgetRemoval(folder, name);
+}
+
+/** The roster with another budget. A budget without a limit is not hard. */
+export function withBudget(roster: Roster, { hardBudget, maxCostMicros, maxTokens }: UsageLimits): Roster {
+  const { hardBudget: _hard, maxCostMicros: _cost, maxTokens: _tokens, ...rest } = roster;
+  const limits = { ...(isBound(maxCostMicros) && { maxCostMicros }), ...(isBound(maxTokens) && { maxTokens }) };
+  return { ...rest, ...limits, ...(hardBudget && hasLimits(limits) && { hardBudget }) };
 }

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { limitsOf } from '#consensus/tasks/task/usage.ts';
 import { planLaterRun } from '#runs/prepare/continuation.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import { planResume } from '#runs/prepare/resume.ts';
@@ -69,6 +70,20 @@ test.each([
     true,
   ]);
   expect(project.warnings.filter((text) => text.includes('pre-commit hook'))).toHaveLength(row.pushes ? 0 : 2);
+});
+
+test('a later run has the budget that its run had last, not the one with which that started', async () => {
+  const project = await HostedProject.open(TestRepository.withFiles({ 'base.txt': 'base\n' }));
+  const { run } = await project.run(project.writePlan({ budgetUsd: 2, hardBudget: true, tasks: [task('a')] }));
+  const after = async (change: object) => {
+    const later = await planLaterRun(project.context, { ...run, budget: { ...run.budget, ...change } }, []);
+    return limitsOf(later.settings.roster);
+  };
+  expect(await after({})).toEqual({ maxCostMicros: 2e6, hardBudget: true });
+  expect(await after({ maxCostUsd: 50 })).toEqual({ maxCostMicros: 50e6, hardBudget: true });
+  expect(await after({ maxCostUsd: 1, hard: undefined })).toEqual({ maxCostMicros: 1e6 });
+  expect(await after({ maxCostUsd: null, maxTokens: 900 })).toEqual({ maxTokens: 900, hardBudget: true });
+  expect(await after({ maxCostUsd: null })).toEqual({});
 });
 
 /** Plans a run as a command does in the linked worktree `session`. */
