@@ -39,8 +39,8 @@ import type { SurfaceFacts } from './surface.ts';
 
 /** Formats that other tests read from the recordings. */
 const READ_ELSEWHERE = {
-  snapshot: 'replay.test.ts',
-  'state in a snapshot': 'replay.test.ts',
+  snapshot: 'replay.gate.test.ts',
+  'state in a snapshot': 'replay.gate.test.ts',
   'shared documents': '../e2e/cli/release-stories.ts',
   'journal of a follower': 'unattended-runs.gate.test.ts',
   'setup/*.json': 'unattended-runs.gate.test.ts',
