@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ifCode } from '#base/errors/errors.ts';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
-import { isScratch } from '../clients/catalog.ts';
+import { clientFiles, isScratch } from '../clients/catalog.ts';
 
 const MAX_TURN_MS = 10;
 
@@ -57,15 +57,21 @@ async function look(repository: string): Promise<ReadonlyMap<string, string>> {
     // Changed (eight fields before the path), in conflict (ten), and untracked (one).
     const [, fields = '', path] = /^(1(?: \S+){7}|u(?: \S+){9}|\?) (.+)$/s.exec(entry) ?? [];
     if (path === undefined) continue;
-    const state = await stateOnDisk(join(repository, path)).catch(ifCode('ENOENT', 'ENOTDIR', 'EACCES'));
-    found.set(path, `${fields} ${state}`);
+    found.set(path, `${fields} ${await stateOnDisk(join(repository, path))}`);
   }
   return found;
 }
 
-/** The size and time of a file, or the entries of an untracked directory, whose path ends with `/`. */
+/**
+ * The size and time of a file, or of an untracked directory, whose path ends with `/`. A client's sandbox changes the time of
+ * the client's directory, so that is described by its other entries.
+ */
 async function stateOnDisk(path: string): Promise<string> {
-  if (path.endsWith('/')) return (await readdir(path)).filter((name) => !isScratch(path + name)).join('/');
-  const { mtimeMs, size } = await lstat(path);
-  return `${size} ${mtimeMs}`;
+  const ifGone = ifCode('ENOENT', 'ENOTDIR');
+  if (!clientFiles('directory').some((name) => path.endsWith(`/${name}/`))) {
+    const there = await lstat(path).catch(ifGone);
+    return `${there?.size} ${there?.mtimeMs}`;
+  }
+  const names = (await readdir(path).catch(ifGone))?.filter((name) => !isScratch(path + name)) ?? [];
+  return (await Promise.all(names.map(async (name) => `${name} ${await stateOnDisk(path + name)}`))).join('/');
 }

@@ -1,4 +1,4 @@
-import { chmodSync, existsSync, mkdirSync, rmdirSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, renameSync, rmdirSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { watchCheckout } from '#work/git/changes.ts';
@@ -159,6 +159,16 @@ test("a client's scratch directory is no change of an untracked directory, but a
   expect(await changes()).toEqual([]);
   write(top, { '.claude/notes.md': '' });
   expect(await changes()).toEqual(['.claude/ has changed']);
+});
+
+test.each(['.claude', 'notes'])('tells of a file that is replaced in the untracked directory %s', async (name) => {
+  const { top } = await startedRun({ 'a.txt': 'a' });
+  write(top, { [`${name}/a.md`]: 'mine' });
+  utimesSync(join(top, name), 0, 0);
+  const changes = await watchCheckout(top);
+  write(top, { 'draft.md': 'theirs' });
+  renameSync(join(top, 'draft.md'), join(top, name, 'a.md'));
+  expect(await changes()).toEqual([`${name}/ has changed`]);
 });
 
 test("neither the agent's commits nor its final message close an unrelated issue", async () => {
