@@ -113,9 +113,9 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 12 are released, and therefore closed. Level 13 is
- * open: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
- * `session.ts` does.
+ * The highest level that this release understands. Levels up to 13 are released, and therefore closed. The first change
+ * that needs it opens level 14: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes
+ * depend on `state.level`, as `session.ts` does.
  */
 export const LATEST_LEVEL = SKIP_LEVEL;
 
