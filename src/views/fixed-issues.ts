@@ -1,43 +1,12 @@
-/** Which GitHub issues the work of a run has fixed, and so may close once it has reached its target. */
+/** What a report says about the GitHub issues of a run: how they have changed, and how to close them. */
 
-import { listIssueSources, parseIssueSource } from '#base/values/issue-source.ts';
-import { oneLine } from '#base/values/text.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { listAttempts } from '#consensus/tasks/issue/attempt.ts';
+import { type Fate, findIssueRecord } from '#consensus/tasks/issue/record.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-
-/** Whether an item is done and in the result, and a tester has shown that unless the run has none. */
-export function isFixedItem(
-  { delivery = 'landed', evidence, state }: ItemJson,
-  goal: Pick<GoalJson, 'status'>,
-): boolean {
-  return state === 'done' && delivery === 'landed' && (evidence !== undefined || goal.status === 'off');
-}
-
-/** Why a completed task has not fixed the issue from which it was imported; undefined if it has. */
-export function whyNotFixed({
-  merged,
-  result,
-  revertedBy,
-}: Pick<TaskJson, 'merged' | 'result' | 'revertedBy'>): string | undefined {
-  if (revertedBy !== undefined) return `its work was reverted by ${revertedBy}`;
-  if (!merged) return `it changed nothing${result?.summary ? `: ${oneLine(result.summary)}` : ''}`;
-  return isPartialFix({ result }) ? 'it did only a part of its issue' : undefined;
-}
-
-/** Whether the coder of an imported issue says that it has done only a part. */
-export function isPartialFix({ result }: { readonly result?: TaskJson['result'] | undefined }): boolean {
-  return result?.items?.some(({ is }) => is === 'partial') === true;
-}
-
-/** The sources of the issues that a run itself has fixed, as items or as imported tasks. */
-export function listFixedIssues({ goal }: Pick<RunJson, 'goal'>, tasks: readonly TaskJson[]): readonly string[] {
-  const items = goal?.items?.filter((item) => item.run === undefined && isFixedItem(item, goal)) ?? [];
-  const imported = tasks.filter((task) => task.state === 'completed' && whyNotFixed(task) === undefined);
-  return listIssueSources([...items, ...imported]);
-}
 
 /** The `gh` commands that apply `verb` to the issues with these sources: one for each repository. */
 export function formatIssueCommands(
@@ -68,16 +37,16 @@ export function describeReading(
 /** The advice to close the fixed issues that GitHub will not close: those on a local branch, or in a pull request for another branch than the default one. */
 export function closingLines(run: RunJson, tasks: readonly TaskJson[]): readonly string[] {
   const { goal, into, result } = run;
-  if (result?.pullRequest != null && into !== null && into !== goal?.issues?.defaultBranch) {
-    const verb = goal?.issues?.defaultBranch === undefined ? 'may not be' : 'is not';
-    const advice = `${into} ${verb} the default branch, so close the fixed issues after the merge`;
-    return formatIssueCommands('close', listFixedIssues(run, tasks)).map((command) => `${advice}: ${command}`);
-  }
-  const items = run.goal?.items?.filter(({ delivery }) => delivery === 'landed') ?? [];
-  const part = listFixedIssues(
-    run.goal ? { goal: { ...run.goal, items } } : {},
-    tasks.filter(({ isLanded }) => isLanded),
-  );
-  const sources = run.result?.into == null ? part : listFixedIssues(run, tasks);
-  return formatIssueCommands('close', sources).map((command) => `to close the fixed issues after a push: ${command}`);
+  const attempts = new Map(listAttempts(run, tasks).map((attempt) => [attempt.source, [attempt]]));
+  const records = [...attempts.keys()].map((source) => findIssueRecord(source, { attempts }));
+  const commands = (fates: readonly Fate[]): readonly string[] =>
+    formatIssueCommands(
+      'close',
+      records.flatMap(({ history, source }) => (history.some(({ fate }) => fates.includes(fate)) ? source : [])),
+    );
+  if (result?.pullRequest == null || into === null || into === goal?.issues?.defaultBranch)
+    return commands(['landed']).map((command) => `to close the fixed issues after a push: ${command}`);
+  const verb = goal?.issues?.defaultBranch === undefined ? 'may not be' : 'is not';
+  const advice = `${into} ${verb} the default branch, so close the fixed issues after the merge`;
+  return commands(['in-review', 'landed']).map((command) => `${advice}: ${command}`);
 }

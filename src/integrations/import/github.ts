@@ -4,12 +4,11 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
 import { runGh } from './gh.ts';
 import { Permissions } from './github-access.ts';
-import { fetchIssues, type Issue, type IssueField, type IssueRequest, isReopenedAfter } from './github-issues.ts';
+import { fetchIssues, type Issue, type IssueField, type IssueRequest } from './github-issues.ts';
 import { classifyIssues } from './github-items.ts';
 import { findRepository, parseOutput, type Repository } from './github-repository.ts';
 import { listTrustees } from './github-trust.ts';
-import { type Proposal, readPullRequest } from './proposal.ts';
-import { type ParsedSource, sourceOf } from './source.ts';
+import type { ParsedSource } from './source.ts';
 import type { Tool } from './tool.ts';
 
 export interface Selection extends Pick<IssueRequest, 'onProgress'> {
@@ -39,8 +38,29 @@ export interface GithubSource extends ParsedSource {
 
 const IMPORT_FIELDS: readonly IssueField[] = ['subIssues', 'blockedBy', 'closedByPullRequestsReferences', 'reopened'];
 
-/** Reads the pull requests in which the runs of this clone have fixed issues, by the source of the issue. */
-export type ProposalReader = () => Promise<ReadonlyMap<string, Proposal>>;
+/** The issues of a selection, before any is skipped. */
+export interface SelectedIssues extends Pick<GithubSource, 'issues' | 'permissions' | 'repository' | 'warnings'> {
+  readonly gh: Tool;
+  readonly selection: Selection;
+  /** The numbers of the issues that the selection names or matches, and the open ones among those issues. */
+  readonly wanted: ReadonlySet<number>;
+  readonly selected: readonly Issue[];
+}
+
+/** The issues that a pull request of ours has fixed, by number, with the reason to skip each. A reopened one has none. */
+export type ProposedIssues = ReadonlyMap<number, string | undefined>;
+export type ProposalReader = (read: SelectedIssues) => Promise<ProposedIssues>;
+
+/** Reads issues, and turns them into items. @throws SwarmError as `readSelectedIssues` */
+export async function readGithub(
+  gh: Tool,
+  selection: Selection,
+  knownIn: (origin: string) => readonly string[],
+  readProposals?: ProposalReader,
+): Promise<GithubSource> {
+  const read = await readSelectedIssues(gh, selection, knownIn);
+  return toGithubSource(read, (await readProposals?.(read)) ?? new Map());
+}
 
 /**
  * Reads issues with the user's `gh`.
@@ -49,19 +69,16 @@ export type ProposalReader = () => Promise<ReadonlyMap<string, Proposal>>;
  *
  * @throws SwarmError with a one-line message when `gh` or GitHub reports an error.
  */
-export async function readGithub(
+export async function readSelectedIssues(
   gh: Tool,
   selection: Selection,
-  knownIn: (origin: string) => readonly string[],
-  readProposals?: ProposalReader,
-): Promise<GithubSource> {
+  knownIn: (origin: string) => readonly string[] = () => [],
+): Promise<SelectedIssues> {
   const repository = await findRepository(gh, selection.repo);
   const { path } = repository;
   const warnings: string[] = [];
   const isListed = selection.numbers.length === 0 || (selection.label ?? []).length > 0;
-  const wanted = [
-    ...new Set([...selection.numbers, ...(isListed ? await listIssues(gh, path, selection, warnings) : [])]),
-  ];
+  const wanted = new Set([...selection.numbers, ...(isListed ? await listIssues(gh, path, selection, warnings) : [])]);
   const known = knownIn(path).map(Number).filter(Number.isInteger);
   const numbers = [...new Set([...wanted, ...known])];
   const { fields = [], onProgress, trustedLabels = [] } = selection;
@@ -77,25 +94,28 @@ export async function readGithub(
   if (missing !== undefined) {
     throw new SwarmError('BAD_INPUT', `issue ${missing} does not exist in ${path}; pull requests cannot be imported`);
   }
-  const chosen = new Set(wanted);
-  const selected = issues.filter(({ number, state }) => state === 'OPEN' && chosen.has(number));
+  const selected = issues.filter(({ number, state }) => state === 'OPEN' && wanted.has(number));
   const permissions = new Permissions(gh, repository);
   await permissions.load(selected.flatMap((issue) => listTrustees(issue, trustedLabels)));
-  const named = new Set(selection.numbers);
-  const earlier = await readProposals?.();
-  const proposed = await findProposed(gh, selected, ({ number }) =>
-    named.has(number) ? undefined : earlier?.get(sourceOf(path, String(number))),
-  );
-  const parsed = classifyIssues(issues, {
-    path,
-    repo: selection.repo,
-    named,
-    wanted: chosen,
+  return { gh, issues, permissions, repository, selected, selection, wanted, warnings };
+}
+
+/** Turns issues into items, without those that are `proposed`, untrusted or linked to an open pull request. */
+export function toGithubSource(read: SelectedIssues, proposed: ProposedIssues): GithubSource {
+  const { issues, permissions, repository, selection, wanted, warnings } = read;
+  const { numbers, repo, trustedLabels = [] } = selection;
+  const context = {
+    path: repository.path,
+    repo,
+    named: new Set(numbers),
+    wanted,
     proposed,
     permissions,
     trustedLabels,
-  });
-  const vanished = wanted.filter((number) => !found.has(number));
+  };
+  const parsed = classifyIssues(issues, context);
+  const found = new Set(issues.map(({ number }) => number));
+  const vanished = [...wanted].filter((number) => !found.has(number));
   const why = 'was deleted or transferred during the import';
   return {
     ...parsed,
@@ -103,29 +123,6 @@ export async function readGithub(
     leftOut: [...parsed.leftOut, ...vanished.map((number) => ({ key: String(number), why }))],
     warnings: [...warnings, ...parsed.warnings],
   };
-}
-
-/** The issues that a pull request of this clone has fixed, with the reason to skip each. A reopened one has none. */
-async function findProposed(
-  gh: Tool,
-  issues: readonly Issue[],
-  proposalOf: (issue: Issue) => Proposal | undefined,
-): Promise<ReadonlyMap<number, string | undefined>> {
-  const states = new Map<string, string | undefined>();
-  const proposed = new Map<number, string | undefined>();
-  for (const issue of issues) {
-    const proposal = proposalOf(issue);
-    if (proposal === undefined) continue;
-    const { endedAt, url } = proposal;
-    if (!states.has(url)) states.set(url, (await readPullRequest(gh, url))?.state.toLowerCase());
-    const state = states.get(url) ?? 'closed';
-    if (state === 'closed') continue;
-    proposed.set(
-      issue.number,
-      isReopenedAfter(issue, endedAt) ? undefined : `is done in the ${state} pull request ${url}`,
-    );
-  }
-  return proposed;
 }
 
 /** The result limit of GitHub's search, which `gh` uses for labels and milestones. */

@@ -2,12 +2,12 @@
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { whyNotFixed } from '#consensus/tasks/issue/fixed.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { namesText } from '#views/evidence-text.ts';
-import { whyNotFixed } from '#views/fixed-issues.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { SubmitContext } from '../submit/submit-target.ts';
 

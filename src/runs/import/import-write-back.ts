@@ -1,5 +1,6 @@
 /** Decides when the items of completed tasks are marked as done at their source. */
 
+import { whyNotFixed } from '#consensus/tasks/issue/fixed.ts';
 import { canProgress } from '#consensus/tasks/run/completion.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -8,7 +9,6 @@ import { type FollowResult, ItemMarking } from '#integrations/import/marking.ts'
 import type { ParsedSource } from '#integrations/import/source.ts';
 import { keyIn, openKeys } from '#integrations/import/source.ts';
 import type { Source } from '#integrations/import/sources.ts';
-import { whyNotFixed } from '#views/fixed-issues.ts';
 import { isDelivered } from '#views/run-result.ts';
 import { Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';

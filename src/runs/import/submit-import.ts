@@ -35,8 +35,7 @@ import { secretWarning } from '#views/secrets.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { receivingRun } from '../act/submit.ts';
 import { Project } from '../project/project.ts';
-import { listReadableRuns } from '../read/catalog.ts';
-import { readProposedIssues } from '../read/proposed-issues.ts';
+import { readProposedIssues } from '../read/issue-records.ts';
 import type { RunContext } from '../record/context.ts';
 import { withLevelFallbacks } from '../record/level-fallback.ts';
 import {
@@ -156,7 +155,7 @@ export async function importToTaskFile(
 function withProposals(source: Source, context: SubmitContext): Source {
   return {
     ...source,
-    read: (knownIn) => source.read(knownIn, async () => readProposedIssues(await listReadableRuns(context))),
+    read: (knownIn) => source.read(knownIn, (read) => readProposedIssues(read, context)),
   };
 }
 

@@ -6,12 +6,11 @@ import { readTrustedComments } from '#integrations/forges.ts';
 import type { GithubSource } from '#integrations/import/github.ts';
 import { type Issue, nodesOf, PAGE_SIZE } from '#integrations/import/github-issues.ts';
 import { listShownComments, listTrustedComments, type TrustRules } from '#integrations/import/github-trust.ts';
-import { sourceOf } from '#integrations/import/source.ts';
 import type { Tool } from '#integrations/import/tool.ts';
 import { visibleText } from '#integrations/import/visible-text.ts';
 import { listNamedItems } from '#integrations/issues/references.ts';
 import type { IssueRemark } from '#prompts/issue-text.ts';
-import type { IssueHistory } from '../read/issue-history.ts';
+import type { IssueRecords } from '../read/issue-records.ts';
 
 /** The most pull requests of earlier runs whose comments are read. */
 const MAX_PULL_REQUESTS = 10;
@@ -20,7 +19,7 @@ interface Sources
   extends Pick<GithubSource, 'origin' | 'permissions' | 'repository'>,
     Pick<TrustRules, 'trustedLabels'> {
   readonly gh: Tool;
-  readonly histories: ReadonlyMap<string, IssueHistory>;
+  readonly records: IssueRecords;
 }
 
 /** A remark with its wall clock time in ms. */
@@ -95,7 +94,10 @@ export class IssueThreads {
     return comments.filter(({ items }) => items.includes(`item-${issue.number}`));
   }
 
-  #historyOf({ number }: Issue): IssueHistory | undefined {
-    return this.#sources.histories.get(sourceOf(this.#sources.origin, String(number)));
+  /** The latest attempt at an issue, with the pull requests of all attempts, newest first. */
+  #historyOf({ number }: Issue) {
+    const attempts = this.#sources.records.get(number)?.history.toReversed() ?? [];
+    const pullRequests = [...new Set(attempts.flatMap(({ pullRequest }) => pullRequest ?? []))];
+    return attempts[0] && { ...attempts[0], pullRequests };
   }
 }

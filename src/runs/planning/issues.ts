@@ -6,16 +6,14 @@ import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
 import { counted, listText, oneLine, shortened } from '#base/values/text.ts';
 import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import { type GithubSource, readGithub, type Selection } from '#integrations/import/github.ts';
-import { type Issue, isReopenedAfter, nodesOf } from '#integrations/import/github-issues.ts';
+import { type GithubSource, readSelectedIssues, type Selection, toGithubSource } from '#integrations/import/github.ts';
+import { type Issue, nodesOf } from '#integrations/import/github-issues.ts';
 import { planImport } from '#integrations/import/plan.ts';
 import { type SkippedItem, sourceOf } from '#integrations/import/source.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import { overridingRepository } from '#integrations/pull-request/remotes.ts';
-import { listReadableRuns } from '../read/catalog.ts';
-import { listIssueHistories } from '../read/issue-history.ts';
-import { readProposedIssues } from '../read/proposed-issues.ts';
-import { readTakenIssues, type TakenIssue } from '../read/taken-issues.ts';
+import { describeStanding } from '#views/issue-standing.ts';
+import { type IssueRecords, listProposedIssues, readIssueRecords } from '../read/issue-records.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
 import { quoteIssue, writeSections } from './issue-sections.ts';
@@ -47,7 +45,7 @@ interface Candidate {
  * Reads the issues that a request selects, by the rules of `task import`, without those that a run has. Takes the named ones
  * and then the oldest, as far as they fit. Warns of each that is skipped or cut. Undefined if the request selects none.
  *
- * @throws SwarmError BAD_INPUT if no issue is left; the errors of `readGithub`.
+ * @throws SwarmError BAD_INPUT if no issue is left; the errors of `readSelectedIssues`.
  */
 export async function readBacklog(
   request: GoalRequest,
@@ -65,16 +63,10 @@ export async function readBacklog(
     ...present({ repo: overridingRepository() }),
     fields: ['comments', 'labels', 'assignees', 'parent', ...(trustLabel ? (['history'] as const) : [])],
   };
-  const runs = await listReadableRuns(context);
-  const read = await readGithub(
-    gh,
-    selection,
-    () => [],
-    () => readProposedIssues(runs),
-  );
-  const source = withoutTaken(read, { named, taken: await readTakenIssues(runs) });
-  const histories = listIssueHistories(runs.map(({ run }) => run));
-  const threads = new IssueThreads({ ...source, gh, histories, trustedLabels });
+  const read = await readSelectedIssues(gh, selection);
+  const records = await readIssueRecords(read, context);
+  const source = withoutTaken(toGithubSource(read, listProposedIssues(records)), records);
+  const threads = new IssueThreads({ ...source, gh, records, trustedLabels });
   const { candidates, leftOut } = listCandidates(source);
   // Only the issues that can get into the plan cost further requests.
   const first = selectIssues(
@@ -82,8 +74,7 @@ export async function readBacklog(
     limit,
   );
   const workedOn = source.issues.filter(
-    ({ number }) =>
-      leftOut.some(({ key }) => key === String(number)) && histories.has(sourceOf(source.origin, String(number))),
+    ({ number }) => leftOut.some(({ key }) => key === String(number)) && records.get(number)?.history.length,
   );
   await threads.load([...first.map(({ issue }) => issue), ...workedOn]);
   const commented = workedOn.filter((issue) => threads.hasNewerComment(issue));
@@ -150,22 +141,13 @@ function describeRest(
   return `${count} left for the next night, because a plan takes at most ${counted(limit, 'issue')}${size}: ${listText(rest, 5)}`;
 }
 
-/** Skips the `taken` issues. One that has landed is planned again if the user has `named` or reopened it. */
-function withoutTaken(
-  parsed: GithubSource,
-  { named, taken }: { readonly named: readonly number[]; readonly taken: ReadonlyMap<string, TakenIssue> },
-): GithubSource {
-  const skipped: SkippedItem[] = [];
-  for (const { key } of [...parsed.items, ...parsed.leftOut]) {
-    const { landedAt: at, why } = taken.get(sourceOf(parsed.origin, key)) ?? {};
-    if (why === undefined) continue;
-    if (at === undefined) skipped.push({ key, why });
-    else if (
-      !named.includes(Number(key)) &&
-      !parsed.issues.some((one) => one.number === Number(key) && isReopenedAfter(one, at))
-    )
-      skipped.push({ key, why, remedy: `--issue ${key}` });
-  }
+/** Skips the issues that a run has, or has landed. */
+function withoutTaken(parsed: GithubSource, records: IssueRecords): GithubSource {
+  const skipped = [...parsed.items, ...parsed.leftOut].flatMap(({ key }): SkippedItem | readonly [] => {
+    const record = records.get(Number(key));
+    if (record?.state === 'in-run') return { key, why: describeStanding(record) };
+    return record?.state === 'landed' ? { key, why: describeStanding(record), remedy: `--issue ${key}` } : [];
+  });
   const isLeft = ({ key }: { readonly key: string }): boolean => !skipped.some((one) => one.key === key);
   // An issue that has landed blocks no other.
   const done = new Set([...parsed.done, ...skipped.flatMap(({ key, remedy }) => (remedy === undefined ? [] : key))]);
