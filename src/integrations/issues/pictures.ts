@@ -3,7 +3,9 @@
 import * as z from 'zod';
 import { fetchWithProxy } from '#base/shell/proxy.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { issueQuery, PAGE_SIZE } from '../import/github-issues.ts';
+import { graphqlArguments, partialDataIn } from '../github/graphql.ts';
+import { tryGh } from '../import/gh.ts';
+import { issueQuery, nodesOf, PAGE_SIZE } from '../import/github-issues.ts';
 import { queryRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 
@@ -11,6 +13,8 @@ import type { Tool } from '../import/tool.ts';
 export interface Upload {
   readonly number: number;
   readonly id: string;
+  /** GitHub's id of the comment or review on a pull request that links to it. */
+  readonly commentId?: string | undefined;
 }
 
 /** The picture of an upload, with the extension for its type, or why there is none. */
@@ -54,16 +58,33 @@ export async function* downloadPictures(uploads: readonly Upload[], access: Acce
 }
 
 const htmlSchema = z.object({ bodyHTML: z.string() });
-const renderedSchema = htmlSchema.extend({ comments: z.object({ nodes: z.array(htmlSchema.nullable()) }) });
+const commentsSchema = z.object({ nodes: z.array(htmlSchema.nullable()) });
+const renderedSchema = htmlSchema.extend({ comments: commentsSchema });
 
-/** The addresses on GitHub's own hosts from which it displays the pictures of these issues. */
-async function readLinks(uploads: readonly Upload[], { gh, repository }: Access): Promise<readonly URL[]> {
+/** The HTML of the issues of these uploads, and of their comments. */
+async function readIssueHtml(uploads: readonly Upload[], { gh, repository }: Access): Promise<readonly string[]> {
   const numbers = [...new Set(uploads.map(({ number }) => number))];
   const selection = `bodyHTML comments(last: ${PAGE_SIZE}) { nodes { bodyHTML } }`;
   const { found = {} } = await queryRepository(gh, repository, issueQuery(numbers, selection));
-  const html = Object.values(found)
+  return Object.values(found)
     .flatMap((issue) => renderedSchema.safeParse(issue).data ?? [])
-    .flatMap((issue) => [issue, ...issue.comments.nodes].map((text) => text?.bodyHTML));
+    .flatMap((issue) => [issue, ...nodesOf(issue.comments)].map(({ bodyHTML }) => bodyHTML));
+}
+
+/** The HTML of the comments on pull requests that link to these uploads, without those that were deleted since. */
+async function readPullHtml(uploads: readonly Upload[], { gh, repository }: Access): Promise<readonly string[]> {
+  const ids = [...new Set(uploads.flatMap(({ commentId }) => commentId ?? []))];
+  if (ids.length === 0) return [];
+  const query = 'query($ids: [ID!]!) { nodes(ids: $ids) { ... on Comment { bodyHTML } } }';
+  const input = JSON.stringify({ query, variables: { ids } });
+  const { stdout } = await tryGh(gh, graphqlArguments(repository.host), { input });
+  return nodesOf(partialDataIn(stdout, commentsSchema)).map(({ bodyHTML }) => bodyHTML);
+}
+
+/** The addresses on GitHub's own hosts from which it displays these uploads. */
+async function readLinks(uploads: readonly Upload[], access: Access): Promise<readonly URL[]> {
+  const { repository } = access;
+  const html = [...(await readIssueHtml(uploads, access)), ...(await readPullHtml(uploads, access))];
   const sources = [...html.join('').matchAll(/<img\s(?:[^<>]*?\s)?src="([^"]+)"/g)];
   // Only an Enterprise Server keeps uploads in its own domain.
   const isOwn = ({ host }: URL): boolean =>

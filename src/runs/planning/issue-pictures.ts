@@ -6,6 +6,7 @@ import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 import { pictureFolder } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { downloadPictures, listUploadIds } from '#integrations/issues/pictures.ts';
+import type { IssueText } from '#prompts/issue-text.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { entriesIn } from '#work/sandbox/paths.ts';
 import { pictureCopyPath, pictureName } from '#work/worktree/steps/output-copies.ts';
@@ -25,11 +26,16 @@ type Context = Parameters<typeof downloadPictures>[1] & Pick<RunContext, 'projec
  * @throws SwarmError if GitHub's API fails.
  */
 export async function savePictures(
-  texts: ReadonlyMap<number, string>,
+  texts: ReadonlyMap<number, Pick<IssueText, 'body' | 'remarks'>>,
   context: Context,
 ): Promise<ReadonlyMap<number, readonly string[]>> {
   const { project, repository, warn } = context;
-  const linked = [...texts].map(([number, text]) => listUploadIds(text, repository).map((id) => ({ number, id })));
+  const linked = [...texts].map(([number, { body, remarks }]) =>
+    listUploadIds([body, ...remarks.map(({ text }) => text)].join('\n'), repository).map((id) => {
+      const { commentId } = remarks.find((one) => one.commentId !== undefined && one.text.includes(id)) ?? {};
+      return { number, id, commentId };
+    }),
+  );
   const wanted = linked.flatMap((uploads) => uploads.slice(0, MAX_PICTURES_PER_ISSUE)).slice(0, MAX_PICTURES);
   const excess = new Set(linked.flat().flatMap((upload) => (wanted.includes(upload) ? [] : `#${upload.number}`)));
   if (excess.size > 0)

@@ -53,8 +53,7 @@ export async function writeSections(items: readonly QuotedIssue[], sources: Sour
   }
   const omissions = threads.describeOmissions(all.map(({ issue }) => issue));
   for (const text of [...describeLostContext(lost, 'the plan has no room left'), ...omissions]) warn(text);
-  const textOf = ({ body, remarks }: QuotedIssue): string => [body, ...remarks.map(({ text }) => text)].join('\n');
-  const pictures = await savePictures(new Map(all.map((one) => [one.issue.number, textOf(one)])), sources);
+  const pictures = await savePictures(new Map(all.map((one) => [one.issue.number, one])), sources);
   const idsOf = (numbers: readonly (number | undefined)[]): readonly string[] =>
     numbers.flatMap((number) => all.find(({ issue }) => issue.number === number)?.id ?? []);
   const texts = all.map((one): IssueText => {

@@ -56,8 +56,8 @@ export class IssueThreads {
     const { question, startedAt: at = 0 } = this.#historyOf(issue) ?? {};
     const asked = question === undefined ? [] : [{ kind: 'question', text: question, at } as const];
     const onPulls = this.#pullCommentsOn(issue).map(
-      ({ author, body, revision }) =>
-        ({ kind: 'pull-request', author: author.login, text: visibleText(body), at: Date.parse(revision) }) as const,
+      ({ author: { login: author }, body, id: commentId, revision }) =>
+        ({ kind: 'pull-request', author, commentId, text: visibleText(body), at: Date.parse(revision) }) as const,
     );
     const onIssue = listTrustedComments(issue, this.#sources).map((comment): TimedRemark => {
       const kind = this.#sources.permissions.canWrite(comment) ? 'comment' : 'reporter';

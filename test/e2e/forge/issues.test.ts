@@ -178,9 +178,13 @@ test('without a follower the next planner gets the answer, and a result lands al
     ['eve', '#2, #3: UNTRUSTED'],
   ])
     Object.assign(model.comment(by, text), later);
+  const signed = `http://media.git.example.test/1-${PICTURE}.png?jwt=SIGNED`;
+  const answer = model.comment('ann', `#3 like this: ![](https://git.example.test/user-attachments/assets/${PICTURE})`);
+  Object.assign(answer, later, { bodyHTML: `<img src="${signed}" alt="">` });
+  project.env.http_proxy = (await pictureProxy()).url;
   expect((await plan()).stderr.match(/#\d has a comment that is newer/g)).toEqual(['#1 has a comment that is newer']);
   expect(project.read('prompt-plan')).toMatch(
-    /run has asked:\\n> How many.*ann on our pull request:\\n> For #3: fourteen/,
+    /run has asked:\\n> How many.*ann on our pull request:\\n> For #3: fourteen.*readable: 1$/s,
   );
   expect(project.read('prompt-plan')).not.toMatch(/UNTRUSTED|too slow/);
 

@@ -151,6 +151,7 @@ export function rootOf(model: GitHubModel): object {
     const all: Record<string, () => readonly ({ readonly id: string } | null)[]> = {
       PR: () => model.pulls.filter(({ number }) => String(number) === key).map(pull),
       T: () => threads.filter((one) => one.id === id).map(thread),
+      C: () => model.posted.map((one) => ({ __typename: 'IssueComment', ...posted(one) })),
       R: () => [rollup(key)],
       O: () => [commit(key)],
       S: () => model.runs.map(suite),
