@@ -15,6 +15,8 @@ export interface GhRequest {
    * each retry; resolves to the output to use if the write took effect, and to undefined if it must be repeated.
    */
   readonly findEarlier?: () => Promise<string | undefined>;
+  /** Whether the caller can ask for less. A timeout is then retried only once, because it may be due to the size of the request. */
+  readonly isDivisible?: boolean;
 }
 
 export interface GhResult extends ToolResult {
@@ -38,7 +40,8 @@ export async function runGh(gh: Tool, args: readonly string[], request: GhReques
  *
  * @throws SwarmError if a transient failure persists.
  */
-export function tryGh(gh: Tool, args: readonly string[], { findEarlier, input }: GhRequest = {}): Promise<GhResult> {
+export function tryGh(gh: Tool, args: readonly string[], request: GhRequest = {}): Promise<GhResult> {
+  const { findEarlier, input } = request;
   // Only `gh api` can print the response headers. With `--paginate`, they would be interleaved with the pages.
   const hasHeaders = args[0] === 'api' && !args.includes('--paginate');
   return retrying(async (failures): Promise<Attempted<GhResult>> => {
@@ -46,7 +49,7 @@ export function tryGh(gh: Tool, args: readonly string[], { findEarlier, input }:
     if (earlier !== undefined) return { kind: 'done', value: { exitCode: 0, stdout: earlier, stderr: '' } };
     try {
       const output = await gh(hasHeaders ? [...args, '--include'] : args, input);
-      return classify(hasHeaders ? splitHeaders(output) : { result: output, headers: new Map() }, failures);
+      return classify(hasHeaders ? splitHeaders(output) : { result: output, headers: new Map() }, failures, request);
     } catch (error) {
       if (!hasCode(error, 'TIMEOUT')) throw error;
       return { kind: 'transient', error };
@@ -88,11 +91,12 @@ const SECONDARY_LIMIT = /secondary rate limit|abuse detection|submitted too quic
 const PRIMARY_LIMIT = /rate limit (?:already )?exceeded/i;
 const SECONDARY_LIMIT_WAIT_MS = 60_000;
 
-function classify({ headers, result }: Response, failures: number): Attempted<GhResult> {
+function classify({ headers, result }: Response, failures: number, { isDivisible }: GhRequest): Attempted<GhResult> {
   const { exitCode, stderr } = result;
   const status = statusOf(result);
   const done = { kind: 'done', value: { ...result, status } } as const;
   if (exitCode === 0 || exitCode === undefined) return done;
+  if (isDivisible && failures > 0 && isTimeout(result)) return done;
   // GitHub's clock, because the local one may differ.
   const now = Date.parse(headers.get('date') ?? '') || Date.now();
   const requestedMs = retryAfterMs(headers.get('retry-after'), now);
@@ -118,6 +122,11 @@ function isUnavailable(result: GhResult): boolean {
   const status = statusOf(result);
   if (status !== undefined && status >= 400) return isTransientStatus(status);
   return CONNECTION_ERROR.test(stderr) || GRAPHQL_FAILURE.test(stderr) || GRAPHQL_UNAVAILABLE.test(stdout);
+}
+
+/** Whether GitHub may have ended a request for its duration, which it limits to ten seconds. */
+export function isTimeout(result: GhResult): boolean {
+  return [502, 504].includes(statusOf(result) ?? 0) || GRAPHQL_FAILURE.test(result.stderr);
 }
 
 function statusOf({ status, stderr }: GhResult): number | undefined {

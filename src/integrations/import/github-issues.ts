@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { externalError } from '#base/errors/errors.ts';
 import { counted } from '#base/values/text.ts';
 import { ACTOR, actorSchema } from './github-access.ts';
-import { type QueryError, queryRepository, type Repository } from './github-repository.ts';
+import { type QueryError, type QueryResult, queryRepository, type Repository } from './github-repository.ts';
 import type { Tool } from './tool.ts';
 
 /** A list. Undefined if it was not asked for; null, as a whole or for a node, if the user may not read it. */
@@ -111,19 +111,12 @@ export interface IssueRequest {
 
 /** Reads issues, and omits those that do not exist. @throws SwarmError if any other issue cannot be read. */
 export async function fetchIssues(gh: Tool, repository: Repository, request: IssueRequest): Promise<readonly Issue[]> {
-  const { numbers, onProgress, onWarning } = request;
+  const { fields, onWarning } = request;
+  const selection = ['number title body state viewerDidAuthor author', ACTOR, ...fields.map((name) => FIELDS[name])];
   const issues: Issue[] = [];
-  let { fields } = request;
-  for (let from = 0; from < numbers.length; ) {
-    const batch = numbers.slice(from, from + ISSUES_PER_REQUEST);
-    onProgress?.(
-      `reading ${counted(numbers.length, 'issue')} of ${repository.path}${from > 0 ? `, ${from} done` : ''} ...`,
-    );
-    const selection = ['number title body state viewerDidAuthor author', ACTOR, ...fields.map((name) => FIELDS[name])];
-    const { error, errors, found } = await queryRepository(gh, repository, issueQuery(batch, selection.join(' ')));
+  for await (const { batch, error, errors, found } of queryIssues(gh, repository, selection.join(' '), request)) {
     if (found !== undefined) {
       issues.push(...batch.flatMap((number) => issueIn(found, number, errors) ?? []));
-      from += batch.length;
       continue;
     }
     const unsupported = fields.filter(
@@ -132,14 +125,37 @@ export async function fetchIssues(gh: Tool, repository: Repository, request: Iss
     );
     if (unsupported.length === 0) throw error;
     for (const name of unsupported) onWarning?.(`${repository.host} ${IF_UNSUPPORTED[name]}`);
-    fields = fields.filter((name) => !unsupported.includes(name));
+    return fetchIssues(gh, repository, { ...request, fields: fields.filter((name) => !unsupported.includes(name)) });
   }
   return issues;
 }
 
-/** The query for the same `selection` of several issues. The alias of issue 12 is `i12`. */
-export function issueQuery(numbers: readonly number[], selection: string): string {
-  return numbers.map((number) => `i${number}: issue(number: ${number}) { ${selection} }`).join('\n');
+/**
+ * Yields the same `selection` of issues in batches. The alias of issue 12 is `i12`. GitHub publishes no limit for the size of a
+ * query, so a batch that is too large is halved, and so are the later ones.
+ *
+ * @throws SwarmError as `queryRepository`
+ */
+export async function* queryIssues(
+  gh: Tool,
+  repository: Repository,
+  selection: string,
+  { numbers, onProgress }: Pick<IssueRequest, 'numbers' | 'onProgress'>,
+): AsyncGenerator<QueryResult & { readonly batch: readonly number[] }> {
+  for (let from = 0, size = ISSUES_PER_REQUEST; from < numbers.length; ) {
+    const batch = numbers.slice(from, from + size);
+    onProgress?.(
+      `reading ${counted(numbers.length, 'issue')} of ${repository.path}${from > 0 ? `, ${from} done` : ''} ...`,
+    );
+    const query = batch.map((number) => `i${number}: issue(number: ${number}) { ${selection} }`).join('\n');
+    const isDivisible = batch.length > 1;
+    const result = await queryRepository(gh, repository, query, { isDivisible });
+    if (result.isTooLarge && isDivisible) size = Math.ceil(batch.length / 2);
+    else {
+      yield { ...result, batch };
+      from += batch.length;
+    }
+  }
 }
 
 /** Whether a user has reopened an issue after the wall clock time `at`. Needs the field `reopened`. */

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { externalError, SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { ghErrorOf, runGh, tryGh } from './gh.ts';
+import { type GhRequest, ghErrorOf, isTimeout, runGh, tryGh } from './gh.ts';
 import type { Tool } from './tool.ts';
 
 export interface Repository {
@@ -47,7 +47,8 @@ export function repositoryAt(url: string): Repository {
 
 export type QueryError = z.infer<typeof errorSchema>;
 
-type QueryResult = { readonly errors: readonly QueryError[] } & (
+/** `isTooLarge`: GitHub has ended the query for its time or its resources. */
+export type QueryResult = { readonly errors: readonly QueryError[]; readonly isTooLarge: boolean } & (
   | { readonly found: Readonly<Record<string, unknown>>; readonly error?: never }
   | { readonly found?: never; readonly error: SwarmError }
 );
@@ -61,15 +62,17 @@ export async function queryRepository(
   gh: Tool,
   { host, name, owner }: Repository,
   fields: string,
+  request: Pick<GhRequest, 'isDivisible'> = {},
 ): Promise<QueryResult> {
   const query = `query($owner: String!, $name: String!) { repository(owner: $owner, name: $name) { ${fields} } }`;
   const body = JSON.stringify({ query, variables: { owner, name } });
-  const result = await tryGh(gh, ['api', 'graphql', `--hostname=${host}`, '--input=-'], { input: body });
+  const result = await tryGh(gh, ['api', 'graphql', `--hostname=${host}`, '--input=-'], { ...request, input: body });
   const { data, errors = [] } = responseSchema.safeParse(parseJson(result.stdout)).data ?? {};
-  if (data?.repository != null) return { found: data.repository, errors };
+  const isTooLarge = isTimeout(result) || errors.some(({ type }) => type === 'RESOURCE_LIMITS_EXCEEDED');
+  if (data?.repository != null) return { found: data.repository, errors, isTooLarge };
   const stderr =
     errors[0]?.message ?? (result.exitCode === 0 ? 'the response has an unexpected format' : result.stderr);
-  return { error: ghErrorOf({ ...result, stderr }), errors };
+  return { error: ghErrorOf({ ...result, stderr }), errors, isTooLarge };
 }
 
 export function parseOutput<T>(output: string, schema: z.ZodType<T>): T {

@@ -5,8 +5,8 @@ import { fetchWithProxy } from '#base/shell/proxy.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { graphqlArguments, partialDataIn } from '../github/graphql.ts';
 import { tryGh } from '../import/gh.ts';
-import { issueQuery, nodesOf, PAGE_SIZE } from '../import/github-issues.ts';
-import { queryRepository, type Repository } from '../import/github-repository.ts';
+import { nodesOf, PAGE_SIZE, queryIssues } from '../import/github-issues.ts';
+import type { Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 
 /** A file that was uploaded for the issue with this `number`. GitHub names it by a UUID. */
@@ -65,8 +65,10 @@ const renderedSchema = htmlSchema.extend({ comments: commentsSchema });
 async function readIssueHtml(uploads: readonly Upload[], { gh, repository }: Access): Promise<readonly string[]> {
   const numbers = [...new Set(uploads.map(({ number }) => number))];
   const selection = `bodyHTML comments(last: ${PAGE_SIZE}) { nodes { bodyHTML } }`;
-  const { found = {} } = await queryRepository(gh, repository, issueQuery(numbers, selection));
-  return Object.values(found)
+  const issues: unknown[] = [];
+  for await (const { found = {} } of queryIssues(gh, repository, selection, { numbers }))
+    issues.push(...Object.values(found));
+  return issues
     .flatMap((issue) => renderedSchema.safeParse(issue).data ?? [])
     .flatMap((issue) => [issue, ...nodesOf(issue.comments)].map(({ bodyHTML }) => bodyHTML));
 }

@@ -230,6 +230,46 @@ test.each([
   await expect(read(withoutDelays(gh), { numbers: [2] }, ['1'])).rejects.toThrow(told);
 });
 
+const TOO_LARGE = { type: 'RESOURCE_LIMITS_EXCEEDED', message: 'Resource limits for this query exceeded.' };
+const refused = (data: object | null): ToolResult => ({ ...succeeded({ data, errors: [TOO_LARGE] }), exitCode: 1 });
+
+/** Has 60 issues, and gives `refusal` for a query of more than `limit`. `sizes` receives the number of issues in each query. */
+function ghWithLimit(limit: number, refusal: ToolResult, sizes: number[]): Tool {
+  const gh = ghWith(Array.from({ length: 60 }, (_, at) => ({ number: at + 1 })));
+  return withoutDelays(async (args, input) => {
+    const size = input?.match(/: issue\(/g)?.length ?? 0;
+    if (size > 0) sizes.push(size);
+    return size > limit ? refusal : gh(args, input);
+  });
+}
+
+test.each([
+  { why: 'partial results', refusal: refused({ repository: { i1: null } }), failures: [50, 25] },
+  { why: 'no results', refusal: refused(null), failures: [50, 25] },
+  { why: 'HTTP 502', refusal: failed('gh: HTTP 502'), failures: [50, 50, 25, 25] },
+  { why: 'HTTP 504', refusal: failed('gh: HTTP 504'), failures: [50, 50, 25, 25] },
+  {
+    why: 'a timeout with status 200',
+    refusal: failed('gh: Something went wrong while executing your query. This may be the result of a timeout'),
+    failures: [50, 50, 25, 25],
+  },
+])('halves a query that is too large, and the later ones: $why', async ({ failures, refusal }) => {
+  const sizes: number[] = [];
+  const { items } = await read(ghWithLimit(20, refusal, sizes));
+  expect(items.map(({ key }) => Number(key))).toEqual(Array.from({ length: 60 }, (_, at) => at + 1));
+  expect(sizes).toEqual([...failures, 13, 13, 13, 13, 8]);
+});
+
+test.each([
+  { why: 'one issue is too large', refusal: refused({ repository: { i1: null } }), told: /issue 1.*Resource/, last: 1 },
+  { why: 'timeouts go on', refusal: failed('gh: HTTP 502'), told: /502.*gave up after 5/, last: 1 },
+  { why: 'an outage is no timeout', refusal: failed('gh: HTTP 503'), told: /503.*gave up after 5/, last: 50 },
+])('stops halving with an error: $why', async ({ last, refusal, told }) => {
+  const sizes: number[] = [];
+  await expect(read(ghWithLimit(0, refusal, sizes))).rejects.toThrow(told);
+  expect(sizes.at(-1)).toBe(last);
+});
+
 test('reports an issue that disappears after it was listed', async () => {
   const { leftOut } = await read(withPartial(null, 'NOT_FOUND'));
   expect(leftOut).toEqual([{ key: '1', why: 'was deleted or transferred during the import' }]);
