@@ -7,7 +7,7 @@ import type { Access } from './github-access.ts';
 import { type Issue, nodesOf, type Relation } from './github-issues.ts';
 import { type TrustRules, whyUntrusted } from './github-trust.ts';
 import { emptySource, type Item, type ParsedSource, type SkippedItem } from './source.ts';
-import { visibleText, withoutInvisibleCharacters } from './visible-text.ts';
+import { type Trust, visibleText, withoutInvisibleCharacters } from './visible-text.ts';
 
 interface SelectionContext extends TrustRules {
   readonly path: string;
@@ -81,7 +81,7 @@ function omissionsOf(issue: Issue, { named, permissions }: SelectionContext): re
   const hasHiddenText =
     named.has(issue.number) &&
     !permissions.canWrite(issue) &&
-    visibleIssue(issue).join('\n') !== `${issue.title}\n${issue.body}`.replace(/\r\n/g, '\n');
+    visibleIssue(issue, 'stranger').join('\n') !== `${issue.title}\n${issue.body}`.replace(/\r\n/g, '\n');
   return [
     ...(unread === undefined ? [] : [`${unread}; its task does not wait for them`]),
     ...(hasHiddenText ? ['has text that GitHub does not display; it was removed from the prompt'] : []),
@@ -114,7 +114,7 @@ function linkedPullRequest({ closedByPullRequestsReferences: pullRequests }: Iss
 
 function textsOf(issue: Issue, path: string, access: Access): Pick<Item, 'priority' | 'prompt' | 'title'> {
   const [title, body] =
-    access.kind === 'write' ? [issue.title, issue.body.replace(/\r\n/g, '\n')] : visibleIssue(issue);
+    access.kind === 'write' ? [issue.title, issue.body.replace(/\r\n/g, '\n')] : visibleIssue(issue, 'stranger');
   const origin = [
     `This is issue ${path}#${issue.number} on GitHub.`,
     ...(nodesOf(issue.subIssues).length > 0 ? [SUBTASKS_NOTE] : []),
@@ -126,6 +126,6 @@ function textsOf(issue: Issue, path: string, access: Access): Pick<Item, 'priori
 }
 
 /** What GitHub displays of an issue. Its title is not Markdown. */
-export function visibleIssue({ body, title }: Issue): readonly [title: string, body: string] {
-  return [withoutInvisibleCharacters(title), visibleText(body)];
+export function visibleIssue({ body, title }: Issue, trust: Trust): readonly [title: string, body: string] {
+  return [withoutInvisibleCharacters(title), visibleText(body, trust)];
 }

@@ -2,19 +2,20 @@
 
 import type { Nodes } from 'mdast';
 import { fromMarkdown } from 'mdast-util-from-markdown';
+import { gfmFootnoteFromMarkdown } from 'mdast-util-gfm-footnote';
+import { gfmTableFromMarkdown } from 'mdast-util-gfm-table';
+import { gfmAutolinkLiteral } from 'micromark-extension-gfm-autolink-literal';
+import { gfmFootnote } from 'micromark-extension-gfm-footnote';
+import { gfmTable } from 'micromark-extension-gfm-table';
+import { isDefinition, listMarkup, type Place } from './visible-html.ts';
 
-/** Emphasis hides nothing, and takes quadratic time. */
-const PARSER = { extensions: [{ disable: { null: ['attention'] } }] };
+/** Who has written a text. In doubt, the text of a `writer`, who has write access, stays, and that of a `stranger` goes. */
+export type Trust = 'stranger' | 'writer';
 
-/** Matches a text that may have any of the syntax that `displayedSource` changes. */
-const MAY_HIDE = /[<[]|```|~~~/;
-
-/** Match what a browser takes for a comment, and for a tag with attributes. Neither needs its end. */
-const COMMENT = /<!--[\s\S]*?(?:-->|$)|<[!?][^>]*>?/g;
-const TAG = /(<[a-z][\w-]*)\s(?:=\s*"[^"]*"?|=\s*'[^']*'?|[^>])*>?/gi;
-/** Marks HTML that ends within a comment or an attribute, and so hides the rest of the text. */
-const END = '\0';
-const ADDRESS = /\b(?:src|href)=(?:"[^"\s]*"|'[^'\s]*')/gi;
+/** Matches a text that may have syntax that hides something. */
+const MAY_HIDE = /[<[|]|```|~~~/;
+/** Matches a line within 200 quotations, lists or footnotes. The parser's time grows with the square of that depth. */
+const TOO_DEEP = /^(?:[ \t]*(?:>|(?:[-+*]|\d+[.)])[ \t]|\[\^[^\s\]]+\]:)){200}/m;
 
 /** Matches the signature of a link to an upload, which gives access to it without a login. */
 const SIGNATURE = /(?<=\.githubusercontent\.com\/[\w/.-]{1,200})\?jwt=[\w.-]*/g;
@@ -26,76 +27,114 @@ export function withoutInvisibleCharacters(text: string): string {
 
 /**
  * The text without HTML comments and attributes, unused definitions, the titles of links, the alternative text of images and
- * invisible characters. Addresses stay, and so does code.
+ * invisible characters, and for a stranger without surplus table cells and all other markup. Addresses stay, and so does code.
  */
-export function visibleText(markdown: string): string {
-  const text = markdown.replace(/\r\n/g, '\n').replaceAll(END, '');
-  const [shown = ''] = MAY_HIDE.test(text) ? rewrite(text, displayedSource).split(END) : [text];
-  return withoutInvisibleCharacters(shown).replace(SIGNATURE, '');
+export function visibleText(markdown: string, trust: Trust): string {
+  // The parser's offsets do not count a byte order mark.
+  let text = markdown.replace(/\r\n/g, '\n').replace(/^\uFEFF+/, '');
+  if (TOO_DEEP.test(text)) text = trust === 'writer' ? text : '[omitted, because it is nested too deeply]';
+  else if (MAY_HIDE.test(text)) text = applyEdits(text, listHidden(text.replaceAll('\r', '\n'), trust));
+  return withoutInvisibleCharacters(text).replaceAll('\0', '').replace(SIGNATURE, '');
 }
 
 /** The text without its code, in which GitHub links nothing. */
 export function withoutCode(text: string): string {
-  return rewrite(text, ({ type }) => (type === 'code' || type === 'inlineCode' ? ' ' : undefined));
+  const code = TOO_DEEP.test(text) ? [] : parse(text).filter(({ type }) => type === 'code' || type === 'inlineCode');
+  const edits = code.map((node) => replacing(node, ' '));
+  return applyEdits(text, edits);
 }
 
-/** Returns the new source of a node, or undefined to keep it. `isUsed` says whether the text refers to a definition. */
-type Rewriter = (node: Nodes, source: string, isUsed: (label: string) => boolean) => string | undefined;
-
-function startOf({ position }: Nodes): number {
-  return position?.start.offset ?? 0;
+/** Replaces the text between two offsets. */
+interface Edit {
+  readonly start: number;
+  readonly end: number;
+  readonly shown: string;
 }
 
-function rewrite(text: string, rewriter: Rewriter): string {
-  const nodes: Nodes[] = [fromMarkdown(text, PARSER)];
-  // The loop also visits the nodes that it adds. Recursion would overflow the stack for deeply nested quotations.
-  for (const node of nodes) if ('children' in node) for (const child of node.children) nodes.push(child);
-  const labels = new Set([
-    ...nodes.flatMap((node) => ('referenceType' in node ? node.identifier : [])),
-    ...(text.toLowerCase().match(/(?<=\[)\^[^\s[\]]+(?=\](?!:))/g) ?? []),
-  ]);
+function replacing({ position }: Nodes, shown = ''): Edit {
+  return { start: position?.start.offset ?? 0, end: position?.end.offset ?? 0, shown };
+}
+
+function applyEdits(text: string, edits: readonly Edit[]): string {
   let [result, at] = ['', 0];
-  for (const node of nodes.sort((one, other) => startOf(one) - startOf(other))) {
-    const [start, end = start] = [startOf(node), node.position?.end.offset];
-    const source = start < at ? undefined : rewriter(node, text.slice(start, end), (label) => labels.has(label));
-    if (source !== undefined) [result, at] = [result + text.slice(at, start) + source, end];
+  for (const { end, shown, start } of edits.toSorted((one, other) => one.start - other.start)) {
+    if (start >= at) result += text.slice(at, start) + shown;
+    at = Math.max(at, end);
   }
   return result + text.slice(at);
 }
 
-const displayedSource: Rewriter = (node, source, isUsed) => {
+/** All nodes, from the root. Emphasis hides nothing, and takes quadratic time. A bare address can swallow a backtick. */
+function parse(text: string): readonly Nodes[] {
+  const extensions = [gfmAutolinkLiteral(), gfmFootnote(), gfmTable(), { disable: { null: ['attention'] } }];
+  const mdastExtensions = [gfmFootnoteFromMarkdown(), gfmTableFromMarkdown()];
+  const nodes: Nodes[] = [fromMarkdown(text, { extensions, mdastExtensions })];
+  // The loop also visits the nodes that it adds. Recursion would overflow the stack for deeply nested quotations.
+  for (const node of nodes) for (const child of childrenOf(node)) nodes.push(child);
+  return nodes;
+}
+
+function childrenOf(node: Nodes): readonly Nodes[] {
+  return 'children' in node ? node.children : [];
+}
+
+/** The edits that remove what is hidden. Visits the displayed nodes in GitHub's order, in which footnotes come last. */
+function listHidden(text: string, trust: Trust): readonly Edit[] {
+  const nodes = parse(text);
+  const unused = new Set(nodes.filter(isDefinition));
+  // Of several definitions with one label, the first counts.
+  const inOrder = [...unused].sort((one, other) => replacing(other).start - replacing(one).start);
+  const definitions = new Map(inOrder.map((node) => [labelOf(node), node]));
+  const edits: Edit[] = [];
+  const pending = nodes.slice(0, 1).map((node): Place => ({ node, parent: node }));
+  for (let place = pending.pop(); place !== undefined; place = pending.pop()) {
+    const { node } = place;
+    const own = editsOf(place, text, trust);
+    for (const edit of own) edits.push(edit);
+    if (own.some(({ end }) => end === Number.POSITIVE_INFINITY)) break;
+    unused.delete(node);
+    const definition = definitions.get(labelOf(node));
+    if (definition !== undefined) pending.unshift({ node: definition, parent: node });
+    definitions.delete(labelOf(node));
+    const children = childrenOf(node).map((child, at, all) => ({ node: child, parent: node, next: all[at + 1] }));
+    for (const child of children.reverse()) if (!isDefinition(child.node)) pending.push(child);
+  }
+  return [...edits, ...[...unused].map((node) => replacing(node))];
+}
+
+/** The label of a definition or a reference, as it is compared. Empty for other nodes. */
+function labelOf(node: Nodes): string {
+  return 'identifier' in node ? `${node.type.startsWith('footnote') ? '^' : ''}${node.identifier}` : '';
+}
+
+/** What a displayed node hides, apart from its children. */
+function editsOf(place: Place, text: string, trust: Trust): readonly Edit[] {
+  const { node, parent } = place;
+  const { end, start } = replacing(node);
   switch (node.type) {
     case 'html':
-      return source
-        .replace(COMMENT, (comment) => (comment.startsWith('<!--') && !comment.endsWith('-->') ? END : ''))
-        .replace(TAG, (tag, name: string) =>
-          /["']/.test(tag) && !tag.endsWith('>') ? END : `${[name, ...(tag.match(ADDRESS) ?? [])].join(' ')}>`,
-        );
+      return listMarkup(node.value, text.slice(start, end), place)
+        .filter(({ isIntended }) => isIntended || trust === 'stranger')
+        .map((markup) => ({ ...markup, start: start + markup.start, end: start + markup.end }));
     case 'definition':
-      return isUsed(node.identifier) ? `[${node.label}]: ${node.url}` : '';
+      return [replacing(node, `[${node.label}]: ${node.url}`)];
     case 'image':
-      return `![](${node.url})`;
+      return [replacing(node, `![](${node.url})`)];
     case 'imageReference':
-      return `![][${node.label}]`;
+      return [replacing(node, `![][${node.label}]`)];
     case 'link': {
-      const textChars = (node.children.at(-1)?.position?.end.offset ?? startOf(node) + 1) - startOf(node);
-      return node.title ? `[${visibleText(source.slice(1, textChars))}](${node.url})` : undefined;
+      const textEnd = node.children.at(-1)?.position?.end.offset ?? start + 1;
+      return node.title ? [{ start: textEnd, end, shown: `](${node.url})` }] : [];
     }
     case 'code':
-      return node.meta ? source.replace(/^([`~]+ *\S+).*/, '$1') : undefined;
-    case 'paragraph':
-      return withoutUnusedFootnotes(source, isUsed);
+      return node.meta ? [replacing(node, text.slice(start, end).replace(/^([`~]+[ \t]*\S+)[^\n]*/, '$1'))] : [];
+    case 'tableRow': {
+      // The surplus cells are taken out of the tree, so that their references use no definition.
+      const surplus =
+        trust === 'stranger' && parent.type === 'table' ? node.children.splice(parent.align?.length ?? 0) : [];
+      return surplus.map((cell) => replacing(cell));
+    }
     default:
-      return undefined;
+      return [];
   }
-};
-
-/** CommonMark has no footnotes, so the parser takes their definitions for a paragraph. */
-function withoutUnusedFootnotes(paragraph: string, isUsed: (label: string) => boolean): string | undefined {
-  const parts = paragraph.split(/^(?=[ >]*\[\^[^\s\]]+\]:)/m);
-  const kept = parts.filter((part) => {
-    const [, label] = /^[ >]*\[(\^[^\s\]]+)\]:/.exec(part) ?? [];
-    return label === undefined || isUsed(label.toLowerCase());
-  });
-  return kept.length === parts.length ? undefined : visibleText(kept.join(''));
 }

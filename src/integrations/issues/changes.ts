@@ -20,6 +20,9 @@ import { visibleText } from '../import/visible-text.ts';
 
 const MAX_NAMED_AUTHORS = 3;
 
+/** A goal may quote either form of a text: permissions change, and releases before 0.11.0 treated every author as a stranger. */
+const TRUSTS = ['writer', 'stranger'] as const;
+
 /** A landing waits only briefly for GitHub. */
 const PATIENCE_MS: Millis = 60_000;
 
@@ -99,12 +102,15 @@ function describeState(issue: Issue | undefined): readonly string[] {
 function describeEdits(issue: Issue, section: IssueSection, permissions: Permissions): readonly string[] {
   const lost = labelsIn(section).filter((name) => labelsAmong(issue, [name]).length === 0);
   const added = listShownComments(issue).filter(
-    (comment) => permissions.canWrite(comment) && !quotesComment(section, visibleText(comment.body)),
+    (comment) =>
+      permissions.canWrite(comment) &&
+      !TRUSTS.some((trust) => quotesComment(section, visibleText(comment.body, trust))),
   );
   const authors = [...new Set(added.map(({ author }) => author?.login ?? ''))];
+  const isQuoted = TRUSTS.some((trust) => quotesText(section, visibleIssue(issue, trust)));
   return [
     ...lost.map((name) => `has lost the label "${name}"`),
-    ...(quotesText(section, visibleIssue(issue)) ? [] : ['has changed: its title or body was edited']),
+    ...(isQuoted ? [] : ['has changed: its title or body was edited']),
     ...(authors.length === 0 ? [] : [`has a new comment by ${listText(authors, MAX_NAMED_AUTHORS)}`]),
   ];
 }

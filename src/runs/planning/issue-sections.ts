@@ -29,9 +29,9 @@ interface Sources extends ContextSources, Pick<RunContext, 'environment' | 'proj
 export function quoteIssue(
   issue: Issue,
   place: Pick<IssueText, 'id' | 'maxBytes' | 'needs'>,
-  { labels, repository, threads }: Pick<Sources, 'labels' | 'repository' | 'threads'>,
+  { labels, permissions, repository, threads }: Pick<Sources, 'labels' | 'permissions' | 'repository' | 'threads'>,
 ): QuotedIssue {
-  const [title, body] = visibleIssue(issue);
+  const [title, body] = visibleIssue(issue, permissions.canWrite(issue) ? 'writer' : 'stranger');
   const source = sourceOf(repository.path, String(issue.number));
   const text = { ...place, source, title, body, labels: labelsAmong(issue, labels), remarks: threads.remarksOn(issue) };
   return { ...text, issue, bytes: Buffer.byteLength(`\n\n${formatIssue(text).text}`) };

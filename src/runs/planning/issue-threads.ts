@@ -57,11 +57,18 @@ export class IssueThreads {
     const asked = question === undefined ? [] : [{ kind: 'question', text: question, at } as const];
     const onPulls = this.#pullCommentsOn(issue).map(
       ({ author: { login: author }, body, id: commentId, revision }) =>
-        ({ kind: 'pull-request', author, commentId, text: visibleText(body), at: Date.parse(revision) }) as const,
+        ({
+          kind: 'pull-request',
+          author,
+          commentId,
+          text: visibleText(body, 'writer'),
+          at: Date.parse(revision),
+        }) as const,
     );
     const onIssue = listTrustedComments(issue, this.#sources).map((comment): TimedRemark => {
       const kind = this.#sources.permissions.canWrite(comment) ? 'comment' : 'reporter';
-      return { kind, author: comment.author?.login ?? '', text: visibleText(comment.body), at: comment.createdAt };
+      const text = visibleText(comment.body, kind === 'comment' ? 'writer' : 'stranger');
+      return { kind, author: comment.author?.login ?? '', text, at: comment.createdAt };
     });
     return [...asked, ...onIssue, ...onPulls].sort((one, other) => one.at - other.at);
   }

@@ -19,6 +19,7 @@ const RARELY_NEEDED = [
   'gray-matter',
   'hdr-histogram-js',
   'mdast-util-from-markdown',
+  'parse5',
   'pino',
   'prom-client',
   'yaml',

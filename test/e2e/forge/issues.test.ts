@@ -67,17 +67,17 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   const { change, it, plan, project } = await tracker([
     {
       ...{ number: 1, by: 'visitor', parent: 7, assignees: ['me', 'ann'] },
-      body: `See #8 and #9.<!-- UNTRUSTED -->\n![](https://git.example.test/user-attachments/assets/${PICTURE})`,
+      body: `See #8 and #9.<!-- UNTRUSTED --><x UNTRUSTED>\n![](https://git.example.test/user-attachments/assets/${PICTURE})`,
       bodyHTML: `<a href="${signed}"><img src="${signed}" alt=""></a>`,
       comments: [
-        ['visitor', 'Three pens.'],
+        ['visitor', 'Three pens.<x UNTRUSTED>'],
         ['visitor', 'UNTRUSTED', 11],
         ['ann', 'UNTRUSTED', 5, { isMinimized: true }],
         ...fans,
       ],
     },
     { number: 2, comments: [['ann', 'Use cents.']] },
-    { number: 3 },
+    { number: 3, body: 'A Map<K extends V>.', comments: [['me', 'A Set<K extends V>.']] },
     {
       number: 4,
       by: 'visitor',
@@ -107,7 +107,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   expect(proxy.requests).toEqual([`${signed} undefined`]);
   expect(it.github.count(/permission/)).toBe(3);
   expect(project.read('prompt-plan')).toMatch(
-    /visitor, its reporter.*Three pens.*semicolons.*ISO dates.*readable: 1$/s,
+    /visitor, its reporter.*Three pens.*Map<K extends V>.*Set<K extends V>.*semicolons.*ISO dates.*readable: 1$/s,
   );
   expect(project.read('prompt-plan')).not.toMatch(/UNTRUSTED|SIGNED/);
 
