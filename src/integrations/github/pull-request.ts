@@ -1,6 +1,7 @@
-import { reworded, SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, reworded, SwarmError } from '#base/errors/errors.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { commitOf, gitAt, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { readRemoteBranch } from '#work/git/remote-refs.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { defaultBranchOf, findRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
@@ -30,8 +31,12 @@ export async function planPullRequest(gh: Tool, repository: string, into?: strin
   const { path } = await findGithubRepository(gh);
   if (into === undefined) return { remote, base: await defaultBranchOf(gh, path) };
   const { name, source } = await baseRemoteOf({ repository }, remote);
-  const args = ['ls-remote', '--exit-code', source, `refs/heads/${into}`];
-  if ((await gitAt({ repository }, args, { exitCodes: [2] })).exitCode === 0) return { remote, base: into };
+  // A remote that does not answer now may be back when the result is ready.
+  const tip = await readRemoteBranch({ repository }, into, { remote: source }).catch((error: unknown) => {
+    ifSwarmError(error);
+    return 'unknown';
+  });
+  if (tip !== undefined) return { remote, base: into };
   const remedy =
     name === remote
       ? `run "git push ${remote} ${into}"`

@@ -89,7 +89,8 @@ async function* verdictsOn(
   yield { kind: 'failed', failure };
   options.onPhase(`${failure.phase} has failed`);
   const directory = join(subject.repository, subject.task.worktree.directory ?? '');
-  const detect = (variants: readonly Variant[]) => detectCommands(directory, context.environment, variants);
+  const detect = (variants: readonly Variant[]) =>
+    detectCommands(directory, context.environment, variants, subject.base);
   const usual = await detect([]);
   const seen = new Set<Variant>();
   let latest = { failure, variants: [] as readonly Variant[], choices: [] as readonly DetectedSetting[] };

@@ -68,6 +68,7 @@ import { planChecks } from './plan-checks.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
+import { findPlanningBase } from './planning-base.ts';
 import { projectChoice, readPlan, summaryToRevise } from './read-plan.ts';
 import { checkedText, type Objective, readObjective, withReplies, withRevision } from './specification.ts';
 import { taskLimits, withAllowedLimits } from './task-limits.ts';
@@ -82,12 +83,14 @@ interface Planning extends GoalRequest, Context {
   readonly out: string;
   readonly projectKeys: ProjectKeys;
   readonly backlog: Backlog | undefined;
+  /** The commit to plan on instead of `HEAD`. */
+  readonly fetched: string | undefined;
   readonly signal: AbortSignal;
   onEvent(event: PlanningEvent): void;
 }
 
 /**
- * Lets the planner read a disposable checkout of `HEAD`, and returns its plan as a valid task file.
+ * Lets the planner read a disposable checkout of `HEAD` or of the fetched target, and returns its plan as a valid task file.
  *
  * @throws SwarmError BAD_INPUT, HOOK_DENIED, SANDBOX_UNAVAILABLE or DISK_FULL before the planner is called;
  *   PLANNING_FAILED; STOPPED after `signal`.
@@ -103,12 +106,14 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
   try {
     const projectKeys = keysForExecutor((await loadProjectFile(context))?.keys ?? {}, request.executor);
     checkCommandsKept(request, projectKeys);
+    const { base: fetched, target: _target } = await findPlanningBase(request, projectKeys, { cwd, warn });
     const backlog = await readBacklog({ ...pickFields(['trustLabel'], projectKeys), ...request }, { ...context, warn });
     return await plan({
       ...request,
       backlog,
       cwd,
       environment,
+      fetched,
       identity,
       project,
       projectKeys,
@@ -145,12 +150,12 @@ function checkCommandsKept(request: GoalRequest, projectKeys: ProjectKeys): void
 }
 
 async function plan(planning: Planning): Promise<GoalPlan> {
-  const { cwd, into, out, projectKeys, revise, signal, warn, worktrees } = planning;
+  const { cwd, fetched, into, out, projectKeys, revise, signal, warn, worktrees } = planning;
   if (revise !== undefined) checkedText(revise.text, 'revision');
   // Warnings have positions in the revised text.
   const current = revise && (await readPlan(revise.plan, out, { ...planning, warn: () => undefined }));
   const objective = current ?? (await readObjective(planning, { cwd, issues: planning.backlog?.text }));
-  const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: out, worktrees });
+  const { base, notes, repository, root } = await checkRepository(cwd, { fetched, taskFile: out, worktrees });
   if (into !== undefined) await checkBranchName({ repository }, into);
   const edited = current && parseTaskFile(out, current.text, { project: projectKeys });
   const { directory: named } = edited?.defaults ?? projectKeys;
@@ -233,7 +238,7 @@ async function newDraft(
   { agent, client, directory, goal, repository, specification }: NewPlan,
 ): Promise<PlanDraft> {
   const { environment, projectKeys, runOptions: { agentFile, worker } = {}, sandbox = projectKeys.sandbox } = planning;
-  const detected = await detectCommands(join(repository, directory ?? ''), environment);
+  const detected = await detectCommands(join(repository, directory ?? ''), environment, [], planning.fetched);
   const defaults = detected.map((found) => projectChoice(found.what, projectKeys) ?? found);
   const commands = withRequestedCommands(defaults, planning);
   for (const { leftOut, value } of commands) {
@@ -246,7 +251,11 @@ async function newDraft(
   const coders = { directory, environment, executor, repository, workers, ...present({ sandbox }) };
   const checks = { ...(await planChecks(coders, planning)), ...present({ review: planning.review }) };
   const text = emptyPlan({ ...planning, ...checks, name: planning.out, goal, directory, choices });
-  return { text: withKeys(text, present({ trustLabel: planning.trustLabel, specification })), choices };
+  return {
+    text: withKeys(text, present({ trustLabel: planning.trustLabel, specification })),
+    choices,
+    ...present({ base: planning.fetched }),
+  };
 }
 
 /** Replaces the commands that the request names. An empty one means none. */

@@ -28,6 +28,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly issue?: readonly number[];
   /** The most issues to plan, oldest first. Default, and at most: 100. */
   readonly limit?: number;
+  /** Whether the run will open a pull request, so that its target is fetched first. Default: the project's key. */
+  readonly pr?: boolean;
   /** The executor of the tasks, which the file then names. Default: the installed client. */
   readonly executor?: ExecutorName;
   /** The model of the tasks, and of a planner with the same executor. */
@@ -69,7 +71,7 @@ export interface GoalRequest extends PlanningKeys {
 
 /** The text of a task file, which the user may have edited, and what is known about its origin. */
 export type PlanDraft = Pick<GoalPlan, 'text'> &
-  Partial<Pick<GoalPlan, 'choices' | 'executor' | 'planner' | 'specification' | 'usage'>>;
+  Partial<Pick<GoalPlan, 'base' | 'choices' | 'executor' | 'planner' | 'specification' | 'usage'>>;
 
 /** An event during planning. Texts may contain the output of a model; the receiver escapes them. */
 export type PlanningEvent =
@@ -109,6 +111,8 @@ export interface GoalPlan extends GoalSummary {
   readonly into?: string;
   /** The result is pushed and opened as a pull request, with `into` as its base. */
   readonly pr?: boolean;
+  /** The fetched commit that the planner has read, because the checkout was behind the target of the pull request. */
+  readonly base?: string;
   /** The whole request if `goal` is only its start, and the revisions. Every agent receives it with the goal. */
   readonly specification?: string;
   /** The usage of the planner, including earlier revisions. Absent if its executor reports none. */

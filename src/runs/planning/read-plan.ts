@@ -26,7 +26,7 @@ import type { AgentAssignment } from './planned-task.ts';
  * @throws SwarmError BAD_INPUT as `parseTaskFile`; HOOK_DENIED if the project file is not allowed.
  */
 export async function readPlan(
-  { choices: earlier = [], planner, specification: stored, text, usage }: PlanDraft,
+  { base, choices: earlier = [], planner, specification: stored, text, usage }: PlanDraft,
   name: string,
   { cwd, environment, warn }: Pick<RunContext, 'cwd' | 'environment' | 'warn'>,
 ): Promise<GoalPlan> {
@@ -53,7 +53,7 @@ export async function readPlan(
     stages: stagesOf(tasks),
     executor: executorOf(client) ?? null,
     choices: [client, choiceOf('setup', defaults.setup ?? null), choiceOf('verify', defaults.verify ?? null)],
-    ...present({ into, planner, pr, specification, usage }),
+    ...present({ base, into, planner, pr, specification, usage }),
   };
 }
 

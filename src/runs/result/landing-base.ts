@@ -28,6 +28,8 @@ interface RunStart extends Repository {
   readonly branch: string | undefined;
   readonly into: string | undefined;
   readonly pullRequest: PullRequestPlan | undefined;
+  /** The base branch of `pullRequest`, if it is known. */
+  readonly pullTarget: NamedCommit | undefined;
   readonly withBase: boolean | undefined;
 }
 
@@ -46,7 +48,7 @@ export async function reviewBase(
       '--with-base requires a target; add --into BRANCH, or pass it to "raft-manager land"',
     );
   }
-  const target = await (pullRequest === undefined ? localBranch(start, into) : trackedBase(start, pullRequest));
+  const target = pullRequest === undefined ? await localBranch(start, into) : start.pullTarget;
   if (target === undefined || target.commit === base) return {};
   const commits = await readLog(start, [base, `^${target.commit}`]);
   if (commits.length === 0) return {};
@@ -77,11 +79,21 @@ export async function fetchBase(
   plan: PullRequestPlan,
   signal: AbortSignal,
 ): Promise<NamedCommit | undefined> {
+  const { source } = await baseRemoteFor(place, plan);
+  const ref = `refs/heads/${plan.base}`;
+  const commit = (await listRemote(place, ref, { remote: source, signal }).catch(ifSwarmError))?.get(ref);
+  return commit === undefined ? trackedBase(place, plan) : fetchBaseCommit(place, plan, { commit, signal });
+}
+
+/** Fetches `commit`, the tip of the base branch of a pull request, unless this repository has it. Moves no ref. */
+export async function fetchBaseCommit(
+  place: Repository,
+  plan: PullRequestPlan,
+  { commit, signal }: { readonly commit: string; readonly signal: AbortSignal | undefined },
+): Promise<NamedCommit> {
   const { name, source } = await baseRemoteFor(place, plan);
   const options = { remote: source, signal };
   const ref = `refs/heads/${plan.base}`;
-  const commit = (await listRemote(place, ref, options).catch(ifSwarmError))?.get(ref);
-  if (commit === undefined) return trackedBase(place, plan);
   if (!(await hasObjects(place, [commit], options))) {
     // GitHub serves the commits of a parent that has no remote through its fork.
     await (source === name

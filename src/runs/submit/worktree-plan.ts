@@ -19,10 +19,11 @@ import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
 import { hasGitHook } from '#work/git/git-hooks.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
 import { checkRemote } from '#work/git/remote-refs.ts';
-import { checkRepository } from '#work/worktree/checkout/check.ts';
+import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunSettings } from '../record/settings.ts';
+import { chooseStart, fetchTarget } from '../result/fetched-base.ts';
 import { reviewBase } from '../result/landing-base.ts';
 import { checkTasksIn } from './task-checks.ts';
 import { directoryOf } from './task-directories.ts';
@@ -39,6 +40,8 @@ export interface WorktreeOptions extends KeyOptions {
   readonly withBase?: boolean;
   /** The parent directory of the worktrees. */
   readonly worktrees?: string;
+  /** The `base` of the plan, which has no flag. The run starts there if the checkout is still merely behind it. */
+  readonly plannedBase?: string | undefined;
 }
 
 interface WorktreeRequest {
@@ -67,7 +70,7 @@ export function checkNoWorktrees(options: WorktreeOptions): void {
 }
 
 /**
- * Checks the repository and assigns branches to the tasks of a file. Changes nothing.
+ * Checks the repository and assigns branches to the tasks of a file. Changes no branch and no file.
  *
  * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
  */
@@ -85,9 +88,18 @@ export async function planWorktrees(
     checkNoWorktrees(options);
     return { taskFile: file };
   }
+  const place = { repository: await findRepository(cwd) };
+  const delivery = options.noInto ? undefined : file;
+  const { into = delivery?.into, pr = delivery?.pr } = options;
+  if (into !== undefined) await checkBranchName(place, into);
+  const pullRequest = pr ? await planPullRequest({ ...place, forge: file.forge, into }) : undefined;
+  const pullTarget = pullRequest && (await fetchTarget(place, pullRequest, { warn }));
+  const start = pullTarget && (await chooseStart(place, pullTarget, options.plannedBase));
+  if (start?.warning !== undefined) warn(start.warning);
   // The extra worktree is for merging.
   const { base, notes, repository, root } = await checkRepository(cwd, {
     count: agents + 1,
+    fetched: start?.base,
     taskFile: path,
     worktrees: options.worktrees,
   });
@@ -95,14 +107,18 @@ export async function planWorktrees(
   const { prePush } = options;
   const remote = remoteOf(file, options);
   if (remote !== undefined) await checkSharing(repository, remote, warn);
-  const delivery = options.noInto ? undefined : file;
-  const { into = delivery?.into, pr = delivery?.pr } = options;
-  if (into !== undefined) await checkBranchName({ repository }, into);
-  const pullRequest = pr ? await planPullRequest({ forge: file.forge, into, repository }) : undefined;
   const given = mergeOptionsOf(options);
   const effective = { ...mergeOptionsOf(file), ...given };
   const branch = await currentBranch({ repository });
-  const review = await reviewBase({ base, branch, into, pullRequest, repository, withBase: options.withBase });
+  const review = await reviewBase({
+    base,
+    branch,
+    into,
+    pullRequest,
+    pullTarget,
+    repository,
+    withBase: options.withBase,
+  });
   if (review.warning !== undefined) warn(review.warning);
   const existingTarget = into !== undefined && (await tipOf({ repository }, into)) !== undefined ? into : undefined;
   const directory = repository === realPathOf(cwd) ? undefined : directoryOf(cwd);

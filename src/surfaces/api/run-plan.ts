@@ -12,7 +12,7 @@ async function load() {
 
 /**
  * Starts a run, as `raft-manager run` does. `plan` is the path of a task file, its content, or the result of `planGoal`, of
- * which only `text` counts. Resolves once the tasks are in the log. Unless it is detached, the run keeps this process alive
+ * which only `text` and `base` count. Resolves once the tasks are in the log. Unless it is detached, the run keeps this process alive
  * until it stops, and is interrupted if the process exits.
  *
  * @throws SwarmError BAD_INPUT for an invalid plan or options, or tasks that no worker can take; HOOK_DENIED; DISK_FULL;
@@ -36,7 +36,11 @@ export async function runPlan(plan: string | TaskPlan | GoalPlan, options: RunPl
   const executor = isDefault ? (await readPlan(plan, options.name ?? 'plan', hosting.context)).executor : null;
   const planned = await planRun(
     source,
-    { ...planOptionsOf(options, cwd), ...(executor && { executor }) },
+    {
+      ...planOptionsOf(options, cwd),
+      ...(executor && { executor }),
+      plannedBase: isGoalPlan(plan) ? plan.base : undefined,
+    },
     hosting.context,
   );
   await reportFoundFiles(planned, hosting.context);

@@ -16,7 +16,7 @@ import { costOf } from './cards.ts';
 import { httpError } from './http.ts';
 import type { LineStream } from './line-stream.ts';
 import type { DraftedPlan, PlanMessage } from './plan-wire.ts';
-import { executorSchema, PLAN_NAME, planProblemsOf } from './run-actions.ts';
+import { commitId, executorSchema, PLAN_NAME, planProblemsOf } from './run-actions.ts';
 
 const text = z.string().trim().min(1, 'must not be empty');
 
@@ -24,6 +24,7 @@ const editedPlan = z.strictObject({
   text: z.string(),
   origin: z
     .strictObject({
+      base: commitId.exactOptional(),
       choices: z.array(
         z.object({
           what: z.enum(['client', 'setup', 'verify']),
@@ -167,17 +168,17 @@ export async function checkPlan({ context }: Actor, body: unknown): Promise<Draf
 }
 
 async function drafted(plan: GoalPlan, warnings: readonly string[], context: Actor['context']): Promise<DraftedPlan> {
-  const { choices, executor, goal, into = null, planner, specification, text: file, usage } = plan;
+  const { base, choices, executor, goal, into = null, planner, specification, text: file, usage } = plan;
   const tasks = new Map(plan.tasks.map((task) => [task.id, task]));
   return {
     text: file,
-    origin: { choices, executor, ...present({ planner, specification, usage }) },
+    origin: { choices, executor, ...present({ base, planner, specification, usage }) },
     goal,
     executor,
     choices,
     stages: plan.stages.map((ids) => ids.flatMap((id) => tasks.get(id) ?? [])),
     into,
-    ...present({ pr: plan.pr, title: plan.title, criteria: plan.criteria, assumptions: plan.assumptions }),
+    ...present({ base, pr: plan.pr, title: plan.title, criteria: plan.criteria, assumptions: plan.assumptions }),
     ...(plan.pr && { forge: await projectForge(context) }),
     ...costOf(usage ?? null),
     warnings,

@@ -53,6 +53,8 @@ interface EditedPlan {
 
 export interface DraftedPlan extends Required<EditedPlan> {
   readonly goal: string;
+  /** The fetched commit that the planner has read. */
+  readonly base?: string;
   readonly title?: string;
   readonly criteria?: readonly PlannedCriterion[];
   readonly assumptions?: readonly string[];

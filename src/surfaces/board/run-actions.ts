@@ -58,7 +58,9 @@ const landing = z.strictObject({
   withBase: z.boolean().exactOptional(),
 });
 
-/** Each option has the name of its flag of `raft-manager run`, in camel case. */
+export const commitId: z.ZodString = z.string().regex(/^[0-9a-f]{40,64}$/);
+
+/** Each option but `plannedBase` has the name of its flag of `raft-manager run`, in camel case. */
 const newRun = z.strictObject({
   ...hosting,
   file: text.exactOptional(),
@@ -72,6 +74,7 @@ const newRun = z.strictObject({
   agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).exactOptional(),
   agentFile: z.array(text).min(1).exactOptional(),
   model: text.exactOptional(),
+  plannedBase: commitId.exactOptional(),
   ...landing.shape,
   ...shapeOf('board'),
 });

@@ -34,7 +34,7 @@ export function branchPrefix(run: string): string {
 
 /** The local refs with these full names or prefixes, by full name. */
 export async function readRefs(
-  place: RunPlace,
+  place: Pick<RunPlace, 'repository'>,
   patterns: readonly string[],
   { signal }: AbortOptions = {},
 ): Promise<ReadonlyMap<string, Ref>> {
@@ -55,7 +55,7 @@ export async function readRefs(
  * @throws SwarmError BAD_INPUT, which is transient if a ref is locked.
  */
 export async function updateRefs(
-  place: RunPlace,
+  place: Pick<RunPlace, 'repository'>,
   updates: readonly RefUpdate[],
   { signal }: AbortOptions = {},
 ): Promise<boolean> {
@@ -83,7 +83,7 @@ function asCommand({ from, ref, to }: RefUpdate): string {
 }
 
 /** Removes the stale lock files of the refs in `updates`. Returns true if there was one. */
-async function removeStaleLocks(place: RunPlace, updates: readonly RefUpdate[]): Promise<boolean> {
+async function removeStaleLocks(place: Pick<RunPlace, 'repository'>, updates: readonly RefUpdate[]): Promise<boolean> {
   const folder = gitFolder(place.repository);
   let isRemoved = false;
   for (const { ref } of updates) {

@@ -10,12 +10,16 @@ import { branchPrefix, type RefUpdate } from './refs.ts';
 // Every function throws BAD_INPUT if the remote is not configured or rejects a login or push, and a transient error if it is
 // unreachable or a ref is locked there.
 
+type Repository = Pick<RunPlace, 'repository'>;
+
 export interface RemoteOptions extends AbortOptions {
   readonly remote: string;
 }
 
 /** Timeout of one fetch or push. */
 const EXCHANGE_TIMEOUT_MS = 5 * 60_000;
+/** Timeout of a question about one branch, for which a user waits. */
+const QUESTION_TIMEOUT_MS = 20_000;
 /** The most refs in one command line. */
 const MAX_REFS = 200;
 /** Git's exit code for an unknown option. */
@@ -39,8 +43,23 @@ export async function listRemote(
   return refs;
 }
 
+/** The tip of the remote's `branch`, or else of its default branch. Undefined if there is no such branch. */
+export async function readRemoteBranch(
+  place: Repository,
+  branch: string | undefined,
+  options: RemoteOptions,
+): Promise<Readonly<Record<'branch' | 'commit', string>> | undefined> {
+  const ref = branch === undefined ? 'HEAD' : `refs/heads/${branch}`;
+  const run = { exitCodes: [1, 128], signal: options.signal, timeoutMs: QUESTION_TIMEOUT_MS };
+  const answer = await gitAt(place, ['ls-remote', '--symref', '--', options.remote, ref], run);
+  if (answer.exitCode !== 0) throw await failureOf(place, answer, options);
+  const name = branch ?? /^ref: refs\/heads\/(\S+)\tHEAD$/m.exec(answer.stdout)?.[1];
+  const commit = [...answer.stdout.matchAll(/^(\w+)\t(.+)$/gm)].find((line) => line[2] === ref)?.[1];
+  return name === undefined || commit === undefined ? undefined : { branch: name, commit };
+}
+
 /** Fetches the objects of the remote's refs. It updates no local ref, so concurrent fetches cannot block each other. */
-export async function fetchObjects(place: RunPlace, refs: readonly string[], options: RemoteOptions): Promise<void> {
+export async function fetchObjects(place: Repository, refs: readonly string[], options: RemoteOptions): Promise<void> {
   for (const chunk of chunksOf(refs)) {
     const args = ['--quiet', '--no-tags', '--no-prune', '--no-recurse-submodules', '--refmap=', '--', options.remote];
     let answer = await exchange(place, ['fetch', '--no-write-fetch-head', ...args, ...chunk], options);
@@ -52,7 +71,7 @@ export async function fetchObjects(place: RunPlace, refs: readonly string[], opt
 
 /** True if this repository has the commits. With `remote`, also checks their history and files. */
 export async function hasObjects(
-  place: RunPlace,
+  place: Repository,
   commits: readonly string[],
   options: AbortOptions & { readonly remote?: string | undefined },
 ): Promise<boolean> {
@@ -93,7 +112,7 @@ export async function pushRefs(
   return isComplete;
 }
 
-async function exchange(place: RunPlace, args: readonly string[], { signal }: AbortOptions): Promise<GitAnswer> {
+async function exchange(place: Repository, args: readonly string[], { signal }: AbortOptions): Promise<GitAnswer> {
   const exitCodes = [1, 128, USAGE_ERROR];
   const settings = args[0] === 'push' ? await pushSettings(place) : [];
   return gitAt(place, args, { exitCodes, settings, signal, timeoutMs: EXCHANGE_TIMEOUT_MS });
@@ -117,7 +136,7 @@ export async function checkPush(place: RunPlace, commit: string, options: Remote
   if (answer.exitCode !== 0) throw await failureOf(place, answer, options);
 }
 
-async function failureOf(place: RunPlace, { output }: GitAnswer, { remote }: RemoteOptions): Promise<SwarmError> {
+async function failureOf(place: Repository, { output }: GitAnswer, { remote }: RemoteOptions): Promise<SwarmError> {
   await checkRemote(place, remote);
   const locked = lockError(`update a branch in remote ${remote}`, output);
   if (locked !== undefined) return locked;

@@ -33,7 +33,8 @@ interface Search extends Pick<PackageRoot, 'isInstalled' | 'tree' | 'variants'> 
 
 /**
  * The choices for `setup` and `verify`, in that order, for tasks that work in `directory`. `environment` has the `PATH`
- * of the workers. Each of `variants` changes the commands of the projects to which it applies.
+ * of the workers. Each of `variants` changes the commands of the projects to which it applies. The files are those of
+ * `commit`, by default `HEAD`.
  *
  * @throws SwarmError BAD_INPUT if `directory` is not in a git repository.
  */
@@ -41,10 +42,11 @@ export async function detectCommands(
   directory: string,
   environment: NodeJS.ProcessEnv = process.env,
   variants: readonly Variant[] = [],
+  commit?: string,
 ): Promise<DetectedSetting[]> {
   const repository = await findRepository(directory);
   const start = relative(repository, realpathSync.native(directory)) || '.';
-  const tree = await GitTree.open(repository);
+  const tree = await GitTree.open(repository, commit);
   const lookup = { cwd: '/', environment: { PATH: absolutePath(environment.PATH) } };
   const isInstalled = (program: string): boolean => 'path' in findProgram({ ...lookup, program });
   const { projects, remarks } = await findProjects({ tree, start, isInstalled, variants });

@@ -23,9 +23,9 @@ export class GitTree {
     this.#entries = entries;
   }
 
-  /** The tree of `HEAD` without its omitted paths; empty if there is no commit. */
-  static async open(repository: string): Promise<GitTree> {
-    const { stdout } = await runGit(['ls-tree', '-r', '-z', '--full-tree', 'HEAD'], {
+  /** The tree of `commit` without its omitted paths; empty if there is no commit. */
+  static async open(repository: string, commit = 'HEAD'): Promise<GitTree> {
+    const { stdout } = await runGit(['ls-tree', '-r', '-z', '--full-tree', commit], {
       cwd: repository,
       exitCodes: [128],
     });

@@ -123,7 +123,7 @@ export function startPlan(plan: DraftedPlan, onStarted: () => void): Promise<voi
   return perform({ text: 'Starting the run…' }, async () => {
     const budget = budgetOf(planDraft.value);
     const { executor, text } = planDraft.value.text === plan.text ? plan : await withEdits(plan);
-    const body = { text, ...budget, ...(executor !== null && { executor }) };
+    const body = { text, plannedBase: plan.base, ...budget, ...(executor !== null && { executor }) };
     const { id, warnings } = await request<{ id: string; warnings: string[] }>('/api/runs', { body });
     onStarted();
     changeDraft({ goal: '', ...NO_PLAN });

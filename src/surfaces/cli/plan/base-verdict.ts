@@ -5,18 +5,28 @@ import { durationText } from '#base/values/duration.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import { type BaseVerdict, MAX_TRIAL_WAIT_MS } from '#runs/planning/base-trial.ts';
+import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { ownCommand } from '../own-package.ts';
 
 const WAIT = durationText(MAX_TRIAL_WAIT_MS);
 
-export const WAITING_LINE: string = `waiting up to ${WAIT} for the checks of your last commit ...`;
+type Tried = Pick<GoalPlan, 'base'>;
 
-/** The lines are not wrapped, because they have commands to copy. There are none for commands that work. */
-export function verdictLines(verdict: BaseVerdict): readonly string[] {
-  return rawLines(verdict).map(plain);
+/** The name of the commit on which the checks of a plan are tried. */
+export function triedCommitName({ base }: Tried): string {
+  return base === undefined ? 'your last commit' : 'the fetched commit';
 }
 
-function rawLines(verdict: BaseVerdict): readonly string[] {
+export function waitingLine(plan: Tried): string {
+  return `waiting up to ${WAIT} for the checks of ${triedCommitName(plan)} ...`;
+}
+
+/** The lines are not wrapped, because they have commands to copy. There are none for commands that work. */
+export function verdictLines(verdict: BaseVerdict, plan: Tried): readonly string[] {
+  return rawLines(verdict, triedCommitName(plan)).map(plain);
+}
+
+function rawLines(verdict: BaseVerdict, commit: string): readonly string[] {
   switch (verdict.kind) {
     case 'usable':
       return [];
@@ -24,11 +34,11 @@ function rawLines(verdict: BaseVerdict): readonly string[] {
       return [`the checks have not finished within ${WAIT}; the run tries them again while its agents work`];
     case 'replaced':
       return [
-        `the detected ${verdict.failure.phase} fails on your last commit; using ${flagsOf(verdict.choices)}, which passes`,
+        `the detected ${verdict.failure.phase} fails on ${commit}; using ${flagsOf(verdict.choices)}, which passes`,
       ];
     case 'failed':
       return [
-        `warning: your last commit, the base of the run, fails its checks: ${verdict.failure.reason}`,
+        `warning: ${commit}, the base of the run, fails its checks: ${verdict.failure.reason}`,
         `  No work lands while the checks fail. Unless the goal repairs them, correct the cause or set ${verdict.failure.phase} in the plan; a run that has stopped then continues with: ${ownCommand()} runs resume`,
         ...(verdict.unfinished === undefined
           ? []

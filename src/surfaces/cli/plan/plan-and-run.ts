@@ -20,7 +20,7 @@ import { tableOptions } from '../reach.ts';
 import { startShownRun } from '../run-in-terminal.ts';
 import { detailLines, fileSetting, planLines, roleSettings } from '../view/plan.ts';
 import { wrapLines } from '../view/wrap.ts';
-import { verdictLines, WAITING_LINE } from './base-verdict.ts';
+import { triedCommitName, verdictLines, waitingLine } from './base-verdict.ts';
 import { type CheckedPlan, confirmPlan } from './dialogue.ts';
 import { draft, reportInterrupt } from './draft-in-terminal.ts';
 import { editFile } from './editor.ts';
@@ -42,7 +42,7 @@ export async function planAndRun(request: GoalRequest, file: PlanOutput): Promis
   const onSettings = async (settings: PlanDraft): Promise<void> => {
     const run = await rehearse(settings, file.invocation, (warning) => deferred.push(warning));
     // Without --yes, nothing of the repository runs before the user has confirmed the plan.
-    if (file.invocation.flags.yes) trial = tryBase({ run, choices: settings.choices ?? [] }, file.invocation);
+    if (file.invocation.flags.yes) trial = tryBase({ run, choices: settings.choices ?? [] }, settings, file.invocation);
   };
   let run: PlannedRun | undefined;
   try {
@@ -66,14 +66,14 @@ export async function planAndRun(request: GoalRequest, file: PlanOutput): Promis
  * planner has been paid.
  */
 async function rehearse(
-  { text }: PlanDraft,
+  { base, text }: PlanDraft,
   { context, flags }: Invocation,
   onWarning: (text: string) => void,
 ): Promise<PlannedRun> {
   try {
     // The overview has what `inform` would say.
     const quiet: RunContext = { ...context, inform: () => undefined, warn: onWarning };
-    return await planRun({ name: flags.out, text }, runOptionsOf(flags), quiet);
+    return await planRun({ name: flags.out, text }, { ...runOptionsOf(flags), plannedBase: base }, quiet);
   } catch (error) {
     if (!hasCode(error, 'BAD_INPUT') || !Array.isArray(error.details.problems)) throw error;
     // Positions in a text that no one has seen would mean nothing.
@@ -84,10 +84,10 @@ async function rehearse(
 
 /** Returns the run for `--yes`. A failing base does not stop it, because the goal may be to repair the tests. */
 async function showAndRun(drafted: GoalPlan, file: PlanOutput, trial: BaseTrial): Promise<PlannedRun> {
-  const verdict = await awaitVerdict(trial);
+  const verdict = await awaitVerdict(trial, drafted);
   const plan = await withVerdict(drafted, verdict, file);
   const { overview, run } = await check(plan, file.invocation);
-  print([...overview, ...verdictLines(verdict), ''], file.invocation);
+  print([...overview, ...verdictLines(verdict, plan), ''], file.invocation);
   return run;
 }
 
@@ -115,9 +115,9 @@ async function askToRun(drafted: GoalPlan, file: PlanOutput): Promise<PlannedRun
   );
   if (confirmed !== undefined) {
     const { choices, run, text } = confirmed;
-    const verdict = await awaitVerdict(tryBase(confirmed, invocation));
+    const verdict = await awaitVerdict(tryBase(confirmed, plan, invocation), plan);
     const final = await withVerdict({ ...plan, choices, text }, verdict, file);
-    print(verdictLines(verdict), invocation);
+    print(verdictLines(verdict, plan), invocation);
     if (verdict.kind === 'replaced') return (await check(final, invocation)).run;
     if (verdict.kind !== 'failed' || (await confirm('Run the plan anyway?'))) return run;
   }
@@ -125,15 +125,20 @@ async function askToRun(drafted: GoalPlan, file: PlanOutput): Promise<PlannedRun
   return undefined;
 }
 
-function tryBase({ choices, run }: Pick<RunnablePlan, 'choices' | 'run'>, { context }: Invocation): BaseTrial {
-  const onPhase = (line: string): void => void process.stderr.write(`trying your last commit: ${plain(line)}\n`);
+function tryBase(
+  { choices, run }: Pick<RunnablePlan, 'choices' | 'run'>,
+  plan: PlanDraft,
+  { context }: Invocation,
+): BaseTrial {
+  const onPhase = (line: string): void =>
+    void process.stderr.write(`trying ${triedCommitName(plan)}: ${plain(line)}\n`);
   return startBaseTrial(run, { choices, onPhase }, context);
 }
 
 /** @throws SwarmError STOPPED after an interrupt. */
-async function awaitVerdict(trial: BaseTrial): Promise<BaseVerdict> {
+async function awaitVerdict(trial: BaseTrial, plan: PlanDraft): Promise<BaseVerdict> {
   const interrupts = new Interrupts();
-  const timer = setTimeout(() => process.stderr.write(`${WAITING_LINE}\n`), SILENT_WAIT_MS);
+  const timer = setTimeout(() => process.stderr.write(`${waitingLine(plan)}\n`), SILENT_WAIT_MS);
   const verdict = await trial.finish({ signal: interrupts.signal }).finally(() => {
     clearTimeout(timer);
     interrupts.close();
@@ -165,7 +170,7 @@ async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise
   // The overview names the client.
   const notingContext: RunContext = { ...context, inform: () => undefined, warn: (note) => notes.push(note) };
   const text = await readTaskText(flags.out);
-  const run = await planRun({ path: flags.out }, runOptionsOf(flags), notingContext);
+  const run = await planRun({ path: flags.out }, { ...runOptionsOf(flags), plannedBase: drafted.base }, notingContext);
   const plan = await readPlan({ ...drafted, text }, flags.out, notingContext);
   const agentFiles = await agentFilesOfRun(run, context);
   const warnings = [...notes, ...agentFiles.notices, ...deliveryWarnings(run)];

@@ -32,7 +32,8 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   const into = await targetOf(file.invocation);
   const keys = pickFields(keysOf('plan'), present({ ...given, ...checks, into }));
   const { from, issue, label, limit, trustLabel } = given;
-  const request = present({ goal, from, issue, label, limit, trustLabel, ...keys });
+  const pr = given.pr ?? (given.into === false ? false : undefined);
+  const request = present({ goal, from, issue, label, limit, pr, trustLabel, ...keys });
   if (given.run) return planAndRun(request, file);
   const plan = await draft(request, file.invocation).catch(reportInterrupt);
   if (plan === undefined) return;

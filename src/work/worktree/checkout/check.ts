@@ -30,6 +30,8 @@ const MAX_NAMED_FILES = 3;
 export interface CheckOptions {
   /** Where the work begins: a branch, tag or commit. Default: `HEAD`. */
   readonly base?: string | undefined;
+  /** A fetched commit that replaces `HEAD` as the default of `base`, because the checkout is behind it. */
+  readonly fetched?: string | undefined;
   /** Directory for the worktrees. Default: `defaultRoot`. */
   readonly worktrees?: string | undefined;
   /** How many worktrees are needed at a time. Default: 1. */
@@ -52,13 +54,15 @@ export interface CheckedRepository extends Pick<RunPlace, 'repository' | 'root'>
  */
 export async function checkRepository(cwd: string, options: CheckOptions = {}): Promise<CheckedRepository> {
   if (options.worktrees !== undefined) checkOutsideCheckouts(await findRepository(cwd), resolve(options.worktrees));
-  const { base, repository } = await checkGit(cwd, options.base);
+  const { base, repository } = await checkGit(cwd, options.base ?? options.fetched);
   const place = { repository, root: checkRoot(repository, options) };
   await checkSpace(place, base, options.count);
   // First, because a broken filter also fails `git status`.
   const onFilters = await checkFilters(repository, base);
   const hasCheckout = options.base === undefined && !isGitFolder(repository);
-  const onCheckout = hasCheckout ? await notesOnCheckout(repository, withoutOwnFiles(repository, cwd, options)) : [];
+  const onCheckout = hasCheckout
+    ? await notesOnCheckout(repository, base, withoutOwnFiles(repository, cwd, options))
+    : [];
   return { ...place, base, notes: [...onCheckout, ...(await notesOn(repository, base)), ...onFilters] };
 }
 
@@ -269,14 +273,18 @@ function withoutOwnFiles(
   return ['.', ...exclusions];
 }
 
-async function notesOnCheckout(repository: string, pathspecs: readonly string[]): Promise<readonly string[]> {
+async function notesOnCheckout(
+  repository: string,
+  base: string,
+  pathspecs: readonly string[],
+): Promise<readonly string[]> {
   const ask = (...args: readonly string[]): Promise<GitAnswer> => runGit(args, { cwd: repository, exitCodes: [128] });
   const { stdout } = await ask('status', '--porcelain', '-z', '--no-renames', '--', ...pathspecs);
   const changed = stdout
     .split('\0')
     .slice(0, -1)
     .map((entry) => plain(entry.slice('XY '.length)));
-  const behind = Number((await ask('rev-list', '--count', 'HEAD..@{upstream}')).stdout);
+  const behind = Number((await ask('rev-list', '--count', `${base}..@{upstream}`)).stdout);
   return [
     ...(changed.length > 0
       ? [`Task worktrees do not contain your uncommitted changes in ${listText(changed, MAX_NAMED_FILES)}`]

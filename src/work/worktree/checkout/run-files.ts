@@ -3,9 +3,10 @@
 import { existsSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
+import { listFetchedTargets } from '../../git/fetched-targets.ts';
 import { Objects } from '../../git/objects.ts';
 import { listIndex } from '../../git/omitted-paths.ts';
-import { isAncestor } from '../../git/place.ts';
+import { isAncestor, isInAny } from '../../git/place.ts';
 import { withIndexOf } from '../../git/temporary-index.ts';
 import { statIn } from '../../git/versions.ts';
 import { isFile, readFileVersion } from '../../sandbox/paths.ts';
@@ -35,7 +36,8 @@ export class RunFiles {
 
   /** Compares the user's checkout, as it is now, with `base`. @throws SwarmError as `runGit`. */
   static async open(source: Source): Promise<RunFiles> {
-    return new RunFiles(source, await listLostPaths(source));
+    const known = { ...source, base: (await findCheckoutBehind(source)) ?? source.base };
+    return new RunFiles(known, await listLostPaths(known));
   }
 
   /** Whether the base's version of `path` applies instead of the checkout's. */
@@ -85,6 +87,22 @@ export class RunFiles {
 /** The path that the link at `path` names, or `path` itself. */
 function linkTargetIn(top: string, path: string): string {
   return statIn({ path: top }, path)?.isSymbolicLink() ? join(dirname(path), readlinkSync(join(top, path))) : path;
+}
+
+/**
+ * The commit that the user had checked out when `base`, or a part of it, was fetched for a run. It takes the place of the
+ * base, whose hooks the user has not seen. Undefined for any other base, and once the user has pulled it.
+ */
+async function findCheckoutBehind({ base, repository }: Source): Promise<string | undefined> {
+  const git = async (...args: readonly string[]): Promise<string> =>
+    (await runGit(args, { cwd: repository, exitCodes: [1, 128] })).stdout.trim();
+  for (const { checkout, commit } of await listFetchedTargets({ repository })) {
+    const fetched = await git('merge-base', base, commit);
+    const visited = `${await git('rev-parse', 'HEAD')} ${await git('rev-list', '--walk-reflogs', 'HEAD', '--')}`;
+    if (fetched !== '' && !(await isInAny({ repository }, fetched, [checkout, ...visited.trim().split(/\s+/)])))
+      return checkout;
+  }
+  return undefined;
 }
 
 /** The paths of `base` that the checkout lacks or has in another version, because it is on another branch or sparse. */
