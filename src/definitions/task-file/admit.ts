@@ -34,6 +34,8 @@ export interface TaskInput extends Positions {
   readonly cuts?: readonly Cut[];
   /** The hash of the text, if the input has one. */
   readonly sha256?: string;
+  /** The id in the comment of a plan. */
+  readonly planId?: string | undefined;
   /** Present for a list of inline tasks, whose positions are their indexes: the fields that each has as the log does. */
   readonly logFields?: readonly Partial<TaskSpec>[];
 }
@@ -65,7 +67,7 @@ export interface TaskFile extends RunFields {
   /** Warnings about text that is valid, but probably not read as intended: `file:line:column: problem; remedy`. */
   readonly warnings: readonly string[];
   /** The places in the file, for reporting errors that depend on the swarm; see `checkCapabilities` and `checkWork`. */
-  readonly origin: Positions & Pick<TaskInput, 'sha256'> & { readonly tasks: readonly PlacedTask[] };
+  readonly origin: Positions & Pick<TaskInput, 'planId' | 'sha256'> & { readonly tasks: readonly PlacedTask[] };
 }
 
 /**
@@ -76,7 +78,7 @@ export interface TaskFile extends RunFields {
  */
 export function admitTasks(input: TaskInput, sources: KeySources = {}): TaskFile {
   const { given = {}, known = [], otherwise = {} } = sources;
-  const { cuts = [], logFields, name, place, root, sha256 } = input;
+  const { cuts = [], logFields, name, place, planId, root, sha256 } = input;
   const isInline = logFields !== undefined;
   const problems = [...(input.problems ?? [])];
   const { entries, fields = {} } = (root && readTopLevel(root, name, problems)) ?? {};
@@ -116,7 +118,7 @@ export function admitTasks(input: TaskInput, sources: KeySources = {}): TaskFile
     topLevel,
     hasProjectFile: sources.project !== undefined,
     warnings,
-    origin: { name, place, tasks, ...present({ sha256 }) },
+    origin: { name, place, tasks, ...present({ planId, sha256 }) },
   };
 }
 

@@ -13,6 +13,7 @@ import { lackingVariable } from '../hooks/environment.ts';
 import { admitTasks, type KeySources, type TaskFile, type TaskInput } from './admit.ts';
 import { findCuts } from './cut-text.ts';
 import type { MergeOptions } from './fields.ts';
+import { readPlanId } from './plan-id.ts';
 import { firstUse, type Problem, quoted, refuse, suggestion, whileFew } from './problems.ts';
 import type { PlacedTask } from './read-task.ts';
 import type { Placed } from './values.ts';
@@ -57,7 +58,15 @@ export function yamlInput(name: string, text: string, rules: Rules = 'current'):
   for (const cut of whileFew(problems, cuts)) if (cut.kind === 'lost' && rules === 'current') problems.push(cut);
   // After a syntax error, complaints about missing tasks would be misleading.
   const isBroken = root.kind === 'empty' && errors.length > 0;
-  return { name, place, root: isBroken ? undefined : root, problems, cuts, sha256: sha256Of(text) };
+  return {
+    name,
+    place,
+    root: isBroken ? undefined : root,
+    problems,
+    cuts,
+    planId: readPlanId(text),
+    sha256: sha256Of(text),
+  };
 }
 
 /**

@@ -20,6 +20,7 @@ import { type ExecutorName, isCustomExecutor, isPlainProgram } from '#definition
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { checkSpecOf } from '#definitions/task-file/checks.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
+import { withPlanId } from '#definitions/task-file/plan-id.ts';
 import { withoutFirstUse } from '#definitions/task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { lostCriteria } from '#definitions/task-file/run-goal.ts';
@@ -364,7 +365,12 @@ async function consult(
   );
   for (const warning of [...lost, ...changed.warnings]) warn(warning);
   const usage = totalOf(start.usage, used);
-  return { ...start, text: changed.text, planner, ...present({ usage }) };
+  return {
+    ...start,
+    text: revise === undefined ? withPlanId(changed.text) : changed.text,
+    planner,
+    ...present({ usage }),
+  };
 }
 
 interface PlannedWorkers extends Pick<TaskFile, 'defaults'>, Pick<Consulted, 'directory'> {

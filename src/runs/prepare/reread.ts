@@ -15,7 +15,8 @@ interface Rereading {
 }
 
 /**
- * The content of the task file at `path`. A file that is invalid today is still accepted if it is unchanged:
+ * The content of the task file at `path`; undefined if another plan has replaced that of the run. A file that is invalid
+ * today is still accepted if it is unchanged:
  *
  * - If the run has the hash of its file, that decides for every check. The result is undefined, and the saved tasks apply.
  * - The run of an earlier release has no hash. Its file must give the saved tasks and goal by the earlier rules.
@@ -26,11 +27,18 @@ export async function rereadTaskFile(
   path: string,
   { hasSavedTasks, run, warn }: Rereading,
 ): Promise<TaskFile | undefined> {
-  const { besides, fileSha256 } = run.settings;
+  const { besides, fileSha256, planId } = run.settings;
   const text = await readTaskText(path);
   const input = yamlInput(path, text);
+  const ignoreOtherPlan = (): undefined => {
+    warn(`${path} now has another plan; resuming run ${run.name} with its saved goal and tasks`);
+    return undefined;
+  };
+  // A host with an earlier release may have stored the settings without the id.
+  if (fileSha256 !== input.sha256 && (input.planId ?? planId) !== planId) return ignoreOtherPlan();
   try {
-    return admitTasks(input, besides);
+    const file = admitTasks(input, besides);
+    return isUnrelated(run, file) ? ignoreOtherPlan() : file;
   } catch (error) {
     if (!isBadInput(error) || error.details.widensSandbox) throw error;
     const earlier =
@@ -46,6 +54,20 @@ export async function rereadTaskFile(
     // Its warnings would repeat those problems.
     return earlier && { ...earlier, warnings: [] };
   }
+}
+
+/** Whether `file` has no id, and none of the tasks of `run` or only other issues. */
+function isUnrelated({ goal, tasks }: PlannedRun, file: TaskFile): boolean {
+  if (file.origin.planId !== undefined) return false;
+  const sourcesOf = (of: RunGoal | undefined) => of?.criteria.flatMap(({ item }) => item?.source ?? []) ?? [];
+  const idsOf = (of: PlannedRun['tasks']) => of.map(({ id }) => id);
+  return areDisjoint(idsOf(tasks), idsOf(file.tasks)) || areDisjoint(sourcesOf(goal), sourcesOf(file.runGoal));
+}
+
+function areDisjoint(one: readonly string[], other: readonly string[]): boolean {
+  return (
+    one.length > 0 && other.length > 0 && new Set([...one, ...other]).size === new Set(one).size + new Set(other).size
+  );
 }
 
 function wordsOf(goal: RunGoal | undefined): readonly unknown[] {

@@ -111,6 +111,8 @@ const schema = z.object({
   startKeys: z.exactOptional(startKeys),
   /** The hash of the task file when it was last accepted. Absent in runs of releases before 0.6.0. */
   fileSha256: z.exactOptional(z.string()),
+  /** The id of the plan that the task file had when the run started, if it had one. */
+  planId: z.exactOptional(z.string()),
   /** Set if a function executes the tasks, so that only a program can resume the run. */
   isEmbedded: z.exactOptional(z.literal(true)),
   /**

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFile
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
+import { readPlanId } from '#definitions/task-file/plan-id.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import { checkPlanPath, savePlan } from '#runs/planning/save.ts';
@@ -278,4 +279,13 @@ test.each([
   expect(new Set(bench.read('sessions')?.trim().split('\n')).size).toBe(sessions);
   expect(bench.read('prompt-1')?.includes('You were interrupted')).toBe(sessions === 1);
   expect(bench.state()).toEqual(before);
+});
+
+test('a revision keeps the id of its plan, and another plan has another', async () => {
+  const bench = new PlanningBench(FILES);
+  const plan = await draftPlan(bench.request([PLAN]), bench.context());
+  const request = bench.request([{ tasks: [PRICE] }]);
+  const revised = await draftPlan({ ...request, goal: undefined, revise: { plan, text: 'No cart.' } }, bench.context());
+  const [id, ...later] = [plan, revised, await draftPlan(request, bench.context())].map(({ text }) => readPlanId(text));
+  expect(later.map((one) => one === id)).toEqual([true, false]);
 });

@@ -3,6 +3,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { sha256Of } from '#base/shell/digest.ts';
+import { withPlanId } from '#definitions/task-file/plan-id.ts';
 import { planResume, type ResumeOptions } from '#runs/prepare/resume.ts';
 import { outageLimitOf } from '#runs/record/settings.ts';
 import { FAILS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
@@ -135,4 +136,27 @@ test('a higher top-level timeout is no edit of the completed tasks', async () =>
   project.writePlan({ tasks, timeout: '2h' });
   await project.resume();
   expect(project.warnings).toEqual(['deploy was updated from the task file']);
+});
+
+const planOf = (goal: string, { id = 'a', issue = 1 } = {}): string =>
+  `goal: ${goal}\ncriteria: [{id: i, text: ${goal}, item: {source: acme/app#${issue}}}]\ntester: false\nretries: 0\ntasks: [{id: ${id}, prompt: ${goal}}]\n`;
+const [MONDAY, TUESDAY] = [withPlanId(planOf('Monday')), withPlanId(planOf('Tuesday'))];
+
+test.each([
+  { why: 'another plan', text: TUESDAY },
+  { why: 'another plan, edited', text: TUESDAY.replace('prompt: Tuesday', 'prompt: Edited') },
+  { why: 'another plan, edited until it is invalid', text: `${TUESDAY}unknown: 1\n` },
+  { why: 'a plan in place of a file without an id', started: planOf('Monday'), text: TUESDAY },
+  { why: 'a file without an id, with other tasks', text: planOf('Tuesday', { id: 'b' }) },
+  { why: 'a file without an id, with other issues', text: planOf('Tuesday', { issue: 2 }) },
+  { why: 'an edit', text: MONDAY.replaceAll('Monday', 'Edited'), goal: 'Edited' },
+  { why: 'an edit that drops the comments', text: planOf('Edited'), goal: 'Edited' },
+])('a run takes its goal only from its own plan: $why', async ({ goal = 'Monday', started = MONDAY, text }) => {
+  const project = await HostedProject.open();
+  project.work.set('a', FAILS);
+  await project.run(project.write('plan.yaml', started));
+  project.write('plan.yaml', text);
+  const resumed = await planResume({}, {}, project.context);
+  expect(resumed).toMatchObject({ goal: { text: goal }, tasks: [{ id: 'a', prompt: goal }] });
+  expect(project.warnings.some((warning) => warning.includes('now has another plan'))).toBe(goal === 'Monday');
 });
