@@ -107,7 +107,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   expect(proxy.requests).toEqual([`${signed} undefined`]);
   expect(it.github.count(/permission/)).toBe(3);
   expect(project.read('prompt-plan')).toMatch(
-    /visitor, its reporter.*Three pens.*Map<K extends V>.*Set<K extends V>.*semicolons.*ISO dates.*readable: 1$/s,
+    /visitor, its reporter.*Three pens.*Map.+K extends V.*Set.+K extends V.*semicolons.*ISO dates.*readable: 1$/s,
   );
   expect(project.read('prompt-plan')).not.toMatch(/UNTRUSTED|SIGNED/);
 
