@@ -1,9 +1,9 @@
 /** Downloads the pictures that were uploaded to GitHub for issues. No request has a token, and no message has a signed link. */
 
 import * as z from 'zod';
+import { parseJson } from '#base/protocol/stored-format.ts';
 import { fetchWithProxy } from '#base/shell/proxy.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { graphqlArguments, partialDataIn } from '../github/graphql.ts';
 import { tryGh } from '../import/gh.ts';
 import { nodesOf, PAGE_SIZE, queryIssues } from '../import/github-issues.ts';
 import type { Repository } from '../import/github-repository.ts';
@@ -79,8 +79,9 @@ async function readPullHtml(uploads: readonly Upload[], { gh, repository }: Acce
   if (ids.length === 0) return [];
   const query = 'query($ids: [ID!]!) { nodes(ids: $ids) { ... on Comment { bodyHTML } } }';
   const input = JSON.stringify({ query, variables: { ids } });
-  const { stdout } = await tryGh(gh, graphqlArguments(repository.host), { input });
-  return nodesOf(partialDataIn(stdout, commentsSchema)).map(({ bodyHTML }) => bodyHTML);
+  const { stdout } = await tryGh(gh, ['api', 'graphql', `--hostname=${repository.host}`, '--input=-'], { input });
+  const response = z.object({ data: commentsSchema }).safeParse(parseJson(stdout)).data;
+  return nodesOf(response?.data).map(({ bodyHTML }) => bodyHTML);
 }
 
 /** The addresses on GitHub's own hosts from which it displays these uploads. */
