@@ -5,8 +5,7 @@ import type { RetryOptions } from '#base/time/service-retry.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { resultBranch } from '#work/git/place.ts';
-import type { Comment, Forge } from './forge.ts';
-import type { Permissions } from './import/github-access.ts';
+import type { Forge } from './forge.ts';
 import { type Tool, toolNamed } from './import/tool.ts';
 import type { Opener, PullRequestPlan } from './pull-request/port.ts';
 import { addressesOf, pushRemoteOf } from './pull-request/remotes.ts';
@@ -103,11 +102,7 @@ export async function forgeFor(
   return openGitHub(toolNamed('gh', repository, retry), pullRequest);
 }
 
-/** The comments of people with write access on a pull request on GitHub; see `readPullComments`. */
-export async function readTrustedComments(
-  gh: Tool,
-  url: string,
-  permissions: Permissions,
-): Promise<readonly Comment[]> {
-  return (await import('./github/pull-comments.ts')).readPullComments(gh, url, permissions);
+/** The readers of the pull requests of earlier runs, which only GitHub has. */
+export function loadPastPulls(): Promise<typeof import('./github/past-pulls.ts')> {
+  return import('./github/past-pulls.ts');
 }

@@ -52,7 +52,11 @@ export function goalForPlanner(goal: string, folder: string): PlannerGoal {
   const long = sections.filter(({ text }) => text.length > share);
   const startOf = ({ id, text }: IssueSection): string => {
     const comments = text.slice(share).match(/^A comment by /gm)?.length;
-    const rest = `${text.length - share} more characters${comments ? ` with ${counted(comments, 'comment')}` : ''}`;
+    const remarks = [
+      comments && counted(comments, 'comment'),
+      /^An earlier /m.test(text) && 'an earlier attempt, which you must read',
+    ].filter(Boolean);
+    const rest = `${text.length - share} more characters${remarks.length > 0 ? ` with ${remarks.join(' and ')}` : ''}`;
     return `${clip(text, share).trimEnd()}\n[${rest}: ${asPath(`${folder}/${id}.md`)}]`;
   };
   const texts = parts.map((part) => {

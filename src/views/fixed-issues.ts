@@ -45,8 +45,8 @@ export function closingLines(run: RunJson, tasks: readonly TaskJson[]): readonly
       records.flatMap(({ history, source }) => (history.some(({ fate }) => fates.includes(fate)) ? source : [])),
     );
   if (result?.pullRequest == null || into === null || into === goal?.issues?.defaultBranch)
-    return commands(['landed']).map((command) => `to close the fixed issues after a push: ${command}`);
+    return commands(['delivered']).map((command) => `to close the fixed issues after a push: ${command}`);
   const verb = goal?.issues?.defaultBranch === undefined ? 'may not be' : 'is not';
   const advice = `${into} ${verb} the default branch, so close the fixed issues after the merge`;
-  return commands(['in-review', 'landed']).map((command) => `${advice}: ${command}`);
+  return commands(['in-review', 'delivered']).map((command) => `${advice}: ${command}`);
 }

@@ -1,13 +1,39 @@
 /** What the surfaces say about where a GitHub issue stands. */
 
-import type { IssueRecord } from '#consensus/tasks/issue/record.ts';
+import type { IssueNews, IssueStanding, PastAttempt } from '#consensus/tasks/issue/record.ts';
 
 /** Why an issue is not ready, as a clause that follows its name. */
-export function describeStanding({ attempt, state }: Exclude<IssueRecord, { state: 'ready' }>): string {
+export function describeStanding(standing: Exclude<IssueStanding, { state: 'ready' }>): string {
+  if (standing.state === 'in-planning') return `is being planned by process ${standing.pid}`;
+  const { attempt, state } = standing;
   const { landedOn, pullRequest, run } = attempt;
-  if (state === 'landed') return `has landed on ${landedOn} with run ${run.id}`;
-  if (state !== 'in-run') return `is done in the ${state === 'merged' ? state : 'open'} pull request ${pullRequest}`;
-  const command =
-    run.state === 'needs-review' ? 'review --run' : run.state === 'interrupted' ? 'runs resume' : 'runs watch';
-  return `is in the unfinished run ${run.id} (to continue that: raft-manager ${command} ${run.id})`;
+  if (state === 'waits') return describeWait(attempt);
+  if (state === 'in-run') {
+    const command =
+      run?.state === 'needs-review' ? 'review --run' : run?.state === 'interrupted' ? 'runs resume' : 'runs watch';
+    return `is in the unfinished run ${run?.id} (to continue that: raft-manager ${command} ${run?.id})`;
+  }
+  if (landedOn !== undefined) return `has landed on ${landedOn} with run ${run?.id}`;
+  return `is done in the ${state === 'delivered' ? 'merged' : 'open'} pull request ${pullRequest}`;
 }
+
+function describeWait({ fate }: PastAttempt): string {
+  if (fate === 'rejected') return 'had its pull request closed without a comment';
+  return fate === 'asked' ? 'has an unanswered question' : fate === 'needless' ? 'needed no work' : 'was given up';
+}
+
+/** Why an issue is planned again, as a clause that follows its name. */
+export function describeNews(news: IssueNews, { fate }: PastAttempt): string {
+  if (news === 'comment' && fate === 'rejected') return 'had its pull request closed, and has a comment';
+  return NEWS[news];
+}
+
+const NEWS: Readonly<Record<IssueNews, string>> = {
+  comment: 'has a new comment',
+  completion: 'has waited for an issue that is now complete',
+  edit: 'was edited',
+  label: 'was labelled again',
+  reopening: 'was reopened',
+  request: 'is named in this command',
+  revert: 'was reverted',
+};

@@ -101,6 +101,8 @@ export function locateProject(
     planningCosts: join(state, 'costs', 'planning'),
     /** The hashes of the plan files that `plan` has written, one file each. */
     planHashes: join(state, 'plans'),
+    /** The GitHub issues that `plan` has taken, one folder for each call. */
+    plannings: join(state, 'plannings'),
     /** Instances here that joined swarms that live elsewhere, one folder each. */
     joined: join(state, 'joined'),
     /** The one that was named, where it was not the state folder that was named but one swarm in it. */

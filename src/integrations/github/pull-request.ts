@@ -1,6 +1,14 @@
 import { ifSwarmError, reworded, SwarmError } from '#base/errors/errors.ts';
 import { landCommand } from '#views/landing-text.ts';
-import { commitOf, gitAt, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
+import {
+  commitOf,
+  gitAt,
+  isAncestor,
+  isMergedInto,
+  isResultBranch,
+  type RunPlace,
+  resultBranch,
+} from '#work/git/place.ts';
 import { readRemoteBranch } from '#work/git/remote-refs.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { defaultBranchOf, findRepository, type Repository } from '../import/github-repository.ts';
@@ -134,7 +142,7 @@ async function findContinued(
 ): Promise<OpenPullRequest | undefined> {
   for await (const one of pulls.list()) {
     const { headRefName, headRefOid } = one;
-    if (!/^raft\/.+\/result$/.test(headRefName) || (await commitOf(place, headRefOid)) === undefined) continue;
+    if (!isResultBranch(headRefName) || (await commitOf(place, headRefOid)) === undefined) continue;
     if (await isMergedInto(place, headRefOid, commit)) return one;
   }
   return undefined;

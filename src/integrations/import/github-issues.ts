@@ -54,6 +54,7 @@ const issueSchema = z.object({
   assignees: listOf(z.object({ login: z.string(), isViewer: z.boolean().nullish() })),
   parent: relationSchema.nullish(),
   stateReason: z.string().nullish(),
+  closedAt: time,
   lastEditedAt: time,
   events: listOf(eventSchema),
   userContentEdits: listOf(z.object({ editedAt: time, editor: actorSchema })),
@@ -83,9 +84,10 @@ const FIELDS = {
   assignees: 'assignees(first: 10) { nodes { login isViewer } }',
   parent: `parent ${RELATION}`,
   stateReason: 'stateReason',
-  history: `lastEditedAt userContentEdits(first: ${PAGE_SIZE}) { nodes { editedAt editor ${ACTOR} } }
-    events: timelineItems(last: ${PAGE_SIZE}, itemTypes: [LABELED_EVENT, RENAMED_TITLE_EVENT]) {
-      nodes { ... on LabeledEvent { ${EVENT} label { name } } ... on RenamedTitleEvent { ${EVENT} } } }`,
+  closedAt: 'closedAt',
+  edits: `lastEditedAt userContentEdits(first: ${PAGE_SIZE}) { nodes { editedAt editor ${ACTOR} } }`,
+  events: `events: timelineItems(last: ${PAGE_SIZE}, itemTypes: [LABELED_EVENT, RENAMED_TITLE_EVENT]) {
+    nodes { ... on LabeledEvent { ${EVENT} label { name } } ... on RenamedTitleEvent { ${EVENT} } } }`,
 };
 
 export type IssueField = keyof typeof FIELDS;
@@ -109,12 +111,18 @@ export interface IssueRequest {
   onProgress?: ((text: string) => void) | undefined;
 }
 
+interface BatchRequest extends Pick<IssueRequest, 'numbers' | 'onProgress'> {
+  readonly field?: 'issue' | 'pullRequest';
+  /** The size of the first batch. */
+  readonly size?: number;
+}
+
 /** Reads issues, and omits those that do not exist. @throws SwarmError if any other issue cannot be read. */
 export async function fetchIssues(gh: Tool, repository: Repository, request: IssueRequest): Promise<readonly Issue[]> {
   const { fields, onWarning } = request;
   const selection = ['number title body state viewerDidAuthor author', ACTOR, ...fields.map((name) => FIELDS[name])];
   const issues: Issue[] = [];
-  for await (const { batch, error, errors, found } of queryIssues(gh, repository, selection.join(' '), request)) {
+  for await (const { batch, error, errors, found } of queryNumbered(gh, repository, selection.join(' '), request)) {
     if (found !== undefined) {
       issues.push(...batch.flatMap((number) => issueIn(found, number, errors) ?? []));
       continue;
@@ -131,23 +139,23 @@ export async function fetchIssues(gh: Tool, repository: Repository, request: Iss
 }
 
 /**
- * Yields the same `selection` of issues in batches. The alias of issue 12 is `i12`. GitHub publishes no limit for the size of a
+ * Yields the same `selection` of issues or pull requests in batches. The alias of number 12 is `i12`. GitHub publishes no limit for the size of a
  * query, so a batch that is too large is halved, and so are the later ones.
  *
  * @throws SwarmError as `queryRepository`
  */
-export async function* queryIssues(
+export async function* queryNumbered(
   gh: Tool,
   repository: Repository,
   selection: string,
-  { numbers, onProgress }: Pick<IssueRequest, 'numbers' | 'onProgress'>,
+  { field = 'issue', numbers, onProgress, size: largest = ISSUES_PER_REQUEST }: BatchRequest,
 ): AsyncGenerator<QueryResult & { readonly batch: readonly number[] }> {
-  for (let from = 0, size = ISSUES_PER_REQUEST; from < numbers.length; ) {
+  for (let from = 0, size = largest; from < numbers.length; ) {
     const batch = numbers.slice(from, from + size);
     onProgress?.(
       `reading ${counted(numbers.length, 'issue')} of ${repository.path}${from > 0 ? `, ${from} done` : ''} ...`,
     );
-    const query = batch.map((number) => `i${number}: issue(number: ${number}) { ${selection} }`).join('\n');
+    const query = batch.map((number) => `i${number}: ${field}(number: ${number}) { ${selection} }`).join('\n');
     const isDivisible = batch.length > 1;
     const result = await queryRepository(gh, repository, query, { isDivisible });
     if (result.isTooLarge && isDivisible) size = Math.ceil(batch.length / 2);

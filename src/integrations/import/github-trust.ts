@@ -5,7 +5,7 @@ import { type Issue, type IssueComment, type IssueEvent, nodesOf, PAGE_SIZE } fr
 
 export interface TrustRules {
   readonly permissions: Pick<Permissions, 'canWrite' | 'of'>;
-  /** The labels that vouch for an issue if a person with write access has set one. They need the field `history`. */
+  /** The labels that vouch for an issue if a person with write access has set one. They need the fields `edits` and `events`. */
   readonly trustedLabels: readonly string[];
 }
 

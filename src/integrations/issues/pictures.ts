@@ -5,7 +5,7 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { fetchWithProxy } from '#base/shell/proxy.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { tryGh } from '../import/gh.ts';
-import { nodesOf, PAGE_SIZE, queryIssues } from '../import/github-issues.ts';
+import { nodesOf, PAGE_SIZE, queryNumbered } from '../import/github-issues.ts';
 import type { Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 
@@ -66,7 +66,7 @@ async function readIssueHtml(uploads: readonly Upload[], { gh, repository }: Acc
   const numbers = [...new Set(uploads.map(({ number }) => number))];
   const selection = `bodyHTML comments(last: ${PAGE_SIZE}) { nodes { bodyHTML } }`;
   const issues: unknown[] = [];
-  for await (const { found = {} } of queryIssues(gh, repository, selection, { numbers }))
+  for await (const { found = {} } of queryNumbered(gh, repository, selection, { numbers }))
     issues.push(...Object.values(found));
   return issues
     .flatMap((issue) => renderedSchema.safeParse(issue).data ?? [])

@@ -22,3 +22,8 @@ export function listReferences(markdown: string, { host, name, owner }: Reposito
 export function listNamedItems(markdown: string, repository: Repository): readonly string[] {
   return [...listReferences(markdown, repository).map((number) => `item-${number}`), ...listWords(markdown)];
 }
+
+/** The numbers of the issues that a text refers to, or whose items it names. */
+export function listNamedIssues(markdown: string, repository: Repository): readonly number[] {
+  return listNamedItems(markdown, repository).flatMap((word) => (/^item-\d+$/.test(word) ? Number(word.slice(5)) : []));
+}

@@ -57,7 +57,7 @@ const MAX_UNFOLDED_TASKS = 10;
  * @throws SwarmError LIMIT_EXCEEDED if the text that is kept leaves no room.
  */
 export function bodyOf(work: Work, path: string, before = ''): string {
-  const { above, below } = userText(before);
+  const { above, below } = splitDescription(before);
   const kept = [...above].length + [...below].length;
   const generated = bodyWithin(work, MAX_BODY_CHARS - kept, path);
   if (kept + [...generated].length <= MAX_BODY_CHARS) return `${above}${generated}${below}`;
@@ -120,13 +120,17 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
   return [MARKER, blocks.join('\n\n'), MARKER].join('\n');
 }
 
-/** The text around the generated part. GitHub's editor changes line endings to CRLF. */
-function userText(body: string): { readonly above: string; readonly below: string } {
+/** The generated part of a description, and the text around it. GitHub's editor changes line endings to CRLF. */
+export function splitDescription(body: string): Readonly<Record<'above' | 'below' | 'generated', string>> {
   const parts = body.split(MARKER);
   const opens = parts.map((part, index) => index > 0 && OPENING.test(part));
   const at = opens.findLastIndex((isOpening, index) => isOpening && opens[index + 1] === false);
-  if (at < 0) return { above: body.trim() === '' ? '' : `${body}\n\n`, below: '' };
-  return { above: parts.slice(0, at).join(MARKER), below: parts.slice(at + 1).join(MARKER) };
+  if (at < 0) return { above: body.trim() === '' ? '' : `${body}\n\n`, generated: '', below: '' };
+  return {
+    above: parts.slice(0, at).join(MARKER),
+    generated: parts[at] ?? '',
+    below: parts.slice(at + 1).join(MARKER),
+  };
 }
 
 /** The characters that remain for the lists of a description. A line is counted in UTF-16 code units, which is never less. */

@@ -118,8 +118,8 @@ export function readGoalAnswer(
   const hasTasks = Array.isArray(tasks) && tasks.length > 0;
   if (questions?.length && mayAsk) return { questions };
   const criteria = data.criteria?.map(toCriterion);
-  const refusal = whyItemsAreNoPlan(criteria ?? [], { hasTasks });
-  if (refusal !== undefined) return { refusal };
+  const refused = refuseItems(criteria ?? [], { hasTasks });
+  if (refused !== undefined) return refused;
   if (noPlanReason && !hasTasks) return { noPlanReason };
   if (questions?.length && !hasTasks) return { errors: [CANNOT_ASK], said: questions.join(' ') };
   const answer = readAnswer({ output, structured: found && { tasks } }, LIMIT_SHAPE);
@@ -171,18 +171,19 @@ function checkPlan(
 }
 
 /** Why planning ends with these items, with the remedy; undefined if it can go on. A correction would invite the planner to drop some. */
-function whyItemsAreNoPlan(
+function refuseItems(
   criteria: readonly PlannedCriterion[],
   { hasTasks }: { readonly hasTasks: boolean },
-): string | undefined {
+): CheckedAnswer<never> | undefined {
   const items = criteria.filter(({ item }) => item !== undefined);
   if (items.length > MAX_ITEMS)
-    return `the goal lists ${items.length} items, and the limit is ${MAX_ITEMS}; plan one part at a time`;
+    return { refusal: `the goal lists ${items.length} items, and the limit is ${MAX_ITEMS}; plan one part at a time` };
   if (hasTasks || items.length === 0 || items.some(({ item }) => item?.outcome === undefined)) return undefined;
   const example = items.find(({ item }) => item?.outcome?.is === 'open') ?? items[0];
-  return [
+  const lines = [
     'the planner has found no item to work on, and no tester has checked its reasons:',
     ...items.map((item) => `  - ${plain(oneLine(formatRow(describeCriterion(item))))}`),
     `to continue, repeat the command with your answers as a further argument, such as "${plain(example?.id ?? '')}: ANSWER"`,
-  ].join('\n');
+  ];
+  return { refusal: lines.join('\n'), idle: items };
 }

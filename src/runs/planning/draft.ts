@@ -64,7 +64,7 @@ import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
 import { writeIssueFiles } from './issue-files.ts';
 import type { Backlog } from './issues.ts';
-import { readBacklog, withIssues } from './issues.ts';
+import { readBacklog, withIssues, withoutPlan } from './issues.ts';
 import { planChecks } from './plan-checks.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
@@ -104,11 +104,13 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     else if (event.type === 'warning') context.warn(event.text);
   };
   const warn = (text: string): void => onEvent({ type: 'warning', text });
+  let backlog: Backlog | undefined;
   try {
     const projectKeys = keysForExecutor((await loadProjectFile(context))?.keys ?? {}, request.executor);
     checkCommandsKept(request, projectKeys);
-    const { base: fetched, target: _target } = await findPlanningBase(request, projectKeys, { cwd, warn });
-    const backlog = await readBacklog({ ...pickFields(['trustLabel'], projectKeys), ...request }, { ...context, warn });
+    const fetched = await findPlanningBase(request, projectKeys, { cwd, warn });
+    backlog = await readBacklog({ ...pickFields(['trustLabel'], projectKeys), ...request }, { ...context, warn });
+    if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
     return await plan({
       ...request,
       backlog,
@@ -126,6 +128,8 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
   } catch (error) {
     if (signal.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
     throw error;
+  } finally {
+    if (request.onClaim === undefined) backlog?.claim.release();
   }
 }
 
@@ -330,7 +334,7 @@ async function consult(
   });
   const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan & { readonly warnings: readonly string[] }> => {
     const answer = readGoalAnswer(result, { commandIds, mayAsk });
-    if (!('plan' in answer)) return answer;
+    if (!('plan' in answer)) return planning.backlog ? withoutPlan(answer, planning.backlog) : answer;
     const { tasks: answered, ...said } = answer.plan;
     const named = withIssues(said, { backlog: planning.backlog, earlier: settings.runGoal?.criteria });
     const summary = 'errors' in named ? named : withTesterAreas(named, { agents, earlier: settings.runGoal });

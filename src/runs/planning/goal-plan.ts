@@ -58,6 +58,11 @@ export interface GoalRequest extends PlanningKeys {
   /** Receives a line of progress while issues are read. */
   onReading?(text: string): void;
   /**
+   * Receives the function that lets another `plan` take the issues. The claim also ends when their run starts, or with this
+   * process. Default: it ends when the plan is drafted.
+   */
+  onClaim?(release: () => void): void;
+  /**
    * Called before the planner of a new plan, with a draft that has all its settings and one placeholder task. An error
    * ends the planning.
    */

@@ -3,11 +3,10 @@
 import { listText } from '#base/values/text.ts';
 import type { GithubSource } from '#integrations/import/github.ts';
 import { fetchIssues, type Issue } from '#integrations/import/github-issues.ts';
-import { listTrustees, type TrustRules, whyUntrusted } from '#integrations/import/github-trust.ts';
+import { listShownComments, listTrustees, type TrustRules, whyUntrusted } from '#integrations/import/github-trust.ts';
 import type { Tool } from '#integrations/import/tool.ts';
 import { listReferences } from '#integrations/issues/references.ts';
 import type { IssueText } from '#prompts/issue-text.ts';
-import type { IssueThreads } from './issue-threads.ts';
 
 const MAX_REFERENCES_PER_ISSUE = 5;
 const MAX_CONTEXT_ISSUES = 50;
@@ -26,7 +25,6 @@ export interface ContextSources
   extends Pick<GithubSource, 'permissions' | 'repository'>,
     Pick<TrustRules, 'trustedLabels'> {
   readonly gh: Tool;
-  readonly threads: IssueThreads;
   warn(text: string): void;
 }
 
@@ -40,17 +38,17 @@ export async function readIssueContext(
   planned: readonly PlannedIssue[],
   sources: ContextSources,
 ): Promise<{ readonly links: ReadonlyMap<number, IssueLinks>; readonly context: readonly Issue[] }> {
-  const { gh, permissions, repository, threads, trustedLabels, warn } = sources;
+  const { gh, permissions, repository, trustedLabels, warn } = sources;
   const links = new Map(planned.map((one) => [one.issue.number, findLinks(one, sources)]));
   const all = [...links.values()];
   const linked = [...all.flatMap(({ parent }) => parent ?? []), ...all.flatMap(({ references }) => references)];
   const numbers = [...new Set(linked)].filter((number) => !links.has(number));
-  const fields = ['comments', ...(trustedLabels.length === 0 ? [] : (['labels', 'history'] as const))] as const;
+  const fields = ['comments', ...(trustedLabels.length === 0 ? [] : (['labels', 'edits', 'events'] as const))] as const;
   // A pull request is not found, and so is left out.
   const found = await fetchIssues(gh, repository, { fields, numbers: numbers.slice(0, MAX_CONTEXT_ISSUES) });
   await permissions.load(found.flatMap((issue) => listTrustees(issue, trustedLabels)));
   const context = found.filter((issue) => whyUntrusted(issue, sources) === undefined);
-  await threads.load(context);
+  await permissions.load(context.flatMap(listShownComments));
   const untrusted = found.filter((issue) => !context.includes(issue)).map(({ number }) => number);
   const texts = [
     ...describeLostContext(untrusted, 'only the text of people with write access is trusted'),

@@ -10,6 +10,7 @@ import { formatIssue, type IssueText, introduceIssues } from '#prompts/issue-tex
 import type { RunContext } from '../record/context.ts';
 import { type ContextSources, describeLostContext, readIssueContext } from './issue-context.ts';
 import { savePictures } from './issue-pictures.ts';
+import { describeOmittedComments, listRemarks, type ThreadSources } from './issue-threads.ts';
 
 /** The size limit of an issue that is only context. */
 const MAX_CONTEXT_BYTES = 16 * KIB;
@@ -20,26 +21,34 @@ export interface QuotedIssue extends IssueText {
   readonly bytes: number;
 }
 
-interface Sources extends ContextSources, Pick<RunContext, 'environment' | 'project'> {
+interface Sources extends ContextSources, ThreadSources, Pick<RunContext, 'environment' | 'project'> {
   /** The labels by which the issues were selected. */
   readonly labels: readonly string[];
 }
 
-/** Prepares an issue that `threads` has loaded for the goal. */
+/** Prepares an issue for the goal. The permissions of its commenters must be loaded. */
 export function quoteIssue(
   issue: Issue,
   place: Pick<IssueText, 'id' | 'maxBytes' | 'needs'>,
-  { labels, permissions, repository, threads }: Pick<Sources, 'labels' | 'permissions' | 'repository' | 'threads'>,
+  sources: Sources,
 ): QuotedIssue {
+  const { labels, permissions, repository } = sources;
   const [title, body] = visibleIssue(issue, permissions.canWrite(issue) ? 'writer' : 'stranger');
   const source = sourceOf(repository.path, String(issue.number));
-  const text = { ...place, source, title, body, labels: labelsAmong(issue, labels), remarks: threads.remarksOn(issue) };
+  const text = {
+    ...place,
+    source,
+    title,
+    body,
+    labels: labelsAmong(issue, labels),
+    remarks: listRemarks(issue, sources),
+  };
   return { ...text, issue, bytes: Buffer.byteLength(`\n\n${formatIssue(text).text}`) };
 }
 
 /** The text for `items`. Their context gets the room that they leave. Warns of all that agents lack. @throws SwarmError if GitHub fails. */
 export async function writeSections(items: readonly QuotedIssue[], sources: Sources): Promise<string> {
-  const { threads, warn } = sources;
+  const { warn } = sources;
   const { context, links } = await readIssueContext(items, sources);
   let room = items.reduce((left, { bytes }) => left - bytes, MAX_BACKLOG_BYTES);
   const all = [...items];
@@ -51,7 +60,10 @@ export async function writeSections(items: readonly QuotedIssue[], sources: Sour
     if (room < 0) lost.push(issue.number);
     else all.push(quoted);
   }
-  const omissions = threads.describeOmissions(all.map(({ issue }) => issue));
+  const omissions = describeOmittedComments(
+    all.map(({ issue }) => issue),
+    sources,
+  );
   for (const text of [...describeLostContext(lost, 'the plan has no room left'), ...omissions]) warn(text);
   const pictures = await savePictures(new Map(all.map((one) => [one.issue.number, one])), sources);
   const idsOf = (numbers: readonly (number | undefined)[]): readonly string[] =>

@@ -1,42 +1,74 @@
-/** What `plan` says about the issues that it skips. */
+/** What `plan` says about the issues that it skips, and those that it takes again. */
 
 import { MAX_ITEMS } from '#base/limits/tasks.ts';
 import { firstItems, listText } from '#base/values/text.ts';
 import type { GithubSource } from '#integrations/import/github.ts';
 import type { Issue } from '#integrations/import/github-issues.ts';
 import { type SkippedItem, sourceOf } from '#integrations/import/source.ts';
+import { describeNews, describeStanding } from '#views/issue-standing.ts';
+import type { IssueRecords } from '../read/issue-records.ts';
 
 /** The most issues with one reason that get a clause each. Last night's hundred would hide the others. */
 const MAX_NAMED_ALIKE = 10;
 
 const TRUST_ADVICE = "to plan anyone's issue that a person with write access has labelled, add --trust-label";
 
+const WAKING_ADVICE =
+  'to bring back an issue that waits, comment on it, edit it or set its label again, or name it with --issue';
+
 interface SkipFacts {
   readonly source: GithubSource;
-  /** The skipped issues that have a comment which is newer than their work. */
-  readonly commented: readonly Issue[];
+  readonly records: IssueRecords;
   readonly trustLabel: boolean | undefined;
 }
 
 /** The warnings about the skipped issues, with the flags that plan them, and the remark for the plan if there are any. */
 export function describeSkips(
   skipped: readonly SkippedItem[],
-  { commented, source: { issues, origin, permissions }, trustLabel }: SkipFacts,
+  { records, source: { issues, origin, permissions }, trustLabel }: SkipFacts,
 ): Record<'remarks' | 'warnings', readonly string[]> {
-  const { clauses, flags } = listClauses(skipped, origin);
+  const waiting = skipped.filter(({ key, why }) => {
+    const record = records.get(Number(key));
+    return record?.state === 'waits' && why === describeStanding(record);
+  });
+  const others = skipped.filter((one) => !waiting.includes(one));
+  const { clauses, flags } = listClauses(others, origin);
   const keys = new Set(skipped.map(({ key }) => key));
   const hasStranger = issues.some((issue) => keys.has(String(issue.number)) && !permissions.canWrite(issue));
-  const newer = commented.map(
-    ({ number }) => `${sourceOf(origin, String(number))} has a comment that is newer than its work`,
-  );
+  const newer = others.flatMap(({ key }) => {
+    const { hasNewComment, state } = records.get(Number(key)) ?? {};
+    return hasNewComment && state !== 'ready'
+      ? `${sourceOf(origin, key)} has a comment that is newer than its work`
+      : [];
+  });
+  const all = [...groupByReason(waiting), ...clauses, ...newer];
   return {
-    remarks: clauses.length === 0 ? [] : [`These issues were skipped: ${[...newer, ...clauses].join('; ')}`],
+    remarks: all.length === 0 ? [] : [`These issues were skipped: ${[...new Set([...newer, ...all])].join('; ')}`],
     warnings: [
-      ...[...clauses, ...newer].map((clause) => `skipped: ${clause}`),
+      ...all.map((clause) => `skipped: ${clause}`),
+      ...(waiting.length === 0 ? [] : [WAKING_ADVICE]),
       ...(flags.length === 0 ? [] : [`to plan skipped issues too, add: ${flags.join(' ')}`]),
       ...(hasStranger && !trustLabel ? [TRUST_ADVICE] : []),
     ],
   };
+}
+
+/** The lines that say why planned issues are back after an earlier attempt. */
+export function describeReturns(issues: readonly Issue[], records: IssueRecords): readonly string[] {
+  const returned = issues.flatMap(({ number }) => {
+    const record = records.get(number);
+    if (record?.state !== 'ready' || record.attempt === undefined || record.news === undefined) return [];
+    return { key: String(number), why: describeNews(record.news, record.attempt) };
+  });
+  return groupByReason(returned).map((clause) => `planned again: ${clause}`);
+}
+
+/** One clause for each reason, with the numbers of its issues. */
+function groupByReason(issues: readonly SkippedItem[]): readonly string[] {
+  return [...new Set(issues.map(({ why }) => why))].map((why) => {
+    const numbers = issues.flatMap((one) => (one.why === why ? `#${one.key}` : []));
+    return `${numbers.length === 1 ? '' : 'each of '}${listText(numbers, MAX_ITEMS)} ${why}`;
+  });
 }
 
 /** The clauses that name the skipped issues of the repository `origin`, and the flags that plan those which have their own clause. */

@@ -6,20 +6,23 @@ import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
 import { counted, listText, oneLine, shortened } from '#base/values/text.ts';
 import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import { type GithubSource, readSelectedIssues, type Selection, toGithubSource } from '#integrations/import/github.ts';
-import { type Issue, nodesOf } from '#integrations/import/github-issues.ts';
-import { planImport } from '#integrations/import/plan.ts';
-import { type SkippedItem, sourceOf } from '#integrations/import/source.ts';
+import { readSelectedIssues } from '#integrations/import/github.ts';
+import { nodesOf } from '#integrations/import/github-issues.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import { overridingRepository } from '#integrations/pull-request/remotes.ts';
-import { describeStanding } from '#views/issue-standing.ts';
-import { type IssueRecords, listProposedIssues, readIssueRecords } from '../read/issue-records.ts';
+import { claimIssues, type IssueClaim, type IssuePlanning, lockSelection } from '#swarm/data-dir/plannings.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
+import { readCloneHistory } from '../read/issue-attempts.ts';
+import { readIssueRecords } from '../read/issue-records.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
+import { describeChanges } from './earlier-change.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
+import { listCandidates, type ReadyIssue } from './issue-candidates.ts';
 import { quoteIssue, writeSections } from './issue-sections.ts';
 import { selectIssues } from './issue-selection.ts';
-import { describeSkips } from './issue-skips.ts';
-import { IssueThreads } from './issue-threads.ts';
+import { describeReturns, describeSkips } from './issue-skips.ts';
+import { listToldAttempts } from './issue-threads.ts';
+import type { CheckedAnswer } from './planner.ts';
 
 /** The issues of a request. */
 export interface Backlog {
@@ -31,65 +34,75 @@ export interface Backlog {
   readonly items: readonly PlannedCriterion[];
   /** Sentences on the issues that were skipped or left for later, and on those that others are assigned to. */
   readonly remarks: readonly string[];
+  /** Keeps another `plan` from taking them. The caller releases it. */
+  readonly claim: IssueClaim;
 }
 
-/** An issue that can be planned. */
-interface Candidate {
-  /** The ids of its item, and of those that must be done first. */
-  readonly id: string;
-  readonly needs: readonly string[];
-  readonly issue: Issue;
-}
+type Context = Pick<RunContext, 'cwd' | 'environment'> & ReadContext;
 
 /**
- * Reads the issues that a request selects, by the rules of `task import`, without those that a run has. Takes the named ones
+ * Reads the issues that a request selects, by the rules of `task import`, and claims those that are ready. Takes the named ones
  * and then the oldest, as far as they fit. Warns of each that is skipped or cut. Undefined if the request selects none.
  *
- * @throws SwarmError BAD_INPUT if no issue is left; the errors of `readSelectedIssues`.
+ * @throws SwarmError BAD_INPUT, with `details.isEmpty` if no issue is left; the errors of `readSelectedIssues`.
  */
-export async function readBacklog(
-  request: GoalRequest,
-  context: Pick<RunContext, 'cwd' | 'environment'> & ReadContext,
-): Promise<Backlog | undefined> {
-  const { issue: named = [], label = [], limit = MAX_ITEMS, signal, trustLabel } = request;
+export async function readBacklog(request: GoalRequest, context: Context): Promise<Backlog | undefined> {
+  const { issue: named = [], label = [], signal } = request;
   if (named.length + label.length === 0) return undefined;
+  const unlock = await lockSelection(context.project, signal);
+  try {
+    const { marks, ...backlog } = await selectBacklog(request, context);
+    return { ...backlog, claim: claimIssues(context.project, marks) };
+  } finally {
+    unlock();
+  }
+}
+
+async function selectBacklog(
+  request: GoalRequest,
+  context: Context,
+): Promise<Omit<Backlog, 'claim'> & Pick<IssuePlanning, 'marks'>> {
+  const { goal = '', issue: named = [], label = [], limit = MAX_ITEMS, runOptions, signal, trustLabel } = request;
   const { cwd, warn } = context;
   const gh = toolNamed('gh', cwd, { ...present({ signal }), onRetry: warn });
   // `gh` takes a comma for the end of a label.
   const labels = label.flatMap((names) => names.split(','));
   const trustedLabels = trustLabel ? labels : [];
-  const selection: Selection = {
+  const read = await readSelectedIssues(gh, {
     ...{ numbers: named, label, trustedLabels, isOldestFirst: true, onProgress: request.onReading },
     ...present({ repo: overridingRepository() }),
-    fields: ['comments', 'labels', 'assignees', 'parent', ...(trustLabel ? (['history'] as const) : [])],
-  };
-  const read = await readSelectedIssues(gh, selection);
-  const records = await readIssueRecords(read, context);
-  const source = withoutTaken(toGithubSource(read, listProposedIssues(records)), records);
-  const threads = new IssueThreads({ ...source, gh, records, trustedLabels });
-  const { candidates, leftOut } = listCandidates(source);
-  // Only the issues that can get into the plan cost further requests.
+    fields: ['comments', 'labels', 'assignees', 'parent', 'events', ...(trustLabel ? (['edits'] as const) : [])],
+  });
+  const repository = await findRepository(cwd);
+  const records = await readIssueRecords(read, { goal, history: await readCloneHistory(context), repository });
+  const { candidates, leftOut, source } = listCandidates(read, records);
+  const { remarks: skipped, warnings } = describeSkips(leftOut, { records, source, trustLabel });
+  for (const text of [...source.warnings, ...warnings]) warn(text);
+  if (candidates.length === 0) {
+    const cause =
+      leftOut.length === 0 ? '; check --label and --issue' : `: ${counted(leftOut.length, 'issue')} skipped`;
+    throw new SwarmError('BAD_INPUT', `no open issue of ${source.origin} is left to plan${cause}`, { isEmpty: true });
+  }
+  // Only the issues that can get into the plan cost further work.
   const first = selectIssues(
     candidates.map((one) => ({ ...one, bytes: 0 })),
     limit,
   );
-  const workedOn = source.issues.filter(
-    ({ number }) => leftOut.some(({ key }) => key === String(number)) && records.get(number)?.history.length,
-  );
-  await threads.load([...first.map(({ issue }) => issue), ...workedOn]);
-  const commented = workedOn.filter((issue) => threads.hasNewerComment(issue));
-  const { remarks: skipped, warnings } = describeSkips(leftOut, { commented, source, trustLabel });
-  for (const text of [...source.warnings, ...warnings]) warn(text);
-  if (candidates.length === 0)
-    throw new SwarmError('BAD_INPUT', `no open issue of ${source.origin} is left to plan; check --label and --issue`);
-  const sources = { ...context, ...source, gh, labels, threads, trustedLabels };
+  const attempts = first.flatMap(({ issue }) => listToldAttempts(issue, records));
+  const changes = await describeChanges(attempts, { ...context, agentFiles: runOptions?.agentFile ?? [], repository });
+  const sources = { ...context, ...source, changes, gh, labels, records, trustedLabels };
   const issues = selectIssues(
     first.map(({ id, issue, needs }) => quoteIssue(issue, { id, needs }, sources)),
     limit,
   );
   const text = await writeSections(issues, sources);
+  const returns = describeReturns(
+    issues.map(({ issue }) => issue),
+    records,
+  );
   const remarks = [describeRest(candidates, { issues, limit }) ?? [], describeAssignees(issues) ?? []].flat();
-  for (const remark of remarks) warn(remark);
+  for (const line of [...returns, ...remarks]) warn(line);
+  const planned = issues.flatMap(({ issue }) => records.get(issue.number) ?? []);
   return {
     title: `Issues of ${source.origin}`,
     text,
@@ -99,27 +112,12 @@ export async function readBacklog(
       item: { source: name },
     })),
     remarks: [...skipped, ...remarks].map((remark) => shortened(remark, MAX_STATEMENT_CHARS)),
+    marks: Object.fromEntries(planned.map((record) => [record.source, record.mark])),
   };
 }
 
-/** The issues that can be planned, and the others, which include those that need one of the others. */
-function listCandidates(source: GithubSource): {
-  readonly candidates: readonly Candidate[];
-  readonly leftOut: readonly SkippedItem[];
-} {
-  const { added, leftOut } = planImport(source, [], new Map());
-  const sources = new Set(added.map((task) => task.source));
-  const issues = new Map(source.issues.map((issue) => [String(issue.number), issue]));
-  const candidates = source.items.flatMap(({ after, key }) => {
-    const issue = sources.has(sourceOf(source.origin, key)) ? issues.get(key) : undefined;
-    const needs = after.filter((other) => !source.done.has(other)).map((other) => `item-${other}`);
-    return issue === undefined ? [] : { id: `item-${key}`, needs, issue };
-  });
-  return { candidates, leftOut };
-}
-
 /** Says who besides the user the issues are assigned to. Undefined if there is no one. */
-function describeAssignees(issues: readonly Candidate[]): string | undefined {
+function describeAssignees(issues: readonly ReadyIssue[]): string | undefined {
   const clauses = issues.flatMap(({ issue: { assignees, number } }) => {
     const others = nodesOf(assignees).flatMap(({ isViewer, login }) => (isViewer ? [] : login));
     return others.length === 0 ? [] : `#${number} is assigned to ${others.join(', ')}`;
@@ -129,8 +127,8 @@ function describeAssignees(issues: readonly Candidate[]): string | undefined {
 
 /** Says how many `candidates` are not among the `issues`, and why. Undefined if there are none. */
 function describeRest(
-  candidates: readonly Candidate[],
-  { issues, limit }: { readonly issues: readonly Candidate[]; readonly limit: number },
+  candidates: readonly ReadyIssue[],
+  { issues, limit }: { readonly issues: readonly ReadyIssue[]; readonly limit: number },
 ): string | undefined {
   const rest = candidates
     .filter((one) => !issues.some(({ id }) => id === one.id))
@@ -141,22 +139,22 @@ function describeRest(
   return `${count} left for the next night, because a plan takes at most ${counted(limit, 'issue')}${size}: ${listText(rest, 5)}`;
 }
 
-/** Skips the issues that a run has, or has landed. */
-function withoutTaken(parsed: GithubSource, records: IssueRecords): GithubSource {
-  const skipped = [...parsed.items, ...parsed.leftOut].flatMap(({ key }): SkippedItem | readonly [] => {
-    const record = records.get(Number(key));
-    if (record?.state === 'in-run') return { key, why: describeStanding(record) };
-    return record?.state === 'landed' ? { key, why: describeStanding(record), remedy: `--issue ${key}` } : [];
+/**
+ * Takes the answer of a planner that has written no plan for a backlog. It must give each issue an outcome. That is recorded, so that
+ * the next night does not pay for the same answer.
+ */
+export function withoutPlan(answer: CheckedAnswer<never>, { claim, items }: Backlog): CheckedAnswer<never> {
+  if ('noPlanReason' in answer) {
+    const error = 'give each item that needs no task an "outcome" in "criteria", instead of "noPlanReason"';
+    return { errors: [error], said: answer.noPlanReason };
+  }
+  if (!('refusal' in answer) || answer.idle === undefined) return answer;
+  const outcomes = items.flatMap(({ id, item }) => {
+    const outcome = answer.idle?.find((one) => one.id === id)?.item?.outcome;
+    return item?.source === undefined || outcome === undefined ? [] : [[item.source, outcome] as const];
   });
-  const isLeft = ({ key }: { readonly key: string }): boolean => !skipped.some((one) => one.key === key);
-  // An issue that has landed blocks no other.
-  const done = new Set([...parsed.done, ...skipped.flatMap(({ key, remedy }) => (remedy === undefined ? [] : key))]);
-  return {
-    ...parsed,
-    done,
-    items: parsed.items.filter(isLeft),
-    leftOut: [...parsed.leftOut.filter(isLeft), ...skipped],
-  };
+  claim.recordOutcomes(Object.fromEntries(outcomes));
+  return answer;
 }
 
 /**

@@ -6,6 +6,7 @@ import { momentOf } from '#base/time/local-time.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { withoutMiddle } from '#base/values/text.ts';
+import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
@@ -41,8 +42,8 @@ export type CheckedAnswer<Plan> =
   | { readonly plan: Plan }
   | { readonly questions: readonly string[] }
   | { readonly noPlanReason: string }
-  /** Our own message on why there can be no plan. */
-  | { readonly refusal: string }
+  /** Our own message on why there can be no plan. `idle` are the items if none of them needs a task. */
+  | { readonly refusal: string; readonly idle?: readonly PlannedCriterion[] }
   | { readonly errors: readonly string[]; readonly said?: string };
 
 export interface PlannerCall<Plan> extends PlannerRequest {

@@ -8,31 +8,25 @@ import { commitOf } from '#work/git/place.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';
 import { chooseStart, fetchTarget } from '../result/fetched-base.ts';
-import type { NamedCommit } from '../result/landing-base.ts';
 import type { GoalRequest } from './goal-plan.ts';
 
-export interface PlanningBase {
-  /** The target of the pull request, as of now or else of the last fetch. Absent without a pull request, and in a revision. */
-  readonly target?: NamedCommit;
-  /** The fetched commit from which the planner and the run start. Absent if they start from the checkout. */
-  readonly base?: string;
-}
-
-/** Fetches the target if the plan is for a pull request, and says what follows from it. A revision keeps its plan's base. */
+/**
+ * Fetches the target if the plan is for a pull request, and says what follows from it. Returns the fetched commit from which the planner
+ * and the run start, or undefined if they start from the checkout. A revision keeps its plan's base.
+ */
 export async function findPlanningBase(
   { into, pr, revise, signal }: GoalRequest,
   keys: ProjectKeys,
   { cwd, warn }: Pick<RunContext, 'cwd' | 'warn'>,
-): Promise<PlanningBase> {
-  if (revise?.plan.base !== undefined)
-    return present({ base: await commitOf({ repository: await findRepository(cwd) }, revise.plan.base) });
-  if (revise !== undefined || !(pr ?? keys.pr)) return {};
+): Promise<string | undefined> {
+  if (revise?.plan.base !== undefined) return commitOf({ repository: await findRepository(cwd) }, revise.plan.base);
+  if (revise !== undefined || !(pr ?? keys.pr)) return undefined;
   const place = { repository: await findRepository(cwd) };
   // The run reports that the repository has no remote.
   const forge = await findForge({ ...place, forge: keys.forge }).catch(ifBadInput);
   const target = forge && (await fetchTarget(place, { ...forge, base: into ?? keys.into }, present({ signal, warn })));
-  if (target === undefined) return {};
+  if (target === undefined) return undefined;
   const { base, notes, warning } = await chooseStart(place, target, target.commit);
   for (const text of notes.concat(warning ?? [])) warn(text);
-  return present({ base, target });
+  return base;
 }

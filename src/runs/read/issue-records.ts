@@ -1,66 +1,125 @@
-/** Collects the facts about GitHub issues, and returns where each stands. */
+/** Collects the facts about GitHub issues from this clone, GitHub and git, and returns where each stands. */
 
-import { ifSwarmError } from '#base/errors/errors.ts';
-import { type IssueAttempt, listAttempts } from '#consensus/tasks/issue/attempt.ts';
-import { findIssueRecord, type IssueRecord } from '#consensus/tasks/issue/record.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import { ifGitRefuses } from '#base/shell/git.ts';
+import { parseIssueSource } from '#base/values/issue-source.ts';
+import type { IssueAttempt } from '#consensus/tasks/issue/attempt.ts';
+import {
+  findIssueRecord,
+  type IssueFacts,
+  type IssueRecord,
+  listAwaitedIssues,
+} from '#consensus/tasks/issue/record.ts';
+import { loadPastPulls } from '#integrations/forges.ts';
 import type { ProposedIssues, SelectedIssues } from '#integrations/import/github.ts';
-import { nodesOf } from '#integrations/import/github-issues.ts';
-import { readPullRequest } from '#integrations/import/proposal.ts';
 import { sourceOf } from '#integrations/import/source.ts';
+import { listNeededIssues, readActivities } from '#integrations/issues/activity.ts';
+import { listNamedIssues } from '#integrations/issues/references.ts';
+import { listDescribedAttempts } from '#integrations/pull-request/described-attempts.ts';
 import { describeStanding } from '#views/issue-standing.ts';
+import { commitOf } from '#work/git/place.ts';
+import { findGoneWork } from '#work/worktree/result/gone-work.ts';
 import type { ReadContext } from '../record/context.ts';
-import { listReadableRuns } from './catalog.ts';
+import { type CloneHistory, readCloneHistory } from './issue-attempts.ts';
 
 /** The records of issues, by number. */
 export type IssueRecords = ReadonlyMap<number, IssueRecord>;
 
-type Context = Omit<ReadContext, 'warn'>;
-
-/** The records of the selected issues. @throws SwarmError if GitHub fails. */
-export async function readIssueRecords(read: SelectedIssues, context: Context): Promise<IssueRecords> {
-  return findRecords(read, await readAttempts(context));
+interface RecordRequest {
+  readonly history: CloneHistory;
+  /** The top of the user's checkout. */
+  readonly repository: string;
+  /** The user's own words. An issue that they name has its answer in them. */
+  readonly goal: string;
 }
 
-/** The issues that an import skips for their pull request. It does not skip those that runs have. */
-export async function readProposedIssues(read: SelectedIssues, context: Context): Promise<ProposedIssues> {
-  const fixed = (await readAttempts(context)).filter(({ isFixed, pullRequest }) => isFixed && pullRequest);
-  const proposals = fixed.map((attempt) => ({ ...attempt, isHeld: false, landedOn: undefined }));
-  return listProposedIssues(await findRecords(read, proposals));
+/**
+ * The records of the selected issues, which need the fields `comments` and `events`. Our pull requests stand in for the runs that this
+ * clone lacks.
+ *
+ * @throws SwarmError if GitHub fails.
+ */
+export async function readIssueRecords(read: SelectedIssues, request: RecordRequest): Promise<IssueRecords> {
+  const { goal, history } = request;
+  const { repository, selected } = read;
+  if (selected.length === 0) return new Map();
+  const { listResultPulls, readPastPulls } = await loadPastPulls();
+  const oldest = selected.reduce((least, { number }) => Math.min(least, number), Number.POSITIVE_INFINITY);
+  const unknown = (await listResultPulls(oldest, read)).filter((url) => !history.pulls.has(url));
+  const sources = new Set(selected.map(({ number }) => sourceOf(repository.path, String(number))));
+  const known = history.attempts.flatMap(({ pullRequest, source }) => (sources.has(source) && pullRequest) || []);
+  const pulls = new Map(await readPastPulls([...unknown, ...known], read));
+  // Some merge queues close a pull request that they have landed.
+  for (const [url, pull] of pulls) if (history.pulls.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
+  const described = [...pulls].flatMap(([url, pull]) =>
+    unknown.includes(url) ? listDescribedAttempts({ ...pull, url }, repository.path) : [],
+  );
+  const all = [...history.attempts, ...described];
+  const own = all.filter(({ source }) => sources.has(source));
+  const targetOf = ({ landedOn, pullRequest = '', run }: IssueAttempt): string | undefined => {
+    if (landedOn !== undefined) return history.elsewhere.has(run?.id ?? '') ? undefined : `refs/heads/${landedOn}`;
+    return pulls.get(pullRequest)?.state === 'MERGED' ? pulls.get(pullRequest)?.baseTip : undefined;
+  };
+  const gone = await findGoneAttempts(own, targetOf, request);
+  const awaited = [
+    ...own.flatMap(listAwaitedIssues).map((source) => Number(parseIssueSource(source)?.number)),
+    ...selected.flatMap((issue) => listNeededIssues(issue, read)),
+  ];
+  return findRecords(read, {
+    attempts: all.map((attempt) => ({ ...attempt, goneFrom: gone.get(attempt) })),
+    ...{ pulls, planners: history.planners, issues: await readActivities(read, awaited) },
+    answered: new Set(listNamedIssues(goal, repository).map((number) => sourceOf(repository.path, String(number)))),
+  });
+}
+
+/** The issues that an import skips for their pull request. It does not skip those that runs have, or that wait. */
+export async function readProposedIssues(
+  read: SelectedIssues,
+  context: Omit<ReadContext, 'warn'>,
+): Promise<ProposedIssues> {
+  const sources = new Set(read.selected.map(({ number }) => sourceOf(read.repository.path, String(number))));
+  const attempts = (await readCloneHistory(context)).attempts
+    .filter(({ outcome, pullRequest, source }) => sources.has(source) && outcome === 'fixed' && pullRequest)
+    .map((attempt) => ({ ...attempt, isHeld: false, landedOn: undefined }));
+  const urls = attempts.flatMap(({ pullRequest }) => pullRequest ?? []);
+  const pulls = await (await loadPastPulls()).readPastPulls(urls, read);
+  return listProposedIssues(findRecords(read, { attempts, pulls, issues: await readActivities(read, []) }));
 }
 
 export function listProposedIssues(records: IssueRecords): ProposedIssues {
   const proposed = new Map<number, string | undefined>();
   for (const [number, record] of records) {
-    if (record.state === 'in-review' || record.state === 'merged') proposed.set(number, describeStanding(record));
-    else if (record.state === 'ready' && record.attempt !== undefined) proposed.set(number, undefined);
+    if (record.state === 'in-review' || record.state === 'delivered') proposed.set(number, describeStanding(record));
+    else if (record.state === 'ready' && record.attempt?.fate === 'in-review') proposed.set(number, undefined);
   }
   return proposed;
 }
 
-/** The attempts of this clone's runs, oldest first. */
-async function readAttempts(context: Context): Promise<readonly IssueAttempt[]> {
-  const attempts: IssueAttempt[] = [];
-  for (const { log, run } of (await listReadableRuns(context)).toReversed()) {
-    const tasks = markReverted((await log.tasks(run.id).catch(ifSwarmError)) ?? [], run.reverted?.tasks);
-    attempts.push(...listAttempts(run, tasks));
-  }
-  return attempts;
+function findRecords(
+  { repository, selected, selection }: SelectedIssues,
+  { attempts: all, ...others }: Omit<IssueFacts, 'attempts'> & { readonly attempts: readonly IssueAttempt[] },
+): IssueRecords {
+  const nameOf = (number: number): string => sourceOf(repository.path, String(number));
+  const attempts = new Map<string, IssueAttempt[]>();
+  for (const attempt of all.toSorted((one, other) => one.startedAt - other.startedAt))
+    if (attempts.get(attempt.source)?.push(attempt) === undefined) attempts.set(attempt.source, [attempt]);
+  const facts = { ...others, attempts, named: new Set(selection.numbers.map(nameOf)) };
+  return new Map(selected.map(({ number }) => [number, findIssueRecord(nameOf(number), facts)]));
 }
 
-async function findRecords(read: SelectedIssues, all: readonly IssueAttempt[]): Promise<IssueRecords> {
-  const { gh, repository, selected, selection } = read;
-  const nameOf = (number: number): string => sourceOf(repository.path, String(number));
-  const attempts = new Map(selected.map(({ number }) => [nameOf(number), [] as IssueAttempt[]]));
-  for (const attempt of all) attempts.get(attempt.source)?.push(attempt);
-  const urls = [...attempts.values()].flatMap(
-    (own) => own.findLast(({ isFixed, pullRequest }) => isFixed && pullRequest)?.pullRequest ?? [],
-  );
-  const pulls = new Map<string, 'CLOSED' | 'MERGED' | 'OPEN'>();
-  for (const url of new Set(urls)) pulls.set(url, (await readPullRequest(gh, url))?.state ?? 'CLOSED');
-  const reopenedAt = new Map(
-    selected.map((one) => [nameOf(one.number), nodesOf(one.timelineItems)[0]?.createdAt ?? 0]),
-  );
-  const facts = { attempts, pulls, reopenedAt, named: new Set(selection.numbers.map(nameOf)) };
-  return new Map(selected.map(({ number }) => [number, findIssueRecord(nameOf(number), facts)]));
+/** The fixed attempts whose change is gone from their target, each with its tip. A target that git lacks has the change. */
+async function findGoneAttempts(
+  attempts: readonly IssueAttempt[],
+  targetOf: (attempt: IssueAttempt) => string | undefined,
+  place: Pick<RecordRequest, 'repository'>,
+): Promise<ReadonlyMap<IssueAttempt, string>> {
+  const fixed = attempts.filter(({ outcome }) => outcome === 'fixed');
+  const gone = new Map<IssueAttempt, string>();
+  for (const target of new Set(fixed.map(targetOf))) {
+    const tip = target && (await commitOf(place, target).catch(ifGitRefuses));
+    if (!tip) continue;
+    const landed = fixed.filter((attempt) => targetOf(attempt) === target);
+    const keys = await findGoneWork(place, new Map(landed.map(({ commits }, at) => [String(at), commits])), tip);
+    for (const [at, attempt] of landed.entries()) if (keys.has(String(at))) gone.set(attempt, tip);
+  }
+  return gone;
 }

@@ -52,6 +52,11 @@ export function resultBranch(run: string): string {
   return `raft/${refName(run)}/result`;
 }
 
+/** Whether a branch has the name of some run's result. */
+export function isResultBranch(name: string): boolean {
+  return /^raft\/.+\/result$/.test(name);
+}
+
 /** The private ref that pins the head of a run's result. It is ahead of the result branch if that could not follow. */
 export function headRef(run: string): string {
   return `${privatePrefix(run)}head`;

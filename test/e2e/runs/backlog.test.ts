@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { eventually } from '../../support/process/harness.ts';
 import { BacklogProject } from '../../support/runs/backlog.ts';
@@ -154,4 +156,27 @@ test('an imported issue is closed only if it is wholly fixed, and its pull reque
 
   backlog.changeGithub(({ issues }) => Object.assign(issues[0], { state: 'OPEN', reopenedAt: '2999-01-01T00:00:00Z' }));
   expect((await importIssues('--to', file)).stdout).toContain('1 added');
+});
+
+test('a night that only asks is not repeated, and a second plan leaves the issues of one that is planning', async () => {
+  const backlog = new BacklogProject([{ number: 3, title: 'Colors' }]);
+  const { project } = backlog;
+  const asks = JSON.stringify({ criteria: [PLAN.criteria[2]], tasks: [] });
+  const executor = backlog.agent(`cp "$1" "$here/prompt"; echo >>"$here/calls"
+    until [ -e "$here/go" ]; do sleep 0.05; done; echo '${asks}'`);
+  const plan = (...more: readonly string[]) =>
+    backlog.command('plan', '--label', 'ready', '--executor', executor, '--verify', 'true', '--yes', ...more);
+  const first = plan();
+  await eventually('the planner', () => existsSync(join(project.folder, 'calls')));
+  const second = await plan('--issue', '3', '--allow-empty', '--run');
+  expect(second).toMatchObject({ exitCode: 0, stderr: expect.stringMatching(/#3 is being planned by process/) });
+  expect(second.stdout).toContain('no open issue of acme/app is left to plan');
+  project.write('go', '');
+  expect(await first).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('"item-3: ANSWER"') });
+
+  expect(await plan()).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('#3 has an unanswered question') });
+  expect(JSON.parse((await plan('--allow-empty', '--json')).stdout)).toMatchObject({ file: null });
+  expect(project.read('calls')).toBe('\n');
+  await plan('item-3: Blue.');
+  expect(project.read('prompt')).toMatch(/item-3: Blue.*An earlier run has asked:\\n> Red or blue/s);
 });

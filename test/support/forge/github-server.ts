@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { schema as published } from '@octokit/graphql-schema';
 import { buildClientSchema, graphql, type IntrospectionQuery } from 'graphql';
+import type { Tool } from '#integrations/import/tool.ts';
 import { GitHubModel, VIEWER } from './github-model.ts';
 import { FORBIDDEN, rootOf } from './resolvers.ts';
 
@@ -36,6 +37,20 @@ export type Intercept = (request: Request, execute: () => Promise<Response>) => 
 export const BAD_GATEWAY: Response = { status: 502, body: { message: 'Bad Gateway' } };
 const NOT_FOUND: Response = { status: 404, body: { message: 'Not Found' } };
 const ok = (body: unknown): Response => ({ status: 200, body });
+
+/** Stands in for `gh` within this process, for reading issues and pull requests. Every issue has the label. */
+export function ghOf(model: GitHubModel): Tool {
+  const answer = async ([command, path = '']: readonly string[], input = '{}'): Promise<unknown> => {
+    if (command === 'repo') return { url: `https://${model.host}/acme/${model.name}` };
+    if (command === 'issue') return model.issues.filter(({ state }) => state !== 'CLOSED');
+    if (path !== 'graphql') return { permission: model.permissions[path.split('/').at(-2)] ?? 'read' };
+    const { query: source, variables: variableValues } = JSON.parse(input);
+    const { data, errors } = await graphql({ schema, source, variableValues, rootValue: rootOf(model) });
+    if (errors !== undefined) throw errors[0];
+    return { data };
+  };
+  return async (args, input) => ({ exitCode: 0, stdout: JSON.stringify(await answer(args, input)), stderr: '' });
+}
 
 export class GitHubServer {
   readonly model: GitHubModel;

@@ -12,6 +12,8 @@ export interface MockIssue {
   by?: string;
   state?: 'CLOSED' | 'OPEN';
   stateReason?: string;
+  closedAt?: string;
+  reopenedAt?: string;
   /** Who has set each label, and when. Default: the viewer has set `ready` on day 10. */
   labels?: Record<string, [by: string, at: Time]>;
   edits?: [by: string, at: Time][];
@@ -41,13 +43,14 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
       ...{ __typename: 'LabeledEvent', label: { name } },
       ...{ actor: actor(login), createdAt: dateOf(at) },
     }));
+    const reopenings = one.reopenedAt ? [{ __typename: 'ReopenedEvent', createdAt: one.reopenedAt }] : [];
     return {
       ...{ __typename: 'Issue', id: `I_${number}`, title: `Wish ${number}`, body: '', bodyHTML: '', state: 'OPEN' },
       ...{ ...one, ...authored(by), repository: { nameWithOwner: `acme/${model.name}` } },
       ...{ subIssues: list([]), blockedBy: list([]), parent: () => (parent ? find({ number: parent }) : null) },
       labels: list(events.map(({ label }) => label)),
       assignees: list(assignees.map((login) => ({ login, isViewer: login === viewer }))),
-      timelineItems: ({ itemTypes }) => list(itemTypes.includes('LABELED_EVENT') ? events : []),
+      timelineItems: ({ itemTypes }) => list(itemTypes.includes('LABELED_EVENT') ? events : reopenings),
       lastEditedAt: edits.map(([, at]) => dateOf(at)).at(-1),
       userContentEdits: list(edits.map(([login, at]) => ({ editor: actor(login), editedAt: dateOf(at) }))),
       comments: list(

@@ -110,6 +110,7 @@ export function rootOf(model: GitHubModel): object {
         mergeStateStatus: 'CLEAN',
         isCrossRepository: false,
       },
+      ...{ createdAt: model.now, viewerDidAuthor: true, author: { __typename: 'User', login: VIEWER } },
       ...{ headRefName: one.branch, headRefOid: head, baseRefName: one.base, headRepository: repository },
       baseRef: base === undefined ? null : { target: commit(base) },
       mergeable: () => (model.mergedTree(one) === undefined ? 'CONFLICTING' : 'MERGEABLE'),
@@ -137,12 +138,14 @@ export function rootOf(model: GitHubModel): object {
     },
     defaultBranchRef: { name: 'main' },
     pullRequest: ({ number }: { number: number }) => node({ id: `PR_${number}` }),
-    pullRequests({ baseRefName, headRefName, ...paging }: Paging & Record<string, unknown>) {
-      const open = model.pulls.filter(
+    pullRequests({ baseRefName, headRefName, orderBy, states, ...paging }: Paging & Record<string, unknown>) {
+      const found = model.pulls.filter(
         ({ base, branch, state }) =>
-          state === 'OPEN' && (baseRefName ?? base) === base && (headRefName ?? branch) === branch,
+          (states === undefined || state === 'OPEN') &&
+          (baseRefName ?? base) === base &&
+          (headRefName ?? branch) === branch,
       );
-      return connection(open.map(pull))(paging);
+      return connection((orderBy ? found.toReversed() : found).map(pull))(paging);
     },
   };
   const threads = model.pulls.flatMap((one) => one.threads);

@@ -33,6 +33,7 @@ function graphql({ query, variables: { head, input } }) {
     return [alias, query.includes('comments(') ? { ...node, comments } : node];
   });
   const pullRequest = pullNode();
+  const pulls = [...query.matchAll(/(\w+): pullRequest\(/g)].map(([, alias]) => [alias, pullRequest ?? null]);
   const nodes =
     pullRequest?.state === 'OPEN' && (head ?? pullRequest.headRefName) === pullRequest.headRefName
       ? [{ ...pullRequest, headRepositoryOwner: { login: 'acme' } }]
@@ -44,7 +45,7 @@ function graphql({ query, variables: { head, input } }) {
     pullRequests: { nodes, pageInfo: {} },
   };
   const changes = { createPullRequest: { pullRequest }, updatePullRequest: { clientMutationId: null } };
-  return { data: { repository: { ...repository, ...Object.fromEntries(issues) }, ...changes } };
+  return { data: { repository: { ...repository, ...Object.fromEntries([...issues, ...pulls]) }, ...changes } };
 }
 
 function answer() {

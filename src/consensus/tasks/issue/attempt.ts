@@ -2,60 +2,120 @@
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { ItemJson } from '../goal/item.ts';
+import { needsNoWork } from '../goal/item.ts';
+import { listKeptCommits } from '../goal/item-delivery.ts';
 import { hasEnded, type RunJson } from '../run/run.ts';
+import { listMergedCommits } from '../task/division.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { isFixedItem, whyNotFixed } from './fixed.ts';
+import type { IssueMark } from './mark.ts';
+
+/** `needless`: it needed no work. `unfinished`: the run has come to no conclusion. */
+export type IssueOutcome = 'asked' | 'fixed' | 'given-up' | 'needless' | 'reverted' | 'unfinished';
 
 export interface IssueAttempt {
   /** `OWNER/NAME#NUMBER` */
   readonly source: string;
-  readonly run: Pick<RunJson, 'id' | 'state'>;
-  readonly isFixed: boolean;
+  readonly outcome: IssueOutcome;
+  /** Absent if only a planner has seen the issue, or only a pull request tells of the run. */
+  readonly run?: Pick<RunJson, 'id' | 'state'>;
   /** Whether the run may still work on it. */
-  readonly isHeld: boolean;
-  /** Wall clock in ms. */
+  readonly isHeld?: boolean;
+  /** Whether a cancel or the budget has ended the work, so that the issue has not had its turn. */
+  readonly isCutShort?: boolean;
+  /** Wall clock in ms. The attempts of one run have the same start. */
   readonly startedAt: number;
   readonly endedAt: number;
-  /** The local branch that has received its work. */
-  readonly landedOn: string | undefined;
+  /** What its planner has read of the issue. Absent unless `plan` has read it in this clone. */
+  readonly seen?: IssueMark | undefined;
+  /** The question, the reason or the tester's evidence. */
+  readonly account: string;
+  /** The id of the item that it repeats or waits for. */
+  readonly of?: string | undefined;
+  /** Its change, oldest first, also if that was taken out. */
+  readonly commits: readonly string[];
+  /** The branch that has received its work. */
+  readonly landedOn?: string | undefined;
   /** The URL of the run's pull request. */
-  readonly pullRequest: string | undefined;
-  /** The question with which the run has left it open. */
-  readonly question: string | undefined;
+  readonly pullRequest?: string | undefined;
+  /** The tip of its target, if git shows that this no longer has the change. */
+  readonly goneFrom?: string | undefined;
 }
 
 /** The attempts of a run, as items or as imported tasks. `tasks` have their reverts marked. */
 export function listAttempts(run: RunJson, tasks: readonly TaskJson[]): readonly IssueAttempt[] {
   const { createdAt, endedAt, goal, id, landedPart, result, state } = run;
-  const kept = tasks.filter((task) => task.state !== 'cancelled' && task.revertedBy === undefined);
-  const isHeld = ({ delivery, state: outcome, tasks: own }: ItemJson): boolean =>
-    outcome === 'unmet'
-      ? delivery !== 'skipped' && kept.some((task) => own.includes(bareId(task.id)))
-      : outcome !== 'reverted';
+  // A follow-up has the attempt at an item that it works on.
+  const items = goal?.items?.filter((item) => item.run === undefined || item.tasks.length === 0) ?? [];
   const work = [
-    ...(goal?.items ?? []).map((item) => ({
-      source: item.source,
-      isFixed: goal !== undefined && item.run === undefined && isFixedItem(item, goal),
-      isKept: isHeld(item),
-      isInPart: item.delivery === 'landed',
-      question: item.state === 'open' ? item.reason : undefined,
-    })),
-    ...tasks.map((task) => ({
-      source: task.source,
-      isFixed: task.state === 'completed' && whyNotFixed(task) === undefined,
-      isKept: kept.includes(task),
-      isInPart: task.isLanded === true,
-      question: undefined,
-    })),
+    ...items.map((item) => describeItem(item, run, tasks)),
+    ...tasks.filter(({ source }) => parseIssueSource(source)).map(describeTask),
   ];
-  return work.flatMap(({ isInPart, isKept, source, ...outcome }) => {
+  return work.flatMap(({ isHeld, isInPart, source, ...attempt }) => {
     if (source == null || parseIssueSource(source) === undefined) return [];
+    const landedOn = result?.into ?? (isInPart ? landedPart?.into : undefined);
     return {
-      ...{ source, run: { id, state }, ...outcome, isHeld: isKept && !hasEnded(state) },
-      ...{ startedAt: createdAt, endedAt: endedAt ?? createdAt },
-      landedOn: result?.into ?? (isInPart ? landedPart?.into : undefined),
+      ...attempt,
+      ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
+      ...{ isHeld: isHeld && !hasEnded(state) && landedOn === undefined, landedOn },
       pullRequest: result?.pullRequest ?? undefined,
     };
   });
+}
+
+type Work = Pick<IssueAttempt, 'account' | 'commits' | 'isCutShort' | 'of' | 'outcome'> & {
+  readonly source: string | null | undefined;
+  readonly isHeld: boolean;
+  /** Whether it has landed before the rest of its run. */
+  readonly isInPart: boolean;
+};
+
+function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): Work {
+  const { commits = [], delivery, evidence, of, reason, source, state } = item;
+  const tasks = all.filter(({ id }) => item.tasks.includes(bareId(id)));
+  const outcome = findOutcome(item, run, tasks);
+  const isConfirmed = run.state !== 'running' && (evidence !== undefined || run.goal?.status === 'off');
+  const isHeld =
+    state === 'unmet'
+      ? delivery !== 'skipped' && tasks.some(isKept)
+      : state !== 'reverted' && !(needsNoWork(state) && isConfirmed);
+  const lacksBudget = outcome === 'given-up' && lackedBudget(run, { all, tasks });
+  const hasEvidence = outcome === 'given-up' || outcome === 'needless';
+  return {
+    ...{ source, outcome, of, isHeld, isInPart: delivery === 'landed' },
+    isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
+    account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
+    commits: (outcome === 'fixed' ? listKeptCommits(item, all) : commits).map(({ commit }) => commit),
+  };
+}
+
+function findOutcome(item: ItemJson, { goal }: RunJson, tasks: readonly TaskJson[]): IssueOutcome {
+  const { evidence, state, takenOutBy } = item;
+  if (state === 'reverted') return state;
+  if (needsNoWork(state)) return state === 'open' ? 'asked' : 'needless';
+  if (state !== 'unmet') return goal !== undefined && isFixedItem(item, goal) ? 'fixed' : 'unfinished';
+  const isDropped = tasks.some((task) => task.state === 'cancelled' || task.state === 'blocked');
+  return isDropped && (evidence ?? takenOutBy) === undefined ? 'unfinished' : 'given-up';
+}
+
+/** Whether a run had no budget left to plan the repair of the item with these `tasks`, or to do it. */
+function lackedBudget({ budget }: RunJson, { all, tasks }: Record<'all' | 'tasks', readonly TaskJson[]>): boolean {
+  const wasPlanned = all.some(({ role, state }) => role === 'planner' && state === 'completed');
+  const isSpent = (budget.exhausted ?? budget.reserve) !== undefined;
+  return isSpent && (!wasPlanned || tasks.some(({ state }) => state !== 'completed'));
+}
+
+function describeTask(task: TaskJson): Work {
+  const { isLanded, merged, revertedBy, source, state } = task;
+  const isFixed = state === 'completed' && whyNotFixed(task) === undefined;
+  return {
+    ...{ source, account: '', isHeld: isKept(task), isInPart: isLanded === true },
+    outcome: revertedBy !== undefined ? 'reverted' : isFixed ? 'fixed' : 'unfinished',
+    commits: merged ? listMergedCommits(task) : [],
+  };
+}
+
+function isKept({ revertedBy, state }: TaskJson): boolean {
+  return state !== 'cancelled' && revertedBy === undefined;
 }

@@ -17,6 +17,7 @@ export interface PlanFlags extends RunFlags, Omit<PlanOptions, 'into'> {
   readonly trustLabel?: boolean;
   readonly issue?: readonly number[];
   readonly limit?: number;
+  readonly allowEmpty?: true;
   readonly out: string;
   /** Whether `out` is only the default. */
   readonly isDefaultOut: boolean;

@@ -1,11 +1,13 @@
 /** The steps of `plan`: check everything that can be checked for free, plan, save, and ask. */
 
-import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { keysOf, pickFields } from '#definitions/task-file/fields.ts';
 import { projectForge } from '#runs/config/forge.ts';
 import { loadProjectFile } from '#runs/config/project-file.ts';
 import { defaultTarget } from '#runs/planning/delivery.ts';
+import type { GoalRequest } from '#runs/planning/goal-plan.ts';
 import { agentFilesOfRun } from '#runs/prepare/agent-files.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import type { RunContext } from '#runs/record/context.ts';
@@ -34,11 +36,22 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   const { from, issue, label, limit, trustLabel } = given;
   const pr = given.pr ?? (given.into === false ? false : undefined);
   const request = present({ goal, from, issue, label, limit, pr, trustLabel, ...keys });
-  if (given.run) return planAndRun(request, file);
+  const claims: (() => void)[] = [];
+  try {
+    await (given.run ? planAndRun : planAndSave)({ ...request, onClaim: (release) => claims.push(release) }, file);
+  } catch (error) {
+    if (!given.allowEmpty || !hasCode(error, 'BAD_INPUT') || !error.details.isEmpty) throw error;
+    printResult(given, { file: null, reason: error.message }, () => [plain(error.message)]);
+  } finally {
+    for (const release of claims) release();
+  }
+}
+
+async function planAndSave(request: GoalRequest, file: PlanOutput): Promise<void> {
   const plan = await draft(request, file.invocation).catch(reportInterrupt);
   if (plan === undefined) return;
   const saved = await file.create(plan.text);
-  const { flags } = file.invocation;
+  const { context, flags } = file.invocation;
   const roles = flags.json ? [] : await rolesOfSavedPlan(file.invocation);
   const destination = plan.pr ? { forge: await projectForge(context) } : undefined;
   printResult(flags, { file: saved.file, ...plan, text: saved.text }, () => [
@@ -68,6 +81,8 @@ function checkUsage(goal: string | undefined, flags: PlanFlags): void {
   }
   if (flags.limit !== undefined && (flags.label ?? flags.issue) === undefined)
     throw new SwarmError('BAD_INPUT', '--limit counts GitHub issues; add --label, or omit it');
+  if (flags.allowEmpty && (flags.label ?? flags.issue) === undefined)
+    throw new SwarmError('BAD_INPUT', '--allow-empty allows a night without GitHub issues; add --label, or omit it');
   if (flags.trustLabel && flags.label === undefined)
     throw new SwarmError('BAD_INPUT', '--trust-label lets a label vouch for issues; add --label, or omit it');
   if (flags.run && !flags.yes && !hasTerminal(flags)) {

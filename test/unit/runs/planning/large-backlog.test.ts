@@ -28,7 +28,7 @@ test("last night's hundred issues hide no other skip, and no flag plans them aga
     { key: '140', why: 'was opened by eve', remedy: 'name it' },
   ];
   const source = { origin: 'acme/app', issues: [{ number: 140 }], permissions: { canWrite: () => false } };
-  expect(describeSkips([...done, ...others], { commented: [], source }).warnings).toEqual([
+  expect(describeSkips([...done, ...others], { records: new Map(), source }).warnings).toEqual([
     'skipped: acme/app#104 depends on 5',
     'skipped: acme/app#140 was opened by eve',
     'skipped: each of 100 issues (#1, #2, #3, #4, #5, #6, #7, #8, #9, #10 and 90 more) is done in #500; to plan one of them, name it with --issue',

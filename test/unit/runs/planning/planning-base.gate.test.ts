@@ -62,9 +62,7 @@ test.each([
   user?.(it);
   const state = () => [it.git('status', '--porcelain=v2', '--branch'), it.git('branch', '--all', '--verbose')];
   const before = state();
-  const { base, target } = await it.find();
-  expect(target).toMatchObject({ name: 'origin/main', commit: it.tip });
-  expect(base).toBe(stays ? undefined : it.tip);
+  expect(await it.find()).toBe(stays ? undefined : it.tip);
   expect(it.bench.warnings).toEqual(says.map((line) => expect.stringMatching(line)));
   expect(state()).toEqual(before);
 });
@@ -74,24 +72,24 @@ test('the target is that of the pull request, and there is none without one', as
   upstream('checkout', '--quiet', '-b', 'next');
   const next = merge({ 'next.txt': '' });
   upstream('checkout', '--quiet', 'main');
-  expect(await find({ into: 'next' })).toMatchObject({ base: next });
-  expect(await find({ pr: undefined }, { into: 'next', pr: true })).toMatchObject({ base: next });
-  expect(await find({ pr: false }, { pr: true })).toEqual({});
-  expect(await find({ into: 'missing' })).toEqual({});
+  expect(await find({ into: 'next' })).toBe(next);
+  expect(await find({ pr: undefined }, { into: 'next', pr: true })).toBe(next);
+  expect(await find({ pr: false }, { pr: true })).toBeUndefined();
+  expect(await find({ into: 'missing' })).toBeUndefined();
   git('remote', 'set-url', 'origin', '.');
   git('remote', 'add', 'upstream', origin);
-  expect(await find()).toMatchObject({ base: tip, target: { name: 'upstream/main' } });
+  expect(await find()).toBe(tip);
 });
 
 test('offline, the last fetch counts, also that of a plan', async () => {
   const { bench, find, git, goOffline, origin, tip } = behind();
   goOffline();
-  expect(await find()).toEqual({ target: expect.objectContaining({ commit: git('rev-parse', 'HEAD') }) });
+  expect(await find()).toBeUndefined();
   expect(bench.warnings).toEqual([expect.stringMatching(/^cannot fetch from origin, so/)]);
   git('remote', 'set-url', 'origin', origin);
   await find();
   goOffline();
-  expect(await find()).toMatchObject({ base: tip });
+  expect(await find()).toBe(tip);
 });
 
 test('a run takes the base of its plan only while the checkout is behind it and the target has it', async () => {

@@ -1,0 +1,53 @@
+/** Reads what people have done to issues, as far as it can be news. */
+
+import { sha256Of } from '#base/shell/digest.ts';
+import type { IssueActivity } from '#consensus/tasks/issue/mark.ts';
+import type { SelectedIssues } from '../import/github.ts';
+import { fetchIssues, type Issue, nodesOf } from '../import/github-issues.ts';
+import { listShownComments } from '../import/github-trust.ts';
+import { sourceOf } from '../import/source.ts';
+
+/**
+ * The activity of the selected issues, and the state of those with the numbers `awaited`, by source.
+ *
+ * @throws SwarmError if GitHub fails.
+ */
+export async function readActivities(
+  read: SelectedIssues,
+  awaited: readonly number[],
+): Promise<ReadonlyMap<string, IssueActivity>> {
+  const { gh, permissions, repository, selected } = read;
+  await permissions.load(selected.flatMap(listShownComments));
+  const open = new Set(selected.map(({ number }) => number));
+  const numbers = [...new Set(awaited)].filter((number) => !open.has(number));
+  const others = await fetchIssues(gh, repository, { fields: ['stateReason', 'closedAt', 'reopened'], numbers });
+  return new Map(
+    [...selected, ...others].map((issue) => [sourceOf(repository.path, String(issue.number)), toActivity(issue, read)]),
+  );
+}
+
+/** The numbers of the blockers and sub-issues of an issue that are in its own repository. */
+export function listNeededIssues(
+  { blockedBy, subIssues }: Issue,
+  { repository: { name, owner } }: Pick<SelectedIssues, 'repository'>,
+): readonly number[] {
+  const relations = [...nodesOf(blockedBy), ...nodesOf(subIssues)];
+  return relations.flatMap(({ number, repository }) => (repository.nameWithOwner === `${owner}/${name}` ? number : []));
+}
+
+function toActivity(issue: Issue, read: SelectedIssues): IssueActivity {
+  const { body, closedAt, events, state, stateReason, timelineItems, title } = issue;
+  const { permissions, repository, selection } = read;
+  const selecting = selection.label?.flatMap((names) => names.toLowerCase().split(',')) ?? [];
+  const trusted = listShownComments(issue).filter((comment) => permissions.canWrite(comment));
+  return {
+    text: sha256Of(`${title}\n${body}`).slice(0, 16),
+    comments: trusted.map(({ createdAt, lastEditedAt }) => lastEditedAt || createdAt),
+    labels: nodesOf(events).flatMap(({ createdAt: at, label }) =>
+      label ? { at, isSelecting: selecting.includes(label.name.toLowerCase()) } : [],
+    ),
+    reopenedAt: nodesOf(timelineItems)[0]?.createdAt,
+    completedAt: state === 'CLOSED' && (stateReason ?? 'COMPLETED') === 'COMPLETED' ? closedAt : undefined,
+    needs: listNeededIssues(issue, read).map((number) => sourceOf(repository.path, String(number))),
+  };
+}

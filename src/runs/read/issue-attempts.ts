@@ -1,0 +1,87 @@
+/** Reads what the runs and the planners of this clone have done with GitHub issues. */
+
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { otherMachine } from '#base/shell/machine-name.ts';
+import { type IssueAttempt, listAttempts } from '#consensus/tasks/issue/attempt.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { type IssuePlanning, readPlannings } from '#swarm/data-dir/plannings.ts';
+import type { ReadContext } from '../record/context.ts';
+import { listReadableRuns } from './catalog.ts';
+import { readOrigins } from './later-reverts.ts';
+
+export interface CloneHistory {
+  readonly attempts: readonly IssueAttempt[];
+  /** The URLs of the pull requests of the runs, and whether a follower has found that each has landed. */
+  readonly pulls: ReadonlyMap<string, boolean>;
+  /** The ids of the runs that have landed in the clone of another machine. */
+  readonly elsewhere: ReadonlySet<string>;
+  /** The pid of the `plan` that holds each issue, by source. */
+  readonly planners: ReadonlyMap<string, number>;
+}
+
+/** @throws SwarmError DATA_FOREIGN if a later release has recorded a planning. */
+export async function readCloneHistory(context: Omit<ReadContext, 'warn'>): Promise<CloneHistory> {
+  // A planner lets go of its issues only once its run has them, so the runs are read second.
+  const plannings = readPlannings(context.project);
+  const runs: RunWithTasks[] = [];
+  for (const { log, run } of (await listReadableRuns(context)).toReversed())
+    runs.push({ run, tasks: markReverted((await log.tasks(run.id).catch(ifSwarmError)) ?? [], run.reverted?.tasks) });
+  return toCloneHistory(runs, plannings);
+}
+
+interface RunWithTasks {
+  readonly run: RunJson;
+  readonly tasks: readonly TaskJson[];
+}
+
+/** The history of these runs and plannings, which are oldest first. */
+export function toCloneHistory(
+  runs: readonly RunWithTasks[],
+  plannings: ReturnType<typeof readPlannings>,
+): CloneHistory {
+  const records = runs.map(({ run }) => run);
+  const attempts = runs.flatMap(({ run, tasks }) => {
+    const earlier = plannings.filter(({ at }) => at <= run.createdAt);
+    return listAttempts(withOwnItems(run, records), tasks).map((attempt) => ({
+      ...attempt,
+      seen: earlier.findLast(({ marks }) => attempt.source in marks)?.marks[attempt.source],
+    }));
+  });
+  const waiting = plannings.filter(
+    ({ at, marks, pid }) => pid !== undefined && !attempts.some((one) => one.startedAt >= at && one.source in marks),
+  );
+  const merged = new Set(records.flatMap(({ follow }) => (follow?.state === 'merged' ? follow.url : [])));
+  return {
+    attempts: [...attempts, ...plannings.flatMap(listPlannerAttempts)],
+    pulls: new Map(records.flatMap(({ result }) => result?.pullRequest ?? []).map((url) => [url, merged.has(url)])),
+    elsewhere: new Set(records.flatMap((run) => (otherMachine((run.landedPart ?? run.result)?.machine) ? run.id : []))),
+    planners: new Map(waiting.flatMap(({ marks, pid = 0 }) => Object.keys(marks).map((source) => [source, pid]))),
+  };
+}
+
+/**
+ * A run with only the items that it has attempted: a follow-up also lists those that nobody has answered. An item of which a
+ * repair has removed a part, as a reviewer has asked, counts as reverted.
+ */
+function withOwnItems(run: RunJson, all: readonly RunJson[]): RunJson {
+  const { goal, result } = run;
+  if (goal?.items === undefined) return run;
+  const isFollowUp = readOrigins(run).itemsOf !== undefined;
+  const repairs = result?.pullRequest ? all.filter((one) => one.result?.pullRequest === result.pullRequest) : [];
+  const dropped = repairs.flatMap(({ droppedItems = [] }) => droppedItems.map(({ id }) => id));
+  const items = goal.items
+    .filter(({ tasks }) => !isFollowUp || tasks.length > 0)
+    .map((item) =>
+      item.state === 'unmet' && dropped.includes(item.id) ? { ...item, state: 'reverted' as const } : item,
+    );
+  return { ...run, goal: { ...goal, items } };
+}
+
+function listPlannerAttempts({ at, marks, outcomes = {} }: IssuePlanning): readonly IssueAttempt[] {
+  return Object.entries(outcomes).map(([source, { is, of, reason = '' }]) => ({
+    ...{ source, of, account: reason, commits: [], startedAt: at, endedAt: at, seen: marks[source] },
+    outcome: is === 'open' ? 'asked' : 'needless',
+  }));
+}

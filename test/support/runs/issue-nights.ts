@@ -1,0 +1,167 @@
+/** The nights of a backlog without processes: the selection of `plan`, a real repository, and GitHub's schema. */
+import { readSelectedIssues } from '#integrations/import/github.ts';
+import { bodyOf } from '#integrations/pull-request/description.ts';
+import { describeChanges } from '#runs/planning/earlier-change.ts';
+import { listCandidates } from '#runs/planning/issue-candidates.ts';
+import { selectIssues } from '#runs/planning/issue-selection.ts';
+import { describeReturns, describeSkips } from '#runs/planning/issue-skips.ts';
+import { listRemarks, listToldAttempts } from '#runs/planning/issue-threads.ts';
+import { toCloneHistory } from '#runs/read/issue-attempts.ts';
+import { readIssueRecords } from '#runs/read/issue-records.ts';
+import { GitHubModel, type Pull } from '../forge/github-model.ts';
+import { ghOf } from '../forge/github-server.ts';
+import type { MockIssue } from '../forge/issue-resolvers.ts';
+import { RUN, TASK } from '../tasks/ended-task.ts';
+import { TestRepository, write } from '../worktree/repository.ts';
+
+const MINUTE = 60_000;
+
+/** What a run makes of an issue: the fields of its item. */
+export const ENDS = {
+  fixed: { state: 'done', evidence: 'It works.' },
+  asked: { state: 'open', reason: 'Red or `blue`?', evidence: 'It is not said.', tasks: [] },
+  needless: { state: 'no-change', reason: 'It is there.', evidence: 'Saw it.', tasks: [] },
+  failed: { state: 'unmet', delivery: 'skipped', takenOutBy: 'take-out', evidence: 'It is off by a cent.' },
+};
+
+export class IssueNights {
+  readonly repository = TestRepository.withFiles({ 'base.txt': 'base\n' });
+  readonly model = new GitHubModel('github.com', () => this.#tip);
+  /** The state directory. */
+  readonly runs = [];
+  readonly plannings = [];
+  requests = 0;
+  #tip = this.repository.git('rev-parse', 'main');
+  #now = Date.UTC(2026, 0, 1);
+  readonly #skewMs: number;
+  readonly #commits = new Map<Pull, readonly string[]>();
+
+  /** `skewMs`: how far GitHub's clock is ahead of ours. */
+  constructor(count: number, skewMs = 0) {
+    this.#skewMs = skewMs;
+    for (let number = 1; number <= count; number += 1) this.add();
+  }
+
+  #tick(): number {
+    this.#now += MINUTE;
+    return this.#now;
+  }
+
+  /** The time of a new event on GitHub. */
+  githubTime(): string {
+    return new Date(this.#tick() + this.#skewMs).toISOString();
+  }
+
+  add(): void {
+    const labels = { ready: ['me', this.githubTime()] };
+    this.model.issues.push({ number: this.model.issues.length + 1, comments: [], labels });
+  }
+
+  issue(number: number): MockIssue {
+    return this.model.issues[number - 1];
+  }
+
+  comment(on: Pull | number, text: string, by = 'ann'): void {
+    if (typeof on === 'number') this.issue(on).comments.push([by, text, this.githubTime()]);
+    else Object.assign(this.model.post(on.comments, by, text), { createdAt: this.githubTime() });
+  }
+
+  close(number: number, stateReason = 'COMPLETED'): void {
+    Object.assign(this.issue(number), { state: 'CLOSED', stateReason, closedAt: this.githubTime() });
+  }
+
+  reopen(number: number): void {
+    Object.assign(this.issue(number), { state: 'OPEN', reopenedAt: this.githubTime() });
+  }
+
+  /** Commits of which each replaces one file never conflict, so the pull request's side is taken. */
+  merge(pull: Pull, how: 'merge' | 'squash'): void {
+    const commits = this.#commits.get(pull);
+    if (commits.length > 0) {
+      this.#git(
+        'merge',
+        '--strategy-option=theirs',
+        '--no-commit',
+        how === 'squash' ? '--squash' : '--no-ff',
+        commits.at(-1),
+      );
+      this.#git('commit', '--allow-empty', '--message', 'Merged');
+    }
+    pull.state = 'MERGED';
+  }
+
+  revert(number: number, reason = ''): void {
+    this.#git('rm', `item-${number}`);
+    this.#git('commit', '--message', `Revert "Do #${number}"\n\n${reason}`);
+  }
+
+  #git(...args: readonly string[]): void {
+    this.repository.git(...args);
+    this.#tip = this.repository.git('rev-parse', 'main');
+  }
+
+  /** Selects issues as `plan` does, and records that. */
+  async plan({ goal = '', limit = 100, named = [] } = {}) {
+    const { top } = this.repository;
+    const tool = ghOf(this.model);
+    const gh = (...call) => {
+      this.requests += 1;
+      return tool(...call);
+    };
+    const read = await readSelectedIssues(gh, { numbers: named, label: ['ready'], fields: ['comments', 'events'] });
+    const history = toCloneHistory(this.runs, this.plannings);
+    const records = await readIssueRecords(read, { goal, history, repository: top });
+    const { candidates, leftOut, source } = listCandidates(read, records);
+    const sized = candidates.map((one) => ({ ...one, bytes: 0 }));
+    const issues = selectIssues(sized, limit).map(({ issue }) => issue);
+    const marks = issues.map(({ number }) => [`acme/app#${number}`, records.get(number).mark]);
+    this.plannings.push({ at: this.#tick(), marks: Object.fromEntries(marks) });
+    const told = async (number: number) => {
+      const issue = issues.find((one) => one.number === number);
+      const place = { agentFiles: [], cwd: top, environment: process.env, repository: top };
+      const changes = await describeChanges(listToldAttempts(issue, records), place);
+      const remarks = listRemarks(issue, { ...read, changes, records, trustedLabels: [] });
+      return remarks.map(({ fate, kind, text }) => `${fate ?? kind}: ${text}`).join('\n');
+    };
+    const lines = [...describeSkips(leftOut, { records, source }).warnings, ...describeReturns(issues, records)];
+    return { lines, numbers: issues.map(({ number }) => number), told };
+  }
+
+  /** Records a run with these items by number, which lands on `main` or opens a pull request. `fields` replace those of the run. */
+  run(ends: Record<number, object>, delivery: 'land' | 'none' | 'pr', fields: object = {}): Pull | undefined {
+    const id = `night-${this.plannings.length}-${this.runs.length}`;
+    const createdAt = this.#tick();
+    const items = Object.entries(ends).map(([number, end]) => ({
+      ...{ id: `item-${number}`, title: `Wish ${number}`, source: `acme/app#${number}`, tasks: ['work'], ...end },
+    }));
+    const commits = this.#commit(id, items);
+    if (delivery === 'land' && commits.length > 0) this.#git('merge', '--ff-only', commits.at(-1));
+    const goal = { title: 'Issues', status: 'unmet', unfinished: 'skip', criteria: [], items };
+    const tasks = [{ ...TASK, id: `${id}/work`, runId: id, merged: true }];
+    const pull = delivery === 'pr' ? this.model.open(`raft/${id}/result`) : undefined;
+    const pullRequest = pull ? `https://github.com/acme/app/pull/${pull.number}` : null;
+    const result = delivery === 'none' ? null : { into: pull ? null : 'main', pullRequest, error: null };
+    const run = { ...RUN, id, key: id, goal, result, createdAt, endedAt: this.#tick(), ...fields };
+    this.runs.push({ run, tasks });
+    if (pull === undefined) return undefined;
+    this.#commits.set(pull, commits);
+    const body = bodyOf({ goal, run, tasks, verify: [] }, 'acme/app', 'A template. Closes #1');
+    return Object.assign(pull, { body, fields: { createdAt: this.githubTime() } });
+  }
+
+  /** Gives a commit to each item that was built, and returns those of the done ones, which are one branch. */
+  #commit(id: string, items): readonly string[] {
+    const { git, top } = this.repository;
+    const built = [...items.filter(({ state }) => state === 'done'), ...items.filter(({ takenOutBy }) => takenOutBy)];
+    if (built.length === 0) return [];
+    git('checkout', '--detach');
+    for (const item of built) {
+      write(top, { [item.id]: `${item.id} of ${id} at ${this.#now}\n` });
+      git('add', '--all');
+      git('commit', '--message', `Do #${item.id.slice(5)}`);
+      item.commits = [{ commit: git('rev-parse', 'HEAD'), task: 'work' }];
+    }
+    git('checkout', 'main');
+    return built.flatMap(({ commits, state }) => (state === 'done' ? commits[0].commit : []));
+  }
+}

@@ -1,0 +1,183 @@
+/** The rules for an issue's standing that `weeks.gate.test.ts` does not reach, and what the user is told. */
+import { expect, test } from 'vitest';
+import { formatIssue, introduceIssues, splitGoal } from '#prompts/issue-text.ts';
+import { claimIssues, lockSelection, readPlannings } from '#swarm/data-dir/plannings.ts';
+import { ENDS, IssueNights } from '../../../support/runs/issue-nights.ts';
+import { PlanningBench } from '../../../support/runs/planning.ts';
+import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
+import { write } from '../../../support/worktree/repository.ts';
+
+const SPENT = { budget: { ...RUN.budget, exhausted: 'the budget is used up' } };
+const WAITING = { state: 'needs-review' };
+const PLANNER = { ...TASK, id: 'replan', role: 'planner' };
+const FOLLOW_UP = { settings: '{"itemsOf": "first"}' };
+const reply = (id: string) => `<!-- raft-manager reply to=${id} revision=1 outcome=answered -->\nNo change.`;
+
+test.each([
+  { why: '--issue', end: ENDS.failed, request: { named: [1] }, isTaken: true },
+  { why: 'an answer in the goal', end: ENDS.asked, request: { goal: 'item-1: blue' }, isTaken: true },
+  { why: 'a goal that names a fixed one', end: ENDS.fixed, request: { goal: 'Like #1' } },
+  { why: 'no budget to plan a repair', end: ENDS.failed, run: SPENT, isTaken: true },
+  { why: 'a budget that ended later', end: ENDS.failed, run: SPENT, meanwhile: (it) => it.runs[0].tasks.push(PLANNER) },
+  {
+    why: 'a dropped task',
+    end: { state: 'unmet', delivery: 'skipped' },
+    meanwhile: (it) => Object.assign(it.runs[0].tasks[0], { state: 'cancelled' }),
+    isTaken: true,
+  },
+  { why: 'a coder that has left it out', end: { state: 'unmet', delivery: 'skipped', reason: 'Too hard.' } },
+  { why: 'a task that waits', end: { state: 'pending' }, run: WAITING, request: { named: [1] } },
+  { why: 'an answer while another task waits', run: WAITING, meanwhile: (it) => it.comment(1, 'Blue.'), isTaken: true },
+  { why: 'an answer while the run works', run: { state: 'running' }, meanwhile: (it) => it.comment(1, 'Blue.') },
+  { why: 'an answer on the open pull request', meanwhile: (it, pull) => it.comment(pull, '#1: blue.'), isTaken: true },
+  { why: 'praise on the open pull request', meanwhile: (it, pull) => it.comment(pull, 'Nice.') },
+  {
+    why: 'an answer that a follower has dealt with',
+    meanwhile: (it, pull) => {
+      it.comment(pull, '#1: blue.');
+      it.comment(pull, reply(pull.comments[0].id), 'me');
+    },
+  },
+  {
+    why: 'only our own reply on a closed pull request',
+    end: ENDS.fixed,
+    meanwhile: (it, pull) => {
+      it.comment(pull, reply('C_0'), 'me');
+      it.model.close(pull);
+    },
+  },
+  {
+    why: 'a line comment on a closed pull request',
+    end: ENDS.fixed,
+    meanwhile: (it, pull) => {
+      it.model.thread('ann', 'item-1:1', 'Not global.');
+      it.model.close(pull);
+    },
+    isTaken: true,
+    told: /On "item-1":\n\nNot global\..*rejected: \$ git show .*\+item-1 of night/s,
+  },
+  {
+    why: 'a pull request that a merge queue has closed',
+    end: ENDS.fixed,
+    run: { follow: { state: 'merged', url: 'https://github.com/acme/app/pull/1' } },
+    meanwhile: (it, pull) => {
+      it.merge(pull, 'squash');
+      it.comment(pull, 'Queued.');
+      it.model.close(pull);
+    },
+  },
+  {
+    why: 'the completion of an issue that its question names',
+    end: { ...ENDS.asked, reason: 'It needs #2.' },
+    meanwhile: (it) => it.close(2),
+    isTaken: true,
+  },
+  {
+    why: 'that issue is not planned',
+    end: { ...ENDS.asked, reason: 'It needs #2.' },
+    meanwhile: (it) => it.close(2, 'NOT_PLANNED'),
+  },
+  {
+    why: 'a follow-up that only lists it, after a later night has fixed it',
+    meanwhile: (it) => {
+      it.run({ 1: ENDS.fixed }, 'land');
+      it.comment(1, 'Thanks.');
+      it.run({ 1: ENDS.asked }, 'land', FOLLOW_UP);
+    },
+  },
+  {
+    why: 'a change to a file that models may not read',
+    end: ENDS.failed,
+    meanwhile: (it) =>
+      write(it.repository.top, { '.claude/settings.json': '{"permissions": {"deny": ["Read(item-1)"]}}' }),
+    request: { named: [1] },
+    isTaken: true,
+    told: /git show .*Do #1\s+item-1$/s,
+  },
+  {
+    why: "a stranger's copy of our pull request",
+    end: ENDS.fixed,
+    meanwhile: (it, pull) => {
+      it.runs.length = 0;
+      Object.assign(pull.fields, { viewerDidAuthor: false, author: { __typename: 'User', login: 'eve' } });
+    },
+    isTaken: true,
+  },
+  {
+    why: "a workflow's pull request",
+    end: ENDS.fixed,
+    meanwhile: (it, pull) => {
+      it.runs.length = 0;
+      Object.assign(pull.fields, { viewerDidAuthor: false, author: { __typename: 'Bot', login: 'github-actions' } });
+    },
+  },
+])('an issue after $why', async ({ end = ENDS.asked, isTaken = false, meanwhile, request, run, told }) => {
+  const it = new IssueNights(2);
+  await it.plan({ limit: 1 });
+  const pull = it.run({ 1: end }, 'pr', run);
+  meanwhile?.(it, pull);
+  const night = await it.plan(request);
+  expect(night.numbers.includes(1)).toBe(isTaken);
+  expect(isTaken ? await night.told(1) : '').toMatch(told ?? '');
+});
+
+test('a comment between the plan and its run is news', async () => {
+  const it = new IssueNights(1);
+  await it.plan();
+  it.comment(1, 'Blue.');
+  it.run({ 1: ENDS.asked }, 'land');
+  expect((await it.plan()).numbers).toEqual([1]);
+});
+
+test('a few lines name the waiting issues, and a hundred cost no more requests than four', async () => {
+  const it = new IssueNights(100);
+  await it.plan({ limit: 5 });
+  it.model.close(it.run({ 1: ENDS.asked, 2: ENDS.asked, 3: ENDS.needless, 4: ENDS.failed, 5: ENDS.fixed }, 'pr'));
+  it.comment(3, 'It is not.');
+  const requestsOf = async () => {
+    const before = it.requests;
+    return { ...(await it.plan()), requests: it.requests - before };
+  };
+  const few = await requestsOf();
+  expect(few.lines).toEqual([
+    'skipped: each of #1, #2 has an unanswered question',
+    'skipped: #4 was given up',
+    'skipped: #5 had its pull request closed without a comment',
+    'to bring back an issue that waits, comment on it, edit it or set its label again, or name it with --issue',
+    'planned again: #3 has a new comment',
+  ]);
+  it.run(Object.fromEntries(few.numbers.map((number) => [number, ENDS.asked])), 'pr');
+  expect(await requestsOf()).toMatchObject({ numbers: [], requests: few.requests, lines: { length: 4 } });
+});
+
+test('a planner holds its issues until it lets go or their run starts', async () => {
+  const it = new IssueNights(2);
+  const { project } = new PlanningBench({ 'a.txt': '' }).context();
+  const unlock = await lockSelection(project);
+  await expect(lockSelection(project, AbortSignal.abort())).rejects.toThrow();
+  const claim = claimIssues(project, { 'acme/app#1': { at: 0, comments: 0, text: '' } });
+  unlock();
+  const plan = () => {
+    it.plannings.splice(0, Infinity, ...readPlannings(project).map((one) => ({ ...one, at: 0 })));
+    return it.plan({ named: [1] });
+  };
+  expect(await plan()).toMatchObject({
+    numbers: [2],
+    lines: [`skipped: acme/app#1 is being planned by process ${process.pid}`],
+  });
+  it.run({ 1: ENDS.asked }, 'land');
+  expect((await plan()).numbers).toEqual([1, 2]);
+  it.runs.length = 0;
+  claim.release();
+  expect((await plan()).numbers).toEqual([1, 2]);
+});
+
+test('each kind of attempt stays in the section of its issue', () => {
+  const fates = ['asked', 'needless', 'given-up', 'rejected', 'reverted', 'delivered', 'in-review'];
+  const remarks = fates.map((fate) => ({ kind: 'attempt', fate, text: '## item-2: acme/app#2\nIt said.' }));
+  const issue = { id: 'item-1', source: 'acme/app#1', needs: [], title: 'Wish', body: '', remarks };
+  const { text } = formatIssue(issue);
+  expect(splitGoal(text)).toEqual([expect.objectContaining({ id: 'item-1', text })]);
+  expect(introduceIssues([issue])).toContain('never hand in the same change again');
+  expect(introduceIssues([{ ...issue, remarks: [] }])).not.toContain('earlier attempt');
+});

@@ -1,0 +1,191 @@
+/** Weeks of nights, between which a maintainer decides. A plain model of what the maintainer expects says which issues are due. */
+import { expect, test } from 'vitest';
+import { createRandom } from '#consensus/raft/random.ts';
+import { ENDS, IssueNights } from '../../../support/runs/issue-nights.ts';
+import { SEED } from '../../../support/seed.ts';
+
+const DAY = 24 * 60 * 60_000;
+const LIMIT = 3;
+const NIGHTS = 21;
+
+interface Expected {
+  status: 'delivered' | 'in-review' | 'ready' | 'waits';
+  /** Whether the maintainer has done something since its latest attempt. */
+  hasNews?: boolean;
+  isReopened?: boolean;
+  awaits?: number;
+  /** What its next agents must be told. */
+  mustHear: string[];
+}
+
+class Weeks {
+  readonly nights: IssueNights;
+  readonly expected: Expected[] = [];
+  readonly pulls = [];
+  readonly random: () => number;
+  readonly setting;
+  returns = 0;
+  #words = 0;
+
+  constructor(seed: number, setting) {
+    this.random = createRandom(seed);
+    this.setting = setting;
+    this.nights = new IssueNights(0, setting.skewMs);
+    for (let count = 0; count < 6; count += 1) this.actions.open();
+  }
+
+  pick<T>(all: readonly T[]): T | undefined {
+    return all[Math.floor(this.random() * all.length)];
+  }
+
+  numbers(holds: (one: Expected, number: number) => unknown = () => true): number[] {
+    return this.expected.flatMap((one, at) => (holds(one, at + 1) ? at + 1 : []));
+  }
+
+  isClosed = (number: number) => this.nights.issue(number).state === 'CLOSED';
+
+  isDue = ({ awaits, hasNews, isReopened, status }: Expected, number: number) => {
+    const other = awaits && this.expected[awaits - 1];
+    const isFreed = other && (this.isClosed(awaits) || (other.status === 'delivered' && !other.isReopened));
+    const isWoken = status === 'waits' ? hasNews || isFreed : status === 'delivered' && isReopened;
+    return !this.isClosed(number) && (status === 'ready' || isWoken);
+  };
+
+  /** Calls `act` with a random issue that `holds` for. */
+  on(holds: (one: Expected, number: number) => unknown, act: (number: number, one: Expected) => unknown): void {
+    const number = this.pick(this.numbers(holds));
+    if (number !== undefined) act(number, this.expected[number - 1]);
+  }
+
+  onOpen(act: (number: number, one: Expected) => unknown): void {
+    this.on((_, number) => !this.isClosed(number), act);
+  }
+
+  /** Comments on an issue or a pull request, which concerns the issues `about`. */
+  say(on, about: readonly number[], start = ''): void {
+    this.#words += 1;
+    const text = `${start}Word ${this.#words}.`;
+    this.nights.comment(on, text);
+    for (const one of about.map((number) => this.expected[number - 1])) {
+      one.hasNews = true;
+      one.mustHear.push(text);
+    }
+  }
+
+  decide(act: (pull, numbers: number[]) => void, status: Expected['status']): void {
+    const found = this.pick(this.pulls.filter(({ pull }) => pull.state === 'OPEN'));
+    if (found === undefined) return;
+    act(found.pull, found.all);
+    for (const number of found.fixed) {
+      this.expected[number - 1].status = status;
+      if (status === 'waits') this.expected[number - 1].mustHear.push('rejected: ');
+      // GitHub closes an issue only for the default branch.
+      else if (this.setting.isFresh || this.random() < 0.6) this.nights.close(number);
+    }
+  }
+
+  reopen(number: number, one: Expected): void {
+    this.nights.reopen(number);
+    Object.assign(one, { hasNews: true, isReopened: true });
+  }
+
+  readonly actions = {
+    open: () => {
+      this.nights.add();
+      this.expected.push({ status: 'ready', mustHear: [] });
+    },
+    merge: () => this.decide((pull) => this.nights.merge(pull, 'merge'), 'delivered'),
+    squash: () => this.decide((pull) => this.nights.merge(pull, 'squash'), 'delivered'),
+    closeSilently: () => this.decide((pull) => this.nights.model.close(pull), 'waits'),
+    closeWithReason: () =>
+      this.decide((pull, all) => {
+        this.say(pull, all);
+        this.nights.model.close(pull);
+      }, 'waits'),
+    revert: () =>
+      this.on(
+        ({ status }) => status === 'delivered',
+        (number, one) => {
+          this.nights.revert(number, 'It broke the export.');
+          if (this.isClosed(number)) this.reopen(number, one);
+          one.status = 'ready';
+          if (!this.setting.isFresh) one.mustHear.push('reverted: ', 'It broke the export.');
+        },
+      ),
+    reopen: () => this.on((_, number) => this.isClosed(number), this.reopen.bind(this)),
+    answer: () => this.onOpen((number) => this.say(number, [number])),
+    answerOnPull: () => {
+      const { all, pull } = this.pick(this.pulls.filter((one) => one.pull.state !== 'CLOSED')) ?? {};
+      const number = all && this.pick(all);
+      // An open one may be closed later, and the comment then concerns all its issues.
+      if (pull?.state === 'MERGED') this.say(pull, [number], `For #${number}: `);
+    },
+    label: () =>
+      this.onOpen((number, one) => {
+        this.nights.issue(number).labels.ready = ['ann', this.nights.githubTime()];
+        one.hasNews = true;
+      }),
+    edit: () =>
+      this.onOpen((number, one) => {
+        this.nights.issue(number).body = this.nights.githubTime();
+        one.hasNews ||= !this.setting.isFresh;
+      }),
+    noise: () =>
+      this.onOpen((number) => {
+        for (const by of ['eve', 'stale[bot]'])
+          this.nights.comment(this.pick(this.pulls)?.pull ?? number, `#${number}`, by);
+        this.nights.comment(number, 'Any news?', 'eve');
+        this.nights.issue(number).labels.triage = ['ann', this.nights.githubTime()];
+      }),
+  };
+
+  /** Returns how many issues the night has taken. */
+  async night(): Promise<number> {
+    if (this.setting.isFresh) for (const state of [this.nights.runs, this.nights.plannings]) state.length = 0;
+    const { numbers, told } = await this.nights.plan({ limit: LIMIT });
+    expect(numbers).toEqual(this.numbers(this.isDue).slice(0, LIMIT));
+    for (const number of numbers.filter((one) => this.expected[one - 1].mustHear.length > 0)) {
+      const text = await told(number);
+      for (const words of this.expected[number - 1].mustHear) expect(text).toContain(words);
+      this.returns += 1;
+    }
+    if (numbers.length > 0) this.work(numbers);
+    return numbers.length;
+  }
+
+  /** Runs the issues of a night. The second that asks waits for the first. */
+  work(numbers: number[]): void {
+    const ends = new Map(numbers.map((number) => [number, this.pick(['fixed', 'fixed', ...Object.keys(ENDS)])]));
+    const [asked, awaiting] = numbers.filter((number) => ends.get(number) === 'asked');
+    const items = Object.fromEntries(numbers.map((number) => [number, ENDS[ends.get(number)]]));
+    if (awaiting) items[awaiting] = { ...ENDS.asked, of: `item-${asked}` };
+    if (this.random() < 0.15) return void this.nights.run(items, 'none', { state: 'cancelled' });
+    const pull = this.nights.run(items, this.setting.delivery);
+    if (pull) this.pulls.push({ pull, all: numbers, fixed: numbers.filter((number) => ends.get(number) === 'fixed') });
+    const fixed = pull ? 'in-review' : 'delivered';
+    // A description does not name the commits that were taken out.
+    const change = this.setting.isFresh ? '' : 'git show';
+    for (const [number, end] of ends) {
+      const mustHear = { asked: [ENDS.asked.reason], failed: [ENDS.failed.evidence, change] }[end] ?? [];
+      this.expected[number - 1] = { status: end === 'fixed' ? fixed : 'waits', mustHear };
+    }
+    if (awaiting) this.expected[awaiting - 1].awaits = asked;
+  }
+}
+
+test.each([
+  { why: "pull requests, while GitHub's clock is ahead", delivery: 'pr', skewMs: DAY },
+  { why: "pull requests, while GitHub's clock lags", delivery: 'pr', skewMs: -DAY },
+  { why: 'a local branch', delivery: 'land', skewMs: -DAY },
+  { why: 'a fresh clone on every night', delivery: 'pr', isFresh: true },
+])('each night takes exactly the issues that are due, with $why', { timeout: 120_000 }, async (setting) => {
+  const weeks = new Weeks(SEED + setting.why.length, setting);
+  for (let night = 0; night < NIGHTS; night += 1) {
+    await weeks.night();
+    for (let count = weeks.pick([0, 2, 4, 6]); count > 0; count -= 1) weeks.pick(Object.values(weeks.actions))();
+  }
+  // Left alone, the nights give every due issue its turn, and then cost nothing.
+  for (let left = NIGHTS; (await weeks.night()) > 0; left -= 1) expect(left).toBeGreaterThan(0);
+  expect(weeks.numbers(weeks.isDue)).toEqual([]);
+  expect(weeks.returns).toBeGreaterThan(0);
+});
