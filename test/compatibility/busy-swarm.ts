@@ -28,6 +28,7 @@ import { useLevel9 } from './level-9.ts';
 import { useLevel10 } from './level-10.ts';
 import { useLevel11 } from './level-11.ts';
 import { useLevel12 } from './level-12.ts';
+import { useLevel13 } from './level-13.ts';
 import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
@@ -94,6 +95,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     await useLevel11(swarm, state);
     hashes.push(await hashOf(swarm));
     await useLevel12(swarm, state);
+    hashes.push(await hashOf(swarm));
+    await useLevel13(swarm, state);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));

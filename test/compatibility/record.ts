@@ -12,6 +12,7 @@ import { recordRefusedSessions } from './refused-sessions.ts';
 import { buildRelease, openRelease } from './release.ts';
 import { recordSurface } from './surface.ts';
 import { recordUnattendedRuns } from './unattended-runs.ts';
+import { recordUnfinishedRuns } from './unfinished-runs.ts';
 
 /**
  * Records the files that a release writes, for the tests in this folder:
@@ -30,6 +31,7 @@ const SUBJECTS = {
   'project-runs': recordProjectRuns,
   'unattended-runs': recordUnattendedRuns,
   'backlog-runs': recordBacklogRuns,
+  'unfinished-runs': recordUnfinishedRuns,
   surface: recordSurface,
 };
 

@@ -17,6 +17,7 @@ export const RELEASES: readonly string[] = [
   '747eaaad',
   '30b80064',
   '8e3e4ab7',
+  '5de160d5',
 ];
 
 /** The newest recording, whose stories with processes run in the gate. Those of the others run with `--full`. */

@@ -46,6 +46,7 @@ const READ_ELSEWHERE = {
   'setup/*.json': 'unattended-runs.gate.test.ts',
   'entry.json': 'unattended-runs.gate.test.ts',
   'output.json': 'unattended-runs.gate.test.ts',
+  'passes/KEY.json': 'unfinished-runs.test.ts',
 };
 
 /** Formats that need no test with every release, and why. */

@@ -15,6 +15,8 @@ import { type Answered, holdSession, LINES } from './session.ts';
 import { readTools, type ToolList } from './tool-schema.ts';
 import type { UnattendedRunsFacts } from './unattended-runs.ts';
 import { holdUnattendedSession, UNATTENDED_LINES } from './unattended-session.ts';
+import type { UnfinishedRunsFacts } from './unfinished-runs.ts';
+import { holdUnfinishedSession } from './unfinished-session.ts';
 
 /** Everything that programs and scripts rely on, but for the types of the library, which are separate files. */
 export interface SurfaceFacts {
@@ -29,6 +31,8 @@ export interface SurfaceFacts {
   readonly unattendedRuns?: readonly Answered[];
   /** The commands on the recording `backlog-runs`. Absent before log level 12. */
   readonly backlogRuns?: readonly Answered[];
+  /** The commands on the recording `unfinished-runs`. Absent before log level 13. */
+  readonly unfinishedRuns?: readonly Answered[];
   /** The table of stored formats in docs/internals/storage.md: versions by name. Absent in a release without that table. */
   readonly formats?: Readonly<Record<string, number>>;
 }
@@ -51,6 +55,7 @@ export async function recordSurface(release: Release, folder: string): Promise<S
     resumedRun: await inTemporaryFolder((to) => recordResumedRun(release, to)),
     unattendedRuns: await inTemporaryFolder((to) => recordUnattendedSession(release, to)),
     backlogRuns: await inTemporaryFolder((to) => recordBacklogSession(release, to)),
+    unfinishedRuns: await inTemporaryFolder((to) => recordUnfinishedSession(release, to)),
     formats: formatsIn(readFileSync(join(release.folder, 'docs/internals/storage.md'), 'utf8')),
   };
 }
@@ -106,6 +111,11 @@ function recordUnattendedSession(release: Release, folder: string): Promise<read
 function recordBacklogSession(release: Release, folder: string): Promise<readonly Answered[]> {
   const { ids } = unpackBacklogRuns(release.name, folder);
   return holdBacklogSession(folder, { ids, start: (args) => release.start(args, placeOfRun(folder)) });
+}
+
+function recordUnfinishedSession(release: Release, folder: string): Promise<readonly Answered[]> {
+  const { run } = unpack<UnfinishedRunsFacts>(release.name, 'unfinished-runs', folder);
+  return holdUnfinishedSession(run.id, (args) => release.start(args, placeOfRun(folder)));
 }
 
 async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {

@@ -20,6 +20,8 @@ import { holdSession, missingAnswers, type Running } from '../../compatibility/s
 import type { SurfaceFacts } from '../../compatibility/surface.ts';
 import type { UnattendedRunsFacts } from '../../compatibility/unattended-runs.ts';
 import { holdUnattendedSession } from '../../compatibility/unattended-session.ts';
+import type { UnfinishedRunsFacts } from '../../compatibility/unfinished-runs.ts';
+import { holdUnfinishedSession } from '../../compatibility/unfinished-session.ts';
 import { isClientCommand } from '../../support/cli/in-process.ts';
 import { type Command, openProject, type Project } from '../../support/process/harness.ts';
 import { standingFolder } from '../../support/process/swarm-view.ts';
@@ -42,6 +44,11 @@ export function testReleases(releases: readonly string[]): void {
   having('backlog-runs')(
     'the saved state of %s is restored, its second pass is resumed, and an item is reverted',
     continueBacklogRuns,
+    SESSION_MS,
+  );
+  having('unfinished-runs')(
+    'the rest of a backlog of %s lands after an answer, without the item that was taken out',
+    finishUnfinishedRuns,
     SESSION_MS,
   );
 }
@@ -245,6 +252,27 @@ async function continueBacklogRuns(release: string): Promise<void> {
   expect(missingAnswers(backlogRuns, answers)).toEqual([]);
   expect(git(cwd, 'show', 'main:CLAUDE.md')).toBe(INSTRUCTIONS.own);
   expect(git(cwd, 'ls-tree', '--name-only', 'main').match(/.*\.txt/g)).toEqual(['1.txt']);
+}
+
+async function finishUnfinishedRuns(release: string): Promise<void> {
+  const project = openProject({ RAFT_MANAGER_DIR: undefined });
+  project.env.HOME = project.folder;
+  const { run } = unpack<UnfinishedRunsFacts>(release, 'unfinished-runs', project.folder);
+  const { unfinishedRuns = [] } = readFacts<SurfaceFacts>(release, 'surface');
+  const cwd = join(project.folder, 'repository');
+  const part = git(cwd, 'rev-parse', 'main').trim();
+  const answers = await holdUnfinishedSession(run.id, (args) => startOrCall(project, args, cwd));
+  expect(missingAnswers(unfinishedRuns, answers)).toEqual([]);
+
+  expect(git(cwd, 'ls-tree', '--name-only', 'main').match(/.*\.txt/g)).toEqual(['logo.txt', 'manual.txt']);
+  expect(git(cwd, 'show', 'main:logo.txt')).toBe('round\npurple\n');
+  expect(git(cwd, 'diff', '--name-only', part, 'main')).toBe('logo.txt\n');
+  const { stdout } = await project.call(['runs', 'show', run.id, '--json'], { cwd });
+  expect(JSON.parse(stdout).run).toMatchObject({
+    state: 'finished',
+    result: { into: 'main' },
+    goal: { items: [{ state: 'done' }, { state: 'unmet', takenOutBy: 'take-out' }, { state: 'done' }] },
+  });
 }
 
 /** Runs a client command inside this process, which is cheaper. */
