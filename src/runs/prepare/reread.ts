@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ifBadInput, isBadInput, orElse } from '#base/errors/errors.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { admitTasks, type TaskFile } from '#definitions/task-file/admit.ts';
+import { admitTasks, type TaskFile, type TaskInput } from '#definitions/task-file/admit.ts';
 import { readTaskText, yamlInput } from '#definitions/task-file/task-file.ts';
 import type { PlannedRun } from './plan.ts';
 
@@ -27,15 +27,14 @@ export async function rereadTaskFile(
   path: string,
   { hasSavedTasks, run, warn }: Rereading,
 ): Promise<TaskFile | undefined> {
-  const { besides, fileSha256, planId } = run.settings;
+  const { besides, fileSha256 } = run.settings;
   const text = await readTaskText(path);
   const input = yamlInput(path, text);
   const ignoreOtherPlan = (): undefined => {
     warn(`${path} now has another plan; resuming run ${run.name} with its saved goal and tasks`);
     return undefined;
   };
-  // A host with an earlier release may have stored the settings without the id.
-  if (fileSha256 !== input.sha256 && (input.planId ?? planId) !== planId) return ignoreOtherPlan();
+  if (hasOtherId(input, run.settings)) return ignoreOtherPlan();
   try {
     const file = admitTasks(input, besides);
     return isUnrelated(run, file) ? ignoreOtherPlan() : file;
@@ -54,6 +53,11 @@ export async function rereadTaskFile(
     // Its warnings would repeat those problems.
     return earlier && { ...earlier, warnings: [] };
   }
+}
+
+function hasOtherId({ planId, sha256 }: TaskInput, saved: PlannedRun['settings']): boolean {
+  // A host with an earlier release stores no id.
+  return planId !== undefined && planId !== saved.planId && sha256 !== saved.fileSha256;
 }
 
 /** Whether `file` has no id, and none of the tasks of `run` or only other issues. */
