@@ -55,6 +55,7 @@ const issueSchema = z.object({
   parent: relationSchema.nullish(),
   stateReason: z.string().nullish(),
   closedAt: time,
+  duplicateOf: relationSchema.nullish(),
   lastEditedAt: time,
   events: listOf(eventSchema),
   userContentEdits: listOf(z.object({ editedAt: time, editor: actorSchema })),
@@ -88,6 +89,10 @@ const FIELDS = {
   edits: `lastEditedAt userContentEdits(first: ${PAGE_SIZE}) { nodes { editedAt editor ${ACTOR} } }`,
   events: `events: timelineItems(last: ${PAGE_SIZE}, itemTypes: [LABELED_EVENT, RENAMED_TITLE_EVENT]) {
     nodes { ... on LabeledEvent { ${EVENT} label { name } } ... on RenamedTitleEvent { ${EVENT} } } }`,
+  duplicateOf: `duplicateOf ${RELATION}`,
+  history: `lastEditedAt userContentEdits(first: ${PAGE_SIZE}) { nodes { editedAt editor ${ACTOR} } }
+    events: timelineItems(last: ${PAGE_SIZE}, itemTypes: [LABELED_EVENT, RENAMED_TITLE_EVENT]) {
+      nodes { ... on LabeledEvent { ${EVENT} label { name } } ... on RenamedTitleEvent { ${EVENT} } } }`,
 };
 
 export type IssueField = keyof typeof FIELDS;
@@ -97,6 +102,7 @@ const IF_UNSUPPORTED: Partial<Record<IssueField, string>> = {
   subIssues: 'does not support sub-issues; no issue waits for any',
   blockedBy: 'does not support blockers; no issue waits for any',
   closedByPullRequestsReferences: 'does not report linked pull requests; issues that have one are imported too',
+  duplicateOf: 'does not report the originals of duplicates',
   parent: 'does not report the parents of issues; agents get none',
 };
 

@@ -17,6 +17,7 @@ import { defaultBranchOf, repositoryAt } from '../import/github-repository.ts';
 import { labelsAmong, listShownComments } from '../import/github-trust.ts';
 import { type Tool, toolNamed } from '../import/tool.ts';
 import { visibleText } from '../import/visible-text.ts';
+import { type BacklogWork, type Dismissal, findNeededDuplicates } from './unwanted-work.ts';
 
 const MAX_NAMED_AUTHORS = 3;
 
@@ -27,22 +28,21 @@ const TRUSTS = ['writer', 'stranger'] as const;
 const PATIENCE_MS: Millis = 60_000;
 
 /** The items of a run, and the whole text of its goal. Without that text, only the states of the issues are compared. */
-export interface QuotedBacklog {
+export interface QuotedBacklog extends BacklogWork {
   readonly goal: string | undefined;
-  readonly items: readonly ItemJson[];
 }
 
 /**
- * What has become of the issues of the items that have not landed. Undefined if there are none. A failure of GitHub becomes the
+ * What has become of the issues of the items. Undefined if there are none. A failure of GitHub becomes the
  * `error` of the reading.
  */
 export async function readIssueChanges(
-  { goal = '', items }: QuotedBacklog,
+  { goal = '', ...work }: QuotedBacklog,
   { cwd, signal }: { readonly cwd: string; readonly signal?: AbortSignal | undefined },
 ): Promise<IssueReading | undefined> {
-  const named = items.flatMap(({ delivery, id, source }) => {
-    const issue = delivery === 'landed' ? undefined : parseIssueSource(source);
-    return issue === undefined ? [] : { ...issue, id };
+  const named = work.items.flatMap((item) => {
+    const issue = parseIssueSource(item.source);
+    return issue === undefined ? [] : { ...issue, item };
   });
   const [first] = named;
   if (first === undefined) return undefined;
@@ -50,46 +50,79 @@ export async function readIssueChanges(
   deadline.setIn(PATIENCE_MS);
   const gh = toolNamed('gh', cwd, { deadline, ...present({ signal }) });
   const sections = splitGoal(goal).filter(isSection);
-  const changes: IssueChange[] = [];
+  const compared: ComparedIssue[] = [];
   try {
     for (const path of new Set(named.map((one) => one.path)))
-      changes.push(
+      compared.push(
         ...(await compareIssues(
           gh,
           named.filter((one) => one.path === path),
           sections,
         )),
       );
-    return { changes, defaultBranch: shortened(await defaultBranchOf(gh, first.path), MAX_LINE_CHARS) };
+    const defaultBranch = shortened(await defaultBranchOf(gh, first.path), MAX_LINE_CHARS);
+    return { changes: listChanges(compared, work), defaultBranch };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    return { changes, error: shortened(error.message, MAX_LINE_CHARS) };
+    return { changes: listChanges(compared, work), error: shortened(error.message, MAX_LINE_CHARS) };
   }
 }
 
-/** The changes of issues that are all in one repository. `id` is that of an item. */
+type NamedIssue = IssueName & { readonly item: ItemJson };
+
+interface ComparedIssue extends NamedIssue {
+  readonly dismissal: Dismissal | undefined;
+  /** How the issue has changed. */
+  readonly clauses: readonly string[];
+}
+
+/** Compares issues that are all in one repository. */
 async function compareIssues(
   gh: Tool,
-  named: readonly (IssueName & { readonly id: string })[],
+  named: readonly NamedIssue[],
   sections: readonly IssueSection[],
-): Promise<readonly IssueChange[]> {
-  const [{ path = '', repository: name } = {}] = named;
-  const repository = repositoryAt(`https://${path === name ? 'github.com/' : ''}${path}`);
+): Promise<readonly ComparedIssue[]> {
+  const [{ path = '', repository: name = '' } = {}] = named;
+  const host = path.slice(0, -name.length);
+  const repository = repositoryAt(`https://${host === '' ? 'github.com/' : ''}${path}`);
   const numbers = [...new Set(named.map(({ number }) => Number(number)))];
   const issues = await fetchIssues(gh, repository, { numbers, fields: ['stateReason', 'labels', 'comments'] });
+  // Duplicates are rare, and older servers refuse the field.
+  const repeated = issues.flatMap(({ number, stateReason }) => (stateReason === 'DUPLICATE' ? number : []));
+  const duplicates = await fetchIssues(gh, repository, { numbers: repeated, fields: ['stateReason', 'duplicateOf'] });
   const permissions = new Permissions(gh, repository);
   await permissions.load(issues.flatMap(listShownComments));
-  return named.flatMap(({ id, number }) => {
-    const issue = issues.find((one) => one.number === Number(number));
-    const section = sections.find((one) => one.id === id);
-    const clauses = [...describeState(issue), ...(issue && section ? describeEdits(issue, section, permissions) : [])];
-    const text = shortened(`${path}#${number} ${clauses.join('; it ')}`, MAX_LINE_CHARS);
-    return clauses.length === 0 ? [] : { item: id, text, ...(isNotPlanned(issue) && { isNotPlanned: true }) };
+  return named.map((one) => {
+    const issue = issues.find(({ number }) => number === Number(one.number));
+    const section = sections.find(({ id }) => id === one.item.id);
+    const edits = issue && section && one.item.delivery !== 'landed' ? describeEdits(issue, section, permissions) : [];
+    const dismissal = findDismissal(duplicates.find(({ number }) => number === issue?.number) ?? issue, host);
+    return { ...one, dismissal, clauses: [...describeState(issue), ...edits] };
   });
 }
 
-function isNotPlanned(issue: Issue | undefined): boolean {
-  return issue?.state === 'CLOSED' && issue.stateReason === 'NOT_PLANNED';
+/** `host` is the start of the source of an issue on the same server. */
+function findDismissal(issue: Issue | undefined, host: string): Dismissal | undefined {
+  if (issue?.state !== 'CLOSED') return undefined;
+  if (issue.stateReason !== 'DUPLICATE') return issue.stateReason === 'NOT_PLANNED' ? { as: 'not-planned' } : undefined;
+  const of = issue.duplicateOf ?? undefined;
+  return { as: 'duplicate', original: of && `${host}${of.repository.nameWithOwner}#${of.number}` };
+}
+
+function listChanges(compared: readonly ComparedIssue[], work: BacklogWork): readonly IssueChange[] {
+  const dismissals = new Map(compared.flatMap(({ dismissal, item }) => (dismissal ? [[item.id, dismissal]] : [])));
+  const needed = findNeededDuplicates(dismissals, work);
+  return compared.flatMap(({ clauses, dismissal, item: { commits, delivery, id }, number, path }) => {
+    const line = (rest = ''): IssueChange => ({
+      item: id,
+      text: shortened(`${path}#${number} ${clauses.join('; it ')}${rest}`, MAX_LINE_CHARS),
+    });
+    // It is expected that an issue is closed as completed once its work has landed.
+    if (delivery === 'landed') return dismissal && commits ? line(', but its work has already landed') : [];
+    if (commits !== undefined && needed.has(id) && delivery !== 'skipped')
+      return line(`; its work stays, because ${needed.get(id)} needs it`);
+    return clauses.length === 0 ? [] : { ...line(), ...(dismissal && { isNotPlanned: true }) };
+  });
 }
 
 function describeState(issue: Issue | undefined): readonly string[] {

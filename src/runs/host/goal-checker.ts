@@ -10,7 +10,7 @@ import { checkRounds } from '#consensus/tasks/goal/round.ts';
 import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { describeReading } from '#views/fixed-issues.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
@@ -51,7 +51,9 @@ export async function recordIssueChanges(
 ): Promise<void> {
   if (!planned.goal?.criteria.some(({ item }) => item?.source !== undefined)) return;
   const { goal, plannedGoal, reason = '' } = await store.run();
-  const read = goal?.items && plannedGoal && (await readIssues({ goal: wholeGoal(plannedGoal), items: goal.items }));
+  const dependencies = new Map((await store.tasks()).map(({ dependsOn, id }) => [bareId(id), dependsOn.map(bareId)]));
+  const read =
+    goal?.items && plannedGoal && (await readIssues({ goal: wholeGoal(plannedGoal), items: goal.items, dependencies }));
   if (read === undefined) return;
   const issues = read.error === undefined ? read : { ...read, ...goal?.issues, error: read.error };
   if (isDeepStrictEqual(issues, goal?.issues)) return;

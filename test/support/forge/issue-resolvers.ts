@@ -14,6 +14,7 @@ export interface MockIssue {
   stateReason?: string;
   closedAt?: string;
   reopenedAt?: string;
+  duplicateOf?: number;
   /** Who has set each label, and when. Default: the viewer has set `ready` on day 10. */
   labels?: Record<string, [by: string, at: Time]>;
   edits?: [by: string, at: Time][];
@@ -48,6 +49,7 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
       ...{ __typename: 'Issue', id: `I_${number}`, title: `Wish ${number}`, body: '', bodyHTML: '', state: 'OPEN' },
       ...{ ...one, ...authored(by), repository: { nameWithOwner: `acme/${model.name}` } },
       ...{ subIssues: list([]), blockedBy: list([]), parent: () => (parent ? find({ number: parent }) : null) },
+      duplicateOf: () => (one.duplicateOf ? find({ number: one.duplicateOf }) : null),
       labels: list(events.map(({ label }) => label)),
       assignees: list(assignees.map((login) => ({ login, isViewer: login === viewer }))),
       timelineItems: ({ itemTypes }) => list(itemTypes.includes('LABELED_EVENT') ? events : reopenings),

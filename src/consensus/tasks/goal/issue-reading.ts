@@ -6,7 +6,7 @@ export interface IssueChange {
   readonly item: string;
   /** One line that names the issue. */
   readonly text: string;
-  /** Present if it was closed as not planned. */
+  /** Present if it was closed as not planned, or as a duplicate whose work no other item needs. */
   readonly isNotPlanned?: true;
 }
 
@@ -19,8 +19,9 @@ export interface IssueReading {
   readonly error?: string;
 }
 
-/** The `source` of a task that takes out the items whose issues were closed as not planned. */
+/** The `source` of a task that takes out the items whose issues have `isNotPlanned`. */
 export const NOT_PLANNED_SOURCE = 'raft-manager:not-planned';
 
 /** The `reason` of such an item. */
-export const NOT_PLANNED_REASON = 'Its issue was closed as not planned. Reopen it before another try.';
+export const NOT_PLANNED_REASON =
+  'Its issue was closed as not planned or as a duplicate. Reopen it before another try.';

@@ -1,0 +1,62 @@
+/** Decides whose work is no longer wanted after issues were closed. Pure. */
+
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+
+interface Duplicate {
+  readonly as: 'duplicate';
+  /** The source of the issue that it duplicates. Undefined if GitHub does not name it. */
+  readonly original: string | undefined;
+}
+
+/** How an issue was closed without being completed. */
+export type Dismissal = Duplicate | { readonly as: 'not-planned' };
+
+/** The items of a run, and for each of its tasks the bare ids of those on which it depends. */
+export interface BacklogWork {
+  readonly items: readonly ItemJson[];
+  readonly dependencies?: ReadonlyMap<string, readonly string[]>;
+}
+
+/** For each duplicate whose work must stay, the id of an item that needs it. The keys of both maps are ids of items. */
+export function findNeededDuplicates(
+  dismissals: ReadonlyMap<string, Dismissal>,
+  work: BacklogWork,
+): ReadonlyMap<string, string> {
+  const needed = new Map<string, string>();
+  const staying = work.items.filter((item) => !dismissals.has(item.id) && isSettled(item));
+  // The loop also visits the duplicates that it appends, because their work may need that of others.
+  for (const other of staying) {
+    const awaited = findAwaitedItems(other, work);
+    for (const item of work.items) {
+      const dismissal = dismissals.get(item.id);
+      if (dismissal?.as !== 'duplicate' || needed.has(item.id)) continue;
+      if (other.of !== item.id && !awaited.has(item.id) && !isDoneThrough(other, { ...item, ...dismissal })) continue;
+      needed.set(item.id, other.id);
+      staying.push(item);
+    }
+  }
+  return needed;
+}
+
+function isSettled({ delivery, state }: ItemJson): boolean {
+  return state === 'duplicate' || state === 'no-change' || (state === 'done' && delivery !== 'skipped');
+}
+
+/** The items on whose tasks those of `item` depend. A task with several items does not show which of them is needed. */
+function findAwaitedItems(item: ItemJson, { dependencies, items }: BacklogWork): ReadonlySet<string> {
+  const earlier = new Set(item.tasks);
+  for (const task of earlier) for (const before of dependencies?.get(task) ?? []) earlier.add(before);
+  const owners = [...earlier].map((task) => items.filter(({ tasks }) => tasks.includes(task)).map(({ id }) => id));
+  return new Set(owners.filter((ids) => ids.length === 1).flat());
+}
+
+/** Whether `item` may be the original of `duplicate`, and has no commit of its own or shares one with it. */
+function isDoneThrough(
+  { commits = [], source, state }: ItemJson,
+  duplicate: Pick<ItemJson, 'commits'> & Duplicate,
+): boolean {
+  const isOriginal =
+    duplicate.original === undefined ? state === 'done' : duplicate.original.toLowerCase() === source?.toLowerCase();
+  const isShared = commits.some(({ commit }) => duplicate.commits?.some((one) => one.commit === commit));
+  return isOriginal && state !== 'duplicate' && (commits.length === 0 || isShared);
+}
