@@ -27,6 +27,7 @@ import { openUpdateStore } from '#siblings/crdt-synchronizer/update-store.ts';
 import { readHost, sessionFolder } from '#swarm/data-dir/claude-session.ts';
 import { findEndpoint, knownAddresses } from '#swarm/data-dir/endpoints.ts';
 import { quarantineOf, standingOf } from '#swarm/data-dir/identity.ts';
+import { readPlannings } from '#swarm/data-dir/plannings.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { readCosts } from '#swarm/data-dir/run-costs.ts';
 import { readArchive, readReleasedRun, readRunOrder } from '#swarm/data-dir/run-folder.ts';
@@ -129,6 +130,11 @@ const FORMATS: readonly Stored[] = [
     format: 'journal of a follower',
     path: 'journal.json',
     read: (path) => journalOf({ id: path, follower: { version: 1, journal: readFileSync(path, 'utf8') } } as RunJson),
+  },
+  {
+    format: 'plannings/ID/issues.json',
+    path: 'state/plannings/1-a/issues.json',
+    read: (path, state) => readPlannings({ plannings: dirname(dirname(path)), state }),
   },
   { format: 'costs/RUN.json', path: 'state/costs/1.json', read: readCosts },
   { format: 'transcript', path: 'state/transcripts/default/a.1.jsonl', read: readTranscriptFile },

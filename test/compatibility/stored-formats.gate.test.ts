@@ -52,6 +52,7 @@ const READ_ELSEWHERE = {
 /** Formats that need no test with every release, and why. */
 const NOT_READ = {
   'run.json': 'only releases before log level 6 write it',
+  'plannings/ID/issues.json': 'no recorded release writes it',
   'tests/*.json': 'a cache, which a later release may ignore',
 };
 

@@ -90,9 +90,6 @@ const FIELDS = {
   events: `events: timelineItems(last: ${PAGE_SIZE}, itemTypes: [LABELED_EVENT, RENAMED_TITLE_EVENT]) {
     nodes { ... on LabeledEvent { ${EVENT} label { name } } ... on RenamedTitleEvent { ${EVENT} } } }`,
   duplicateOf: `duplicateOf ${RELATION}`,
-  history: `lastEditedAt userContentEdits(first: ${PAGE_SIZE}) { nodes { editedAt editor ${ACTOR} } }
-    events: timelineItems(last: ${PAGE_SIZE}, itemTypes: [LABELED_EVENT, RENAMED_TITLE_EVENT]) {
-      nodes { ... on LabeledEvent { ${EVENT} label { name } } ... on RenamedTitleEvent { ${EVENT} } } }`,
 };
 
 export type IssueField = keyof typeof FIELDS;
