@@ -107,6 +107,7 @@ export type Refusal = Readonly<
   | { kind: 'result-rewritten'; head: string }
   | { kind: 'pull-branch-lost'; branch: string; remote: string; how: 'deleted' | 'rewritten' }
   | { kind: 'pull-branch-moved'; mismatch: Mismatch }
+  | { kind: 'undoes-merged'; task: string }
   | { kind: 'base-discarded'; commits: string }
   | { kind: 'base-removed'; base: string }
   | { kind: 'landed-without-base'; branch: string | undefined }

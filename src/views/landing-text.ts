@@ -253,6 +253,22 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
       const { mismatch } = refusal;
       return [`${mismatch.into} has moved: ${mismatchText(mismatch)}`, `merge them into ${result}, then run: ${retry}`];
     }
+    default:
+      return explainHistory(refusal, facts);
+  }
+}
+
+/** Explains a refusal that is due to commits which the target has or lacks. */
+function explainHistory(
+  refusal: Extract<Refusal, { kind: `base-${string}` | 'landed-without-base' | 'undoes-merged' }>,
+  facts: LandingFacts,
+): Explanation {
+  switch (refusal.kind) {
+    case 'undoes-merged':
+      return [
+        `task ${refusal.task} has taken out work that is merged by now`,
+        `to keep that work, and propose the rest: raft-manager task revert ${facts.run.id}/${refusal.task}`,
+      ];
     case 'base-discarded':
       return [
         `the result builds on ${refusal.commits}, and your branches no longer have all of them`,

@@ -79,7 +79,7 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
     headed(heading, room.take(rowLines(rows.map(withoutDetails)), key === 'unmet' || key === 'behavior' ? 0.5 : 0.15));
   const intro = room.take(goalLines(work), 0.5);
   const itemBlocks = [...waiting, ...backlog].flatMap((list) =>
-    headed(list.heading, backlogLines(list, { goal, path, room })),
+    headed(list.heading, backlogLines(list, { ...work, path, room })),
   );
   const found = problems.flatMap(brief);
   const merged = kept.filter((task) => task.merged);
@@ -212,14 +212,21 @@ function issueNumberIn(path: string | undefined, source: string | null | undefin
 /** The rows of a backlog. An issue that stays open is in parentheses, so that no word of its title can close it. */
 function backlogLines(
   { items: rows, key }: ReportSection,
-  { goal, path, room }: Pick<Work, 'goal'> & { readonly path: string | undefined; readonly room: Room },
+  {
+    goal,
+    path,
+    room,
+    tasks,
+  }: Pick<Work, 'goal' | 'tasks'> & { readonly path: string | undefined; readonly room: Room },
 ): readonly string[] {
   const limit = key === 'open-items' ? MAX_STATEMENT_CHARS : MAX_LINE_CHARS;
   const entries = rows.map((row): Entry => {
     const { commits, evidence, label, notes = [], text } = row;
     const item = goal?.items?.find(({ id }) => id === label);
     const issue = issueNumberIn(path, item?.source);
-    const closes = issue && item && goal && isFixedItem(item, goal) ? ` Closes #${issue}` : '';
+    // A merged pull request has closed its issues, and the maintainer may have reopened them since.
+    const isMerged = item?.delivery === 'landed' && tasks.some(({ mergedIn }) => mergedIn);
+    const closes = issue && item && goal && !isMerged && isFixedItem(item, goal) ? ` Closes #${issue}` : '';
     const head = rowStart(row) + markdownText(text);
     const texts = [evidence || [], notes].flat().map((one) => markdownText(one, limit));
     const isAsking = issue !== undefined && item?.state === 'open';

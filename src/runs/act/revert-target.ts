@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { listIssueSources } from '#base/values/issue-source.ts';
 import { collectItems, listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
 import { type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
-import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
+import { listKeptCommits, undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { listMergedCommits } from '#consensus/tasks/task/division.ts';
 import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, qualifiedId } from '#consensus/tasks/task/task-id.ts';
@@ -37,7 +37,7 @@ export function selectWork(named: FoundItem | FoundTask, tasks: readonly TaskJso
 
 /** The commits of a task, except those of items that are reverted or taken out already. */
 function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJson[]): RevertTarget {
-  if (task.takesOut !== undefined && task.merged) {
+  if (task.takesOut !== undefined && task.merged && !undoesMergedWork(task, record?.goal?.items)) {
     const remedy = anotherTry(qualifiedId(task.runId ?? '', task.takesOut[0] ?? ''));
     throw new SwarmError(
       'WRONG_STATE',

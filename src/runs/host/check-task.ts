@@ -100,8 +100,12 @@ function withKeysOfTasks(defaults: TaskDefaults, planned: readonly TaskSpec[]): 
  * The base commit of the check: the tip of the target if the result was moved onto it, and otherwise `base`. A task on
  * the first base would bring back commits that were left out.
  */
-async function baseOf({ into, queue }: RunJson, base: string, place: { readonly repository: string }): Promise<string> {
-  const tip = into === null ? undefined : await tipOf(place, into);
+async function baseOf(
+  { into, mergedIn, queue }: RunJson,
+  base: string,
+  place: { readonly repository: string },
+): Promise<string> {
+  const tip = mergedIn ?? (into === null ? undefined : await tipOf(place, into));
   if (queue == null || tip === undefined || tip === base || !(await isAncestor(place, tip, queue.head))) return base;
   const isBehind = (await isAncestor(place, tip, base)) && (await isAncestor(place, base, queue.head));
   return isBehind ? base : tip;

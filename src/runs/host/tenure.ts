@@ -244,10 +244,10 @@ export class Tenure implements TenureSteps {
    * the goal need an agent, so they are handled while the run still takes tasks.
    */
   async #prepareLanding(settled: AbortSignal): Promise<void> {
+    const signal = AbortSignal.any([this.#stopping.signal, settled]);
+    await this.#workplace.readTarget(signal);
     await recordIssueChanges(this.#checkAccess, this.#run, { held: this.#log.held, warn: this.#options.warn });
-    const task =
-      (await planDueRemoval(this.#checkAccess, this.#run)) ??
-      (await this.#workplace.updateResult(AbortSignal.any([this.#stopping.signal, settled])));
+    const task = (await planDueRemoval(this.#checkAccess, this.#run)) ?? (await this.#workplace.updateResult(signal));
     return task === undefined ? startDueCheck(this.#checkAccess, this.#run) : this.#addLandingTask(task);
   }
 

@@ -20,6 +20,7 @@ import { settingsOf, worktreesOf } from '../record/settings.ts';
 import { checkTargetCurrent, fetchRunResult } from '../result/shared-result.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { findPullRequestTarget } from '../submit/worktree-plan.ts';
+import { recordTarget } from './delivered-work.ts';
 import { landResult } from './delivery.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
 import { factsOf, type LandingOutcome, recordOf } from './landing-outcome.ts';
@@ -86,6 +87,7 @@ async function tryToLand(context: RunContext, store: RunStore, options: OnceOpti
   const merged = await lastMerged(store);
   await checkStrict(merged === undefined ? [] : [merged], { ...context, repository: stored.repository });
   const steps = stepOptionsOf({ by: { kind: by }, context, onEvent, run, signal, store, worktrees });
+  if (run.landedPart !== undefined) await recordTarget(steps).catch(ifSwarmError);
   return cleanUpAfter(steps, await landResult(steps, 'complete'), 'complete');
 }
 

@@ -21,7 +21,6 @@ import { settingsOf } from '../record/settings.ts';
 import type { NamedCommit } from '../result/landing-base.ts';
 import { readResultWork } from '../result/result-work.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
-import { withMergedParts } from './merged-parts.ts';
 import { type LandingPort, SYSTEM_PORT } from './port.ts';
 
 export interface LanderOptions {
@@ -112,7 +111,7 @@ async function holding<T, Failure>(
     ...options,
     place: { repository: worktrees.repository, root: worktrees.root, run: run.id },
     base: run.base ?? 'HEAD',
-    readWork: async () => withMergedParts(await readResultWork(context, store), options),
+    readWork: () => readResultWork(context, store),
     remote: settings.worktrees?.remote,
     environment: context.environment,
     stateDir: context.project.state,

@@ -1,18 +1,21 @@
 /** The part of a host that prepares the result of its run for landing, and lands it. */
 
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { waitOutOutage } from '#base/time/outage-wait.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasWorkToLand, isAtRest } from '#consensus/tasks/goal/scope.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isMismatch, type LandingOutcome } from '#views/landing-outcome.ts';
-import { fetchBase } from '../result/landing-base.ts';
+import { hostWaitOptions } from '../record/host-wait.ts';
+import { settingsOf } from '../record/settings.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
+import { mayBeProposed, readProposal, recordTarget } from './delivered-work.ts';
 import { commitsOf, landResult, type Preparation, recordLandedPart } from './delivery.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
 import type { RunEnding } from './landing-outcome.ts';
 import { attempt, type LanderOptions, type StepOptions, stepOptionsOf } from './landing-steps.ts';
 import { planLandingTask, whyNoMoreTasks } from './landing-task.ts';
-import { mayHaveMergedPart } from './merged-parts.ts';
 import { bringUpToDate, catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
 export class Lander {
@@ -23,9 +26,28 @@ export class Lander {
     this.#options = stepOptionsOf(options);
   }
 
-  /** Records a part that the target has received unnoticed. Call it before a resumed run merges further work. */
+  /** Records a part that the target has received unnoticed, and what is gone from it. Call it before a resumed run merges further work. */
   async recover(): Promise<void> {
     this.#remember({ notices: await recordLandedPart(this.#options) });
+    const { context, run } = this.#options;
+    const isShared = settingsOf(context.project, run).worktrees?.remote !== undefined;
+    if (run.goal?.unfinished === undefined && !(isShared && run.proposal)) return;
+    // The tasks do not depend on the remote, and `readTarget` waits for it.
+    const { open } = (await recordTarget(this.#options).catch(ifSwarmError)) ?? {};
+    if (!isShared || open === undefined || run.proposal?.commit !== run.queue?.head) return;
+    // The merge queue of a shared run pushes to the branch of the pull request, and would set a reviewer's commits aside.
+    const { notices, value } = await attempt(this.#options, (held) =>
+      prepareProposal(held, { open }, { isFinal: false, run }),
+    );
+    if (value !== undefined) this.#remember({ notices });
+  }
+
+  /** Records what has become of the earlier parts. Call it before items are judged or taken out. */
+  async readTarget(signal: AbortSignal): Promise<void> {
+    const options = { ...this.#options, signal };
+    if (options.run.goal?.unfinished === undefined) return;
+    if (options.worktrees.pullRequest !== undefined && !(await mayBeProposed(options))) return;
+    await waitOutOutage(() => recordTarget(options), hostWaitOptions(options)).catch(ifSwarmError);
   }
 
   /** Lets tasks that are parked on a failing base continue, if the user has committed a fix. */
@@ -77,11 +99,8 @@ async function updateBeforeClosing(
   const { pullRequest } = worktrees;
   const into = pullRequest === undefined ? worktrees.into : undefined;
   const { notices, value } = await attempt(options, async (result) => {
-    if (pullRequest !== undefined && mayHaveMergedPart(options))
-      return prepareProposal(result, {
-        base: await fetchBase(worktrees, pullRequest, signal),
-        isFinal: isFinal(tasks),
-      });
+    if (pullRequest !== undefined && pullRequest.branch === undefined)
+      return prepareProposal(result, await readProposal(options), { isFinal: isFinal(tasks), run: await store.run() });
     if (into === undefined) return catchUpWithPullBranch(result, { signal, start: run.base });
     const commits = await commitsOf(options, into);
     return { kind: 'tried', commits, blocker: await bringUpToDate(result, into) } as const;
@@ -102,7 +121,7 @@ async function needsUpdate(options: StepOptions, tasks: readonly TaskJson[]): Pr
   if (!isFinal(tasks) && !isAtRest(await store.run(), tasks)) return false;
   // A repair of defects is checked by itself first, so that it can still be removed, and is not blamed for new commits.
   if ((await store.queue())?.fallback !== undefined) return false;
-  if (pullRequest !== undefined) return pullRequest.branch !== undefined || mayHaveMergedPart(options);
+  if (pullRequest !== undefined) return pullRequest.branch !== undefined || mayBeProposed(options);
   // No user has asked for the run in the clone of a stand-in, so its branches say nothing about the run.
   if (into === undefined || by.kind === 'stand-in') return false;
   // The user may have removed a part from the target.

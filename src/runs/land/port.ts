@@ -11,6 +11,7 @@ import { commitOf, isAncestor, isMergedInto, type RunPlace } from '#work/git/pla
 import { updateRefs } from '#work/git/refs.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { divideResult } from '#work/worktree/result/base-commits.ts';
+import { findGoneWork } from '#work/worktree/result/gone-work.ts';
 import {
   dropStaging,
   fetchCommits,
@@ -30,7 +31,7 @@ export const SYSTEM_PORT = {
   ...{ clock: systemClock as Clock, machineName, random: Math.random },
   ...{ commitOf, divideResult, haveSameFiles, isAncestor, isMergedInto, mergeCommand, neededSetup, operationOn, tipOf },
   ...{ dropStaging, fetchCommits, findBranchEdit, followDecision, followHead, pinCandidate, readResultTip },
-  ...{ advanceBranch, updateRefs, verifyCommit },
+  ...{ advanceBranch, findGoneWork, updateRefs, verifyCommit },
   /** Calls `updateResult` in a temporary checkout. */
   async updateResult(place: RunPlace, options: Parameters<typeof updateResult>[1]): Promise<ResultUpdate> {
     const checkout = await openCheckout(place);

@@ -2,21 +2,22 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
+import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { openerFor } from '#integrations/forges.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { isUnanswered } from '#swarm/client/lost-quorum.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
-import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { fetchBase } from '../result/landing-base.ts';
+import { findPullRequestUrl } from '../result/proposed-work.ts';
 import { continuedRuns, describedWork } from '../result/result-work.ts';
+import { mayBeProposed, recordTarget, withoutReceivedItems } from './delivered-work.ts';
 import type { RunEnding } from './landing-outcome.ts';
 import { proposalRefusal } from './landing-rule.ts';
 import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
-import { findMergedBranch, mayHaveMergedPart } from './merged-parts.ts';
 import { catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
 const INTERRUPTED: Blocker = { kind: 'interrupted' };
@@ -46,25 +47,33 @@ export async function propose(
 async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEnding): Promise<Noted<Delivery>> {
   const { context, signal, store, worktrees } = options;
   const { notices, value } = await attempt(options, async (held) => {
-    const base = await fetchBase(worktrees, plan, signal);
-    const url = mayHaveMergedPart(options) ? options.run.result?.pullRequest : undefined;
-    if (url != null && base !== undefined && (await hasLandedIn(worktrees, (await held.read()).head, base.commit)))
+    const proposed = (await mayBeProposed(options)) ? await recordTarget(options) : {};
+    const { base = await fetchBase(worktrees, plan, signal), replaces } = proposed;
+    const run = await store.run();
+    const runs = [run, ...(await held.work()).continued];
+    const [url] = runs.flatMap((one) => findPullRequestUrl(one) ?? []);
+    if (url !== undefined && held.edit === undefined && base?.received?.has((await held.read()).head))
       return { kind: 'proposed', change: 'merged', url } as const;
-    const blocker = await prepareProposal(held, { base, isFinal: ending === 'complete' });
+    const task = (await store.tasks()).find((one) => undoesMergedWork(one, run.goal?.items))?.id;
+    if (task !== undefined) return { kind: 'undoes-merged', task } as const;
+    const blocker = await prepareProposal(held, { ...proposed, base }, { isFinal: ending === 'complete', run });
+    // The agents of the run have had their turn.
+    if (isMismatch(blocker)) return { kind: 'pull-branch-moved', mismatch: blocker } as const;
     if (blocker !== undefined) return blocker;
-    const replaces = await findMergedBranch(options, base?.commit);
-    return { kind: 'ready', baseCommits: await baseLackedBy(options, base), baseTip: base?.commit, replaces } as const;
+    const baseCommits = await baseLackedBy(options, base);
+    const described = await withoutReceivedItems(options, await describedWork(context, store), proposed);
+    return { kind: 'ready', baseCommits, baseTip: base?.commit, described, replaces } as const;
   });
   if (value.kind === 'proposed') return { notices, value };
   if (value.kind !== 'ready') return { notices, value: await failedAt('open', value, options) };
   if (signal.aborted) return { notices, value: await failedAt('open', INTERRUPTED, options) };
-  const { baseCommits, baseTip, replaces } = value;
+  const { baseCommits, baseTip, described, replaces } = value;
   const { prePush, repository, root, run } = worktrees;
   const place = { repository, root, run, head: (await store.queue())?.head };
   const included = baseCommits.length > 0 ? [`the result includes ${lackedText(baseCommits, plan.base)}`] : [];
   const { follow, result } = await store.run();
   const work = {
-    ...(await describedWork(context, store)),
+    ...described,
     baseCommits,
     baseTip,
     isFollowed: follow !== undefined,

@@ -37,7 +37,7 @@ const CONTAINED = { kind: 'contained' } as const;
 export async function buildCandidate(result: HeldResult, head: string, onto: NamedCommit): Promise<BuildOutcome> {
   const { place } = result;
   if (await result.port.isMergedInto(place, head, onto.commit)) return CONTAINED;
-  const division = await result.port.divideResult(place, { head, target: onto.commit }, await result.work());
+  const division = await divideAgainst(result, head, onto);
   const move = { head, onto: onto.commit };
   const built = await (division.base.length === 0
     ? update(result, move)
@@ -45,6 +45,13 @@ export async function buildCandidate(result: HeldResult, head: string, onto: Nam
   if (built.kind !== 'updated' || built.commit === head) return built;
   // The user has squashed or rebased the result onto the target.
   return (await result.port.haveSameFiles(place, [built.commit, onto.commit])) ? CONTAINED : built;
+}
+
+/** Divides the commits of `head` that `branch` lacks. Those that it has received are the maintainer's, and count as base. */
+export async function divideAgainst(result: HeldResult, head: string, branch: NamedCommit): Promise<Division> {
+  const work = await result.work();
+  const landed = new Set([...(work.landed ?? []), ...(branch.received ?? [])]);
+  return result.port.divideResult(result.place, { head, target: branch.commit }, { ...work, landed });
 }
 
 /**

@@ -1,14 +1,22 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
 
 import { invariant } from '#base/errors/errors.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { type Blocker, isMismatch, type Refusal } from '#views/landing-outcome.ts';
 import { currentBranch } from '#work/git/branches.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
+import { supersede } from '#work/worktree/result/transplant.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from '../result/landing-base.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
 import type { HeldResult } from './held-result.ts';
 import type { LandingVeto } from './landing-rule.ts';
-import { type BuildOutcome, buildCandidate, type LandingCandidate, refuseBase } from './result-candidate.ts';
+import {
+  type BuildOutcome,
+  buildCandidate,
+  divideAgainst,
+  type LandingCandidate,
+  refuseBase,
+} from './result-candidate.ts';
 import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './result-checks.ts';
 
 /**
@@ -27,6 +35,9 @@ interface Round extends Partial<Pick<LandingVeto, 'beforeUpdate'>> {
   readonly onto: NamedCommit | undefined;
   isStale(): Promise<boolean>;
 }
+
+/** The base of a pull request, and its branch while it is not merged. */
+type PullBranches = Partial<Record<'base' | 'open', NamedCommit | undefined>>;
 
 /** The most rounds of updating and verifying while the target keeps moving. */
 const MAX_ROUNDS = 5;
@@ -56,22 +67,56 @@ export function landInto(result: HeldResult, into: string, veto: LandingVeto): P
 }
 
 /**
- * Prepares the head for a pull request: includes the commits that the user has added to the result branch, and moves the
- * work onto `base` if it builds on a commit that the user has discarded. Returns why that is impossible.
+ * Prepares the head for a pull request. It includes the commits that the user has added to the result branch, and those
+ * that reviewers have pushed. The work moves onto `base` if an earlier part is merged, or if it builds on a commit that
+ * the user has discarded. Returns why that is impossible.
  */
 export async function prepareProposal(
   result: HeldResult,
-  { base, isFinal }: { readonly base: NamedCommit | undefined; readonly isFinal: boolean },
+  { base, open }: PullBranches,
+  { isFinal, run }: { readonly isFinal: boolean; readonly run: RunJson },
 ): Promise<Blocker | undefined> {
-  const discarded = await discardedBase(result, base);
-  if (discarded === undefined && result.edit === undefined) return undefined;
-  // The unfinished tasks would bring the commit back. A part that was merged must be left out all the same.
-  const isTooEarly = !isFinal && !(await result.work()).landed?.size;
-  if (discarded !== undefined && isTooEarly) return { kind: 'base-discarded', commits: discarded };
-  const onto = discarded === undefined ? undefined : base;
-  const update = await updateOnce(result, { onto, isStale: async () => false });
+  const moved = await findMovedBranch(result, { base, open }, run);
+  const discarded = moved === undefined ? await discardedBase(result, open ?? base) : undefined;
+  // The unfinished tasks would bring the commit back.
+  if (discarded !== undefined && !isFinal) return { kind: 'base-discarded', commits: discarded };
+  const onto = discarded === undefined ? moved : base && { name: base.name, commit: base.commit };
+  if (onto === undefined && result.edit === undefined) return undefined;
+  const round = { onto, isStale: async () => false };
+  let update = await updateOnce(result, round);
+  if (update.kind === 'contained' && open !== undefined && onto === open)
+    update = await accept(
+      result,
+      { kind: 'updated', commit: open.commit, rewritten: [] },
+      { ...round, start: (await result.read()).head },
+    );
   if (update.kind === 'contained') return { kind: 'landed-without-base', branch: onto?.name };
-  return update.kind === 'ready' || update.kind === 'stale' ? undefined : update;
+  if (update.kind === 'ready' || update.kind === 'stale') return undefined;
+  return moved === undefined ? update : asMismatch(result, update, moved);
+}
+
+/** The branch that the result must be brought up to date with, because a part was merged or a reviewer has pushed. */
+async function findMovedBranch(result: HeldResult, { base, open }: PullBranches, run: RunJson) {
+  const { head } = await result.read();
+  const isRewritten = async (branch: NamedCommit): Promise<boolean> =>
+    (await divideAgainst(result, head, branch)).base.some(({ id }) => branch.received?.has(id));
+  const isAhead = async ({ commit }: NamedCommit) => !(await result.port.isMergedInto(result.place, commit, head));
+  const merged = base?.received?.size ? base : undefined;
+  if (merged !== undefined && (await isRewritten(merged))) return merged;
+  if (open !== undefined) return (await isAhead(open)) || (await isRewritten(open)) ? open : undefined;
+  // Once the rest is judged, further commits on the base are left to the forge, as for any pull request.
+  return merged !== undefined && run.goal?.check?.commit !== head && (await isAhead(merged)) ? merged : undefined;
+}
+
+/** Turns the failure to move the result onto `branch` into one that an agent can repair, without the work that `branch` has removed. */
+async function asMismatch(result: HeldResult, blocker: Blocker, branch: NamedCommit): Promise<Blocker> {
+  const { commit: target, name: into } = branch;
+  const cause = blocker.kind === 'base-needed' ? blocker.cause : undefined;
+  const mismatch = cause?.kind === 'conflict' ? { ...cause, into, target } : blocker;
+  if (!isMismatch(mismatch)) return mismatch;
+  await pinUnreconciled(result);
+  const division = await divideAgainst(result, (await result.read()).head, branch);
+  return { ...mismatch, target: await supersede(result.place, division, target) };
 }
 
 /**
@@ -104,7 +149,7 @@ export async function catchUpWithPullBranch(
 async function discardedBase(result: HeldResult, branch: NamedCommit | undefined): Promise<string | undefined> {
   if (branch === undefined || result.worktrees.withBase === true) return undefined;
   const { head } = await result.read();
-  const division = await result.port.divideResult(result.place, { head, target: branch.commit }, await result.work());
+  const division = await divideAgainst(result, head, branch);
   return (await hasDiscarded(result.place, division)) ? lackedText(division.base, branch.name) : undefined;
 }
 
@@ -204,7 +249,7 @@ async function accept(
   if (await isStale()) return { kind: 'stale' };
   const moved = commit !== start || isPartlyChecked ? onto : undefined;
   if (verdict.kind === 'failed') {
-    if (omitted === undefined) return blame(result, verdict, moved);
+    if (omitted === undefined || onto?.received !== undefined) return blame(result, verdict, moved);
     return refuseBase(result, omitted, { kind: 'failed', reason: verdict.reason });
   }
   const notices = [...(omitted === undefined ? [] : [`left out ${omitted.text}`]), ...verdict.notices];

@@ -1,6 +1,6 @@
 /** Plans a run with one task that continues the result of an ended run. Only that result may be fetched, and no process is started. */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
@@ -19,6 +19,7 @@ import { Catalog } from '../read/catalog.ts';
 import type { RunContext } from '../record/context.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import { fetchBase } from '../result/landing-base.ts';
+import { ownPullRequest, readProposedWork } from '../result/proposed-work.ts';
 import { fetchPullBranch, firstWithWork } from '../result/pull-branch.ts';
 import { continuedRuns, readResultMessages } from '../result/result-work.ts';
 import { fetchRunResult } from '../result/shared-result.ts';
@@ -47,7 +48,10 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
   const onForge = await baseOnForge(run, { ...place, run: run.id }, stored);
   const later = onForge === undefined ? await findLaterProposal(context, run) : undefined;
   const latest = later ?? run;
-  const { base, isResult } = onForge ?? (await baseAfter(latest, { ...place, run: later?.id ?? spec.worktree.run }));
+  const { base, isResult } =
+    onForge ??
+    (await baseAfterMerge(latest, { ...place, run: latest.id }, stored)) ??
+    (await baseAfter(latest, { ...place, run: later?.id ?? spec.worktree.run }));
   const pullRequest = onForge?.pullRequest ?? stored;
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
   const target = keepsTarget(context, run) ? { into: run.into ?? undefined, pullRequest } : {};
@@ -149,6 +153,22 @@ async function baseOnForge(
   if (tip !== undefined) return { base: tip.commit, isResult: true, pullRequest: { remote, base, branch } };
   const cause = `neither ${remote}/${base} nor HEAD has the work of its pull request`;
   throw new SwarmError('WRONG_STATE', `cannot continue run ${id}: ${cause}; check out a commit that has it`);
+}
+
+/** The base of the pull request of `run` if that is merged, also before the user has pulled it. Undefined without the remote. */
+async function baseAfterMerge(
+  run: RunJson,
+  place: RunPlace,
+  pullRequest: PullRequestPlan | undefined,
+): Promise<{ readonly base: string; readonly isResult: boolean } | undefined> {
+  const plan = ownPullRequest(present({ pullRequest }));
+  if (plan === undefined || run.result?.pullRequest == null || run.queue == null) return undefined;
+  const { head } = run.queue;
+  const request = { plan, runs: [run], commits: [head], signal: new AbortController().signal };
+  const { base } = (await readProposedWork(place, request).catch(ifSwarmError)) ?? {};
+  // Git may have deleted the result since its branches were removed.
+  const isMerged = base?.received.has(head) || (await commitOf(place, head)) === undefined;
+  return base && isMerged ? { base: base.commit, isResult: false } : undefined;
 }
 
 /**

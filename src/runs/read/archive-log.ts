@@ -1,8 +1,10 @@
 import { MAX_QUEUE_NOTICES } from '#base/limits/tasks.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
+import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
 import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { followJson, resultJson } from '#consensus/tasks/run/run.ts';
+import type { TargetReading } from '#consensus/tasks/run/run-result.ts';
 import { rewriteWork } from '#consensus/tasks/task/division.ts';
 import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -44,6 +46,7 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
         decideLanding: async () => undefined,
       }),
     recordResult: (_runId, result) => save({ ...archive, run: { ...archive.run, result: resultJson(result) } }),
+    recordTarget: (_runId, reading) => save({ ...archive, run: withReading(archive, reading) }),
     recordFollow: (_runId, follow) => save({ ...archive, run: { ...archive.run, ...followJson(follow) } }),
   };
 }
@@ -68,6 +71,21 @@ function decided(archive: RunArchive, { flaky, from, rewritten, to, verified }: 
   const replaced = rewritten.length > 0 ? from : undefined;
   const queue = { name: archive.run.id, head: to, verified, notices, decision: { from, to, tasks: moves } };
   return withRecord({ ...archive, run, tasks }, { ...queue, ...present({ replaced }) });
+}
+
+/** The record with the outcomes of its items. An ended run judges nothing again, so its tasks need no marks. */
+function withReading({ run, tasks }: RunArchive, { goneItems, merged }: TargetReading): RunArchive['run'] {
+  const { goal } = run;
+  if (goal?.items === undefined) return run;
+  const part = tasks.filter(({ detail }) => (detail.finishedIndex ?? Infinity) <= (merged?.upTo ?? 0));
+  const has = (name: string | undefined): boolean => part.some(({ spec }) => bareId(spec.id) === name);
+  const kept = goal.items.filter(
+    ({ commits, takenOutBy }) => commits?.every(({ task }) => has(task)) && !has(takenOutBy),
+  );
+  return {
+    ...run,
+    goal: { ...goal, items: withFates(goal.items, { gone: goneItems, landed: kept.map(({ id }) => id) }) },
+  };
 }
 
 function recorded(archive: RunArchive, notice: string | undefined): RunArchive {

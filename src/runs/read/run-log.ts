@@ -5,7 +5,7 @@ import type { QueueCommandFields, QueueFence } from '#consensus/tasks/commands/q
 import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
 import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { RunResult } from '#consensus/tasks/run/run-result.ts';
+import { type RunResult, TARGET_LEVEL, type TargetReading } from '#consensus/tasks/run/run-result.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
@@ -56,6 +56,8 @@ export interface RunLog {
   /** Holds the merge queue of a run until `use` ends. @throws SwarmError RESERVED while a worker holds the queue. */
   hold<T>(runId: string, use: (queue: HeldQueue) => Promise<T>): Promise<T>;
   recordResult(runId: string, result: RunResult): Promise<void>;
+  /** Does nothing below `TARGET_LEVEL`. */
+  recordTarget(runId: string, reading: TargetReading): Promise<void>;
   /**
    * Stores the state of following the run's pull request.
    *
@@ -105,6 +107,10 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Cl
       const keepsSetup =
         setup !== undefined && (await client.query({ kind: 'overview' }, options)).level >= UNATTENDED_LEVEL;
       await execute({ kind: 'land-run', runId, result: keepsSetup ? { ...result, setup } : result });
+    },
+    async recordTarget(runId, reading) {
+      const { level } = await client.query({ kind: 'overview' }, options);
+      if (level >= TARGET_LEVEL) await execute({ kind: 'record-target', runId, reading });
     },
     recordFollow: (runId, follow) => execute({ kind: 'follow-run', runId, follow }),
   };

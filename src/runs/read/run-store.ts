@@ -4,7 +4,7 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
 import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { RunResult } from '#consensus/tasks/run/run-result.ts';
+import type { RunResult, TargetReading } from '#consensus/tasks/run/run-result.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
@@ -26,6 +26,7 @@ export function storeOf(log: RunLog, runId: string) {
     startQueue: (head: string): Promise<void> => log.startQueue(runId, head),
     hold: <T>(use: (queue: HeldQueue) => Promise<T>): Promise<T> => log.hold(runId, use),
     recordResult: (result: RunResult): Promise<void> => log.recordResult(runId, result),
+    recordTarget: (reading: TargetReading): Promise<void> => log.recordTarget(runId, reading),
     recordFollow: (follow: FollowRecord): Promise<void> => log.recordFollow(runId, follow),
   };
 }

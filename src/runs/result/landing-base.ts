@@ -20,6 +20,8 @@ type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
 export interface NamedCommit {
   readonly name: string;
   readonly commit: string;
+  /** See `Recipient`. */
+  readonly received?: ReadonlySet<string>;
 }
 
 interface RunStart extends Repository {

@@ -23,6 +23,8 @@ import { settingsOf } from '../record/settings.ts';
 export interface ResultWork extends Authorship {
   /** The first of `runs` that is still in the history. */
   readonly origin: Pick<RunJson, 'base' | 'id'>;
+  /** The records of the runs that it continues, newest first. */
+  readonly continued: readonly RunJson[];
   /** One task for each distinct `verify`, directory and environment. The task that was merged last comes first. */
   readonly checks: readonly TaskSpec[];
   /** Those of `checks` that only tasks of landed parts have. */
@@ -40,7 +42,9 @@ interface DoneTask {
 export async function readResultWork(context: ReadContext, store: RunStore): Promise<ResultWork> {
   const run = await store.run();
   const continued = await continuedRuns(context, run);
-  const done = [...(await doneTasks(run, await store.tasks(), store)), ...(await continuedTasks(context, continued))];
+  const entries = await entriesOf(context, continued);
+  const done = await doneTasks(run, await store.tasks(), store);
+  for (const one of entries) done.push(...(await doneTasks(one.run, await one.log.tasks(one.run.id), one.log)));
   const merged = done.filter(({ task }) => task.merged);
   const runs = [...continued, run.id];
   // A continuing run starts at a commit of the result, which is not the user's.
@@ -50,6 +54,7 @@ export async function readResultWork(context: ReadContext, store: RunStore): Pro
   const landed = inParts.length < merged.length ? inParts : [];
   return {
     runs,
+    continued: entries.map((one) => one.run),
     origin: done.at(-1)?.run ?? run,
     taskCommits: new Set(merged.flatMap(({ task }) => task.commit ?? [])),
     bases: new Set(onUserCommits.flatMap(({ spec }) => spec.worktree?.base ?? [])),
@@ -149,13 +154,6 @@ async function doneTasks(run: RunJson, tasks: readonly TaskJson[], log: Pick<Run
     if (spec !== null && spec.role === undefined) done.push({ run, task, spec });
   }
   return done;
-}
-
-/** The `doneTasks` of the runs with these ids, latest first. */
-async function continuedTasks(context: ReadContext, ids: readonly string[]): Promise<readonly DoneTask[]> {
-  const entries = await entriesOf(context, ids);
-  const done = entries.map(async ({ log, run }) => doneTasks(run, await log.tasks(run.id), log));
-  return (await Promise.all(done)).flat();
 }
 
 export function isLandingTask({ source }: Pick<TaskJson, 'source'>): boolean {

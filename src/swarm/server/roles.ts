@@ -100,6 +100,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'finish-run': 'operate',
   'cancel-run': 'operate',
   'land-run': 'operate',
+  'record-target': 'operate',
   'follow-run': 'operate',
   'delete-run': 'operate',
   // Between the processes of the swarm only.

@@ -1,7 +1,7 @@
 import { Packr } from 'msgpackr/pack';
 import type { FullId } from '#base/values/ids.ts';
 import type { IssueChange, IssueReading } from '../goal/issue-reading.ts';
-import type { LandedPart, RunResult } from '../run/run-result.ts';
+import type { LandedPart, RunResult, TargetReading } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
 import type { ItemDivision, MergedPart, PlannedPart } from '../task/division.ts';
@@ -186,6 +186,9 @@ const runResult = record<RunResult>(
   { into: text, pullRequest: text, error: text, setup: text, machine: text, part },
 );
 
+const merged = record<NonNullable<TargetReading['merged']>>({ commit: text, upTo: positive });
+const targetReading = record<TargetReading>({ goneItems: list(text) }, { merged });
+
 const issueChange = record<IssueChange>({ item: text, text }, { isNotPlanned: isTrue });
 const issueReading = record<IssueReading>({ changes: list(issueChange) }, { defaultBranch: text, error: text });
 
@@ -300,6 +303,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'finish-run': [runFence],
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }, { hostFence }],
+  'record-target': [{ runId: text, reading: targetReading }, { hostFence }],
   'follow-run': [{ runId: text, follow: followRecord }],
   'delete-run': [{ runId: text }],
   'report-phase': [{ ...fenced, phase: oneOf('setup', 'working', 'review') }, { waitsFor: text }],

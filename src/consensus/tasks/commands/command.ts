@@ -2,7 +2,7 @@ import type { FullId, TaskId } from '#base/values/ids.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { IssueReading } from '../goal/issue-reading.ts';
 import type { FollowRecord } from '../run/follow.ts';
-import type { RunResult } from '../run/run-result.ts';
+import type { RunResult, TargetReading } from '../run/run-result.ts';
 import type { Sharing, WorkerRole } from '../run/sharing.ts';
 import type { FailureCause } from '../task/cause.ts';
 import type { GrantScope, Ungrantable } from '../task/denial.ts';
@@ -395,6 +395,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly 'cancel-run': { readonly runId: string; readonly reason: string };
   /** Records an attempt to land. */
   readonly 'land-run': HostFence & { readonly runId: string; readonly result: RunResult };
+  /** Records what has become of the work that the run has delivered. From log level 14. */
+  readonly 'record-target': HostFence & { readonly runId: string; readonly reading: TargetReading };
   /** Replaces the record of the run's pull request, if that has the version before this one. */
   readonly 'follow-run': { readonly runId: string; readonly follow: FollowRecord };
   /** Removes a run that is not running, with its tasks. */

@@ -22,6 +22,7 @@ import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
 import { QUEUE_LEVEL } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
+import { TARGET_LEVEL } from '../run/run-result.ts';
 import { SUCCESSION_LEVEL } from '../run/succession.ts';
 import { CAUSE_LEVEL } from '../task/cause.ts';
 import type { AgentResult } from '../task/evidence.ts';
@@ -81,6 +82,7 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'land-run': RUN_LEVEL,
   'follow-run': UNATTENDED_LEVEL,
   'delete-run': RUN_LEVEL,
+  'record-target': TARGET_LEVEL,
   'report-phase': QUEUE_LEVEL,
   'report-capacity': UNATTENDED_LEVEL,
   'start-review': QUEUE_LEVEL,
@@ -113,11 +115,11 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 13 are released, and therefore closed. The first change
- * that needs it opens level 14: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes
- * depend on `state.level`, as `session.ts` does.
+ * The highest level that this release understands. Levels up to 13 are released, and therefore closed. Level 14 is
+ * open: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
+ * `session.ts` does.
  */
-export const LATEST_LEVEL = SKIP_LEVEL;
+export const LATEST_LEVEL = TARGET_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
@@ -129,6 +131,10 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  return LEVELS[command.kind] === TARGET_LEVEL ? TARGET_LEVEL : releasedLevelOf(command);
+}
+
+function releasedLevelOf(command: TaskCommand): number {
   if (usesLevel13Fields(command)) return SKIP_LEVEL;
   if (usesItems(command) || usesParts(command)) return ITEM_LEVEL;
   if (usesLevel11Fields(command)) return FINDING_LEVEL;

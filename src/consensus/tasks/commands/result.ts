@@ -79,6 +79,7 @@ export interface ResultValues<Id extends TaskId = TaskId> extends QueueResultVal
   readonly 'finish-run': { readonly runId: string };
   readonly 'cancel-run': { readonly runId: string };
   readonly 'land-run': { readonly runId: string };
+  readonly 'record-target': { readonly runId: string };
   readonly 'follow-run': { readonly runId: string };
   readonly 'delete-run': { readonly runId: string };
 }

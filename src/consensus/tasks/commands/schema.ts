@@ -183,6 +183,11 @@ const issueReading = z.strictObject({
   error: line.exactOptional(),
 });
 
+const targetReading = z.strictObject({
+  merged: z.strictObject({ commit: commitId, upTo: index }).exactOptional(),
+  goneItems: z.array(line).max(MAX_ITEMS),
+});
+
 const runResult = z.strictObject({
   part: z.strictObject({ into: line, commit: commitId }).exactOptional(),
   into: line.exactOptional(),
@@ -368,6 +373,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('finish-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
   z.strictObject({ kind: z.literal('land-run'), hostFence, runId: id, result: runResult }),
+  z.strictObject({ kind: z.literal('record-target'), hostFence, runId: id, reading: targetReading }),
   z.strictObject({ kind: z.literal('follow-run'), runId: id, follow: followRecord }),
   z.strictObject({ kind: z.literal('delete-run'), runId: id }),
   ...queueCommands,

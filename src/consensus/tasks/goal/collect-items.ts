@@ -11,7 +11,7 @@ import type { Criterion, CriterionVerdict, PlannedCriterion, RunGoal } from './g
 import { isPassing, LANDING_SOURCE } from './goal.ts';
 import type { ItemCommit, ItemJson, ItemOutcome } from './item.ts';
 import { formatAnswerSource, isItemAnswer, needsNoWork } from './item.ts';
-import { findDelivery, findGivingUp } from './item-delivery.ts';
+import { asGone, findDelivery, findGivingUp, isGone } from './item-delivery.ts';
 import { findItemRepairs } from './item-repairs.ts';
 
 /** The verdicts of a goal check, and the log index at which it began. */
@@ -37,7 +37,7 @@ export function collectItems(goal: RunGoal, tasks: readonly TaskJson[], verdicts
   const all = markReverted(tasks);
   const work = all.filter(({ abandoned, role }) => role === undefined && !abandoned);
   const run = { all, goal, repairs: findItemRepairs(goal, all), verdicts, work };
-  const items = goal.criteria.flatMap((one) => (one.item ? describeItem(one, run) : []));
+  const items = goal.criteria.flatMap((one) => (one.item ? markIfGone(describeItem(one, run), all) : []));
   return withRevertedItems(items, revertedAmong(work) ?? []);
 }
 
@@ -80,6 +80,10 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const shown =
     delivery.delivery === undefined ? outcome : exemptOutcome({ ...delivery, isGivenUp }, { claimed, latest });
   return { ...named, ...shown, tasks: ids, ...present({ commits }), ...delivery };
+}
+
+function markIfGone(item: ItemJson, all: readonly TaskJson[]): ItemJson {
+  return isGone(item, all) ? asGone(item) : item;
 }
 
 /** The outcome of an item that the next check leaves out. */
@@ -186,8 +190,8 @@ export function withRevertedItems(
       item.run === undefined &&
       reverted.some(({ id, partOf }) => (partOf === undefined ? item.tasks.includes(id) : id === item.id));
     // A user cannot revert what the run has left out or taken out.
-    const isGone = item.delivery === 'skipped' && (item.takenOutBy !== undefined || item.commits === undefined);
-    return isReverted && (item.state === 'done' || (item.state === 'unmet' && !isGone))
+    const isAbsent = item.delivery === 'skipped' && (item.takenOutBy !== undefined || item.commits === undefined);
+    return isReverted && (item.state === 'done' || (item.state === 'unmet' && !isAbsent))
       ? { ...item, state: 'reverted' }
       : item;
   });

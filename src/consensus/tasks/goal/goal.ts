@@ -219,4 +219,8 @@ export interface GoalMarks {
   readonly givenUp?: { readonly index: number; readonly items: readonly string[] };
   /** It was completed when a part of its run landed, and so belongs to that part. */
   readonly isLanded?: true;
+  /** Present if that part has landed as a pull request: the commit of its base in which the host has found it. */
+  readonly mergedIn?: string;
+  /** The items whose work in this task is gone from the branch that has received it. */
+  readonly goneItems?: readonly string[];
 }

@@ -34,6 +34,11 @@ export function findDelivery(item: ItemHistory, goal: RunGoal, all: readonly Tas
   const isClaimedUnmet = claimed === 'unmet' || revert !== undefined || tasks.some(({ revertedBy }) => revertedBy);
   const isUnmet =
     item.isCarriedOver || givenUpAt > lastWorkedAt(tasks) || (goal.tester === undefined && isClaimedUnmet);
+  const kept = listKeptCommits(item, all);
+  const isMerged = kept.length > 0 && kept.every(({ task }) => findTask(task, all)?.mergedIn);
+  // What the maintainer has merged stays, also if no tester has judged it, or has found it unmet.
+  if (isMerged && !tasks.some((task) => task.state === 'completed' && !task.isLanded))
+    return { isGivenUp: false, delivery: 'landed' };
   const isGivenUp = isUnmet && !isRemovalRefused(id, all);
   const delivery = chooseDelivery(item, { all, goal, isGivenUp });
   return {
@@ -100,6 +105,26 @@ export function listKeptCommits(
     const removedAt = Math.max(revertedAt, isLanded && !removal?.isLanded ? 0 : takenOutAt);
     return revertedBy === undefined && (finishedIndex ?? Infinity) > removedAt;
   });
+}
+
+/** Whether all work on an item has been removed with git from the branch that has received it. */
+export function isGone(item: Pick<ItemJson, 'commits' | 'id'>, all: readonly TaskJson[]): boolean {
+  const kept = all.some(({ goneItems }) => goneItems) ? listKeptCommits(item, all) : [];
+  return kept.length > 0 && kept.every(({ task }) => findTask(task, all)?.goneItems?.includes(item.id));
+}
+
+/** Whether a task has taken an item out of the result before the maintainer merged a pull request with that item. */
+export function undoesMergedWork(
+  { isLanded, merged, revertedBy, takesOut }: TaskJson,
+  items: readonly ItemJson[] = [],
+): boolean {
+  const isMerged = items.some(({ delivery, id }) => delivery === 'landed' && takesOut?.includes(id));
+  return isMerged && merged && !isLanded && revertedBy === undefined;
+}
+
+/** The record of an item that `isGone`. Its verdict no longer applies. */
+export function asGone({ evidence: _outdated, ...item }: ItemJson): ItemJson {
+  return { ...item, state: 'reverted', reason: 'Its changes were removed after their delivery.', delivery: 'skipped' };
 }
 
 /** The latest completed tasks that have undone the work on an item: a user's revert, and the run's own removal. */

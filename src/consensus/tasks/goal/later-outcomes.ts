@@ -8,6 +8,7 @@ import { toJson } from '../task/task-json.ts';
 import { withRevertedItems } from './collect-items.ts';
 import type { RunGoal } from './goal.ts';
 import { type ItemClaim, type ItemJson, isItemAnswer, joinClaims } from './item.ts';
+import { asGone } from './item-delivery.ts';
 
 /** The part of a later run that concerns the items of an earlier one. */
 export interface LaterRun {
@@ -53,4 +54,16 @@ export function withLaterRun(items: readonly ItemJson[], run: LaterRun): readonl
   });
   // Duplicates share the fate of their original.
   return run.droppedItems === undefined ? changed : withRevertedItems(changed, []);
+}
+
+/** `items` with what git shows of them, by their ids, for a run whose log does not know it. */
+export function withFates(
+  items: readonly ItemJson[],
+  { gone, landed }: Record<'gone' | 'landed', readonly string[]>,
+): readonly ItemJson[] {
+  const known = items.map((item): ItemJson => (landed.includes(item.id) ? { ...item, delivery: 'landed' } : item));
+  return withRevertedItems(
+    known.map((item) => (gone.includes(item.id) ? asGone(item) : item)),
+    [],
+  );
 }

@@ -188,6 +188,8 @@ const HASHED_MARKS = [
   'replannedFor',
   'givenUp',
   'isLanded',
+  'mergedIn',
+  'goneItems',
 ] as const;
 
 /** Hashes small fields always, large ones only when replaced: unchanged parts are shared between records. */

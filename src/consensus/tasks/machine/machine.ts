@@ -35,6 +35,7 @@ import {
 } from '../run/run-lifecycle.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { takeRun } from '../run/succession.ts';
+import { recordTarget } from '../run/target.ts';
 import { grant } from '../task/grant.ts';
 import { expire, renew } from '../task/lease.ts';
 import { note, prioritize, progress, release, reportUsage, retry, saveTurn, start } from '../task/lifecycle.ts';
@@ -459,6 +460,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'cancel-run': cancelRun,
   'land-run': landRun,
   'follow-run': followRun,
+  'record-target': recordTarget,
   'delete-run': deleteRun,
   'report-phase': reportPhase,
   'report-capacity': reportCapacity,

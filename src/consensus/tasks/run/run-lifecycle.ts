@@ -23,7 +23,7 @@ import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
 import { canProgressAt, isActive, isFinal } from './completion.ts';
 import { budgetStageOf, goalOfRun, hasEnded, restFactsOf, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
-import type { LandedPart } from './run-result.ts';
+import { type LandedPart, TARGET_LEVEL } from './run-result.ts';
 
 /** Creates a run, or resumes the one with this key under a new fence. Accounts on hold are tried again. */
 export function startRun(change: Change, command: CommandOf<'start-run'>): TaskResult<'start-run'> {
@@ -196,7 +196,9 @@ export function landRun(change: Change, { hostFence, result, runId }: CommandOf<
   // A user may have landed the cancelled run meanwhile, and the failure of its host must not replace that.
   if (hostFence !== undefined && run.phase === 'cancelled' && result.error !== undefined) return accept({ runId });
   const landedPart = result.part && { ...result.part, ...present({ machine: result.machine }) };
-  putRun(change, { ...run, result, ...present({ landedPart }) }, 'landed');
+  const [url, commit] = [result.pullRequest, change.state.queues.get(runId)?.head];
+  const proposal = change.state.level >= TARGET_LEVEL && url && commit ? { url, commit } : undefined;
+  putRun(change, { ...run, result, ...present({ landedPart, proposal }) }, 'landed');
   if (result.part !== undefined) markLanded(change, runId, result.part);
   return accept({ runId });
 }

@@ -4,7 +4,7 @@ import type { RunPlan } from '../commands/command.ts';
 import type { IssueReading } from '../goal/issue-reading.ts';
 import type { Usage } from '../task/usage.ts';
 import type { FollowRecord } from './follow.ts';
-import type { LandedPart, RunResult } from './run-result.ts';
+import type { LandedPart, PushedResult, RunResult } from './run-result.ts';
 
 /**
  * - `running`: a host runs its workers. Tasks are granted only in this phase.
@@ -63,6 +63,8 @@ export interface RunRecord {
   readonly result?: RunResult;
   /** The latest part of its backlog that has landed. Unlike `result`, it outlasts a landing that fails. */
   readonly landedPart?: LandedPart;
+  /** Also outlasts a landing that fails. From level 14. */
+  readonly proposal?: PushedResult;
   /** With `unfinished: skip`, the log index at which it last closed with tasks left. The planner's rounds count from there. */
   readonly closedIndex?: number;
   /** Its latest outages, limits and takeovers. From level 9. */

@@ -23,3 +23,21 @@ export interface RunResult {
   /** Why the result did not land. */
   readonly error?: string;
 }
+
+/** First level with `record-target`, and at which a run keeps its `proposal`. */
+export const TARGET_LEVEL = 14;
+
+/** The latest result that a run has pushed to its pull request. */
+export interface PushedResult {
+  readonly url: string;
+  /** The head of the result at that time. */
+  readonly commit: string;
+}
+
+/** What git shows of the work that a run has landed or proposed. */
+export interface TargetReading {
+  /** Present if the base of its pull request, at `commit`, has received the tasks that were completed up to the log index `upTo`. */
+  readonly merged?: { readonly commit: string; readonly upTo: number };
+  /** The ids of all items whose work has been removed since. */
+  readonly goneItems: readonly string[];
+}

@@ -30,7 +30,7 @@ import type { RevertedTask } from '../task/worktree.ts';
 import { type BudgetStage, canProgress, canProgressAt, isActive, mayUseReserve } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { Incident, Reserve, RunPhase, RunRecord } from './run-record.ts';
-import type { LandedPart, RunResult } from './run-result.ts';
+import type { LandedPart, PushedResult, RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
 import { awaitsStarter } from './succession.ts';
 
@@ -101,6 +101,10 @@ export interface RunJson {
   } | null;
   /** The latest part of its backlog that has landed while other tasks were left. `result.into` is set when the rest has. */
   readonly landedPart?: LandedPart;
+  /** Its latest pull request, and the commit that it has pushed there. Absent below log level 14. */
+  readonly proposal?: PushedResult;
+  /** Present if the pull request of a part is merged: a commit of its base that has received the latest such part. */
+  readonly mergedIn?: string;
   /** Its tasks and items that are reverted now, by itself or by a later run. Absent if there are none. `counts` has the tasks as completed. */
   readonly revertedTasks?: readonly RevertedTask[];
   /**
@@ -261,7 +265,8 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     ...present({ sharing: sharingOf(state, run, tasks), incidents: run.incidents, grantedCommands: run.granted }),
     into: plan.into ?? null,
     result: result === undefined ? null : resultJson(result),
-    ...present({ landedPart: run.landedPart }),
+    ...present({ landedPart: run.landedPart, proposal: run.proposal }),
+    ...present({ mergedIn: all.findLast(({ mergedIn }) => mergedIn)?.mergedIn }),
     ...followJson(run.follow),
     createdAt: run.createdAt,
     endedAt: runState === 'running' ? null : run.changedAt,

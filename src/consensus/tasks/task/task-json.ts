@@ -41,6 +41,8 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
       givenUp: record.givenUp,
       takesOut: spec.worktree?.takesOut,
       isLanded: record.isLanded,
+      mergedIn: record.mergedIn,
+      goneItems: record.goneItems,
     }),
     state: phase.state,
     phase: workPhaseOf(record),

@@ -194,6 +194,10 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly takesOut?: readonly string[];
   /** Present if it belongs to a part of its run that has landed while other tasks were left. */
   readonly isLanded?: true;
+  /** Present if that part has landed as a pull request: a commit of its base that has received the task. */
+  readonly mergedIn?: string;
+  /** Present if its work on these items has been removed from the target or the pull request with git. */
+  readonly goneItems?: readonly string[];
   readonly state: TaskState;
   /** What the task is doing during an attempt or in the merge queue, else null. Absent in releases before level 6. */
   readonly phase?: WorkPhase | null;

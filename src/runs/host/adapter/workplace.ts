@@ -153,6 +153,10 @@ export class RealWorkplace implements Workplace {
     return tasks === undefined ? lander?.prepare(signal) : lander?.update(tasks, signal);
   }
 
+  async readTarget(signal: AbortSignal): Promise<void> {
+    await this.#landing?.lander.readTarget(signal);
+  }
+
   async readIssues(backlog: QuotedBacklog): Promise<IssueReading | undefined> {
     const { context, signal } = this.#options;
     const { readIssueChanges } = await import('#integrations/issues/changes.ts');

@@ -2,7 +2,8 @@
 
 import { MAX_REWRITES } from '#base/limits/tasks.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
-import type { RunPlace } from '../../git/place.ts';
+import { gitAt, type RunPlace } from '../../git/place.ts';
+import { FALLBACK_IDENTITY } from '../../git/signing.ts';
 import { type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { openCheckout } from '../open/merge-checkout.ts';
 import { isTaskMerge } from '../record/task-commits.ts';
@@ -33,6 +34,19 @@ export async function transplant(place: RunPlace, division: Division, onto: stri
   } finally {
     await merger.close().finally(() => checkout.release());
   }
+}
+
+/**
+ * A commit with the files of `onto` that also descends from the base of `division`. Merging it into the result replaces
+ * that base with what the maintainer has made of it, where merging `onto` would keep both. `transplant` leaves it out again.
+ */
+export async function supersede(place: RunPlace, { baseTips }: Division, onto: string): Promise<string> {
+  const [first, ...others] = baseTips;
+  if (first === undefined) return onto;
+  // With a task's commit as its second parent, it would be taken for the merge of that task.
+  const parents = [first, onto, ...others].flatMap((id) => ['-p', id]);
+  const args = ['commit-tree', '--no-gpg-sign', '-m', 'Replace the merged work', ...parents, `${onto}^{tree}`];
+  return (await gitAt(place, args, { environment: FALLBACK_IDENTITY })).stdout.trim();
 }
 
 async function copyWork(merger: TreeMerger, { baseTips, work }: Division, onto: string): Promise<Transplanted> {

@@ -69,6 +69,7 @@ export function landingPort(process: HostProcess, by: LandingActor): LandingPort
     commitOf: async () => undefined,
     divideResult: async () => ({ base: [], baseTips: [], isEntangled: false, work: [] }),
     findBranchEdit: async () => undefined,
+    findGoneWork: async () => new Set(),
     haveSameFiles: async () => false,
     isAncestor: async (_place, commit, tip) => repository.contains(tip, commit),
     mergeCommand: async () => 'git merge',

@@ -177,6 +177,10 @@ class SimulatedWorkplace implements Workplace {
     return merged.map(({ commit }) => commit).reverse();
   }
 
+  async readTarget(signal: AbortSignal): Promise<void> {
+    await this.#lander?.readTarget(signal);
+  }
+
   async readIssues(): Promise<undefined> {
     return undefined;
   }

@@ -20,7 +20,12 @@ export interface BacklogPlan extends Pick<Plan, 'before' | 'into' | 'worktree'> 
 
 export async function backlogRun({ files, verify, waiting = ['b'], ...plan }: BacklogPlan = {}): Promise<BacklogRun> {
   const ids = ['a', ...waiting];
-  const criteria = ids.map((id) => ({ id: `item-${id}`, text: id, coveredBy: [id], item: {} }));
+  const criteria = ids.map((id, at) => ({
+    id: `item-${id}`,
+    text: id,
+    coveredBy: [id],
+    item: { source: `acme/app#${at + 1}` },
+  }));
   const goal = { criteria, assumptions: [], tester: {}, unfinished: 'skip' } as const;
   const run = await mergedRun({ ...plan, goal, tasks: {}, worktree: { ...plan.worktree, maxFileBytes: 50 } });
   for (const id of ids) {
@@ -54,7 +59,13 @@ export class BacklogRun {
     await (await run.lander()).recover();
     if (choice !== undefined) await run.swarm.execute(commandFor(`r1/${id}`, { choice }, 'user'));
     await run.swarm.settled();
+    await (await run.lander()).readTarget(new AbortController().signal);
     return this.host(options);
+  }
+
+  /** The states of the items, in their order. */
+  async outcomes(): Promise<string | undefined> {
+    return (await this.run.store.run()).goal?.items?.map(({ state }) => state).join(' ');
   }
 
   /** The files of the tasks and of the user in `ref`. */

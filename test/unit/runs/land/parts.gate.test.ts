@@ -1,12 +1,12 @@
 /** The landing of a backlog in several parts. */
-import { chmodSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test, vi } from 'vitest';
-import { TRACKER } from '../../../support/runs/backlog.ts';
+import { describe, expect, test } from 'vitest';
 import { addRemote } from '../../../support/worktree/queue.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type BacklogPlan, type BacklogRun, backlogRun } from './backlog-run.ts';
 import { type MergedRun, onFeature, RESULT } from './merged-run.ts';
+import { proposed } from './proposed-backlog.ts';
 
 const RESUME = 'raft-manager runs resume r1';
 const AS_MERGES: BacklogPlan = { worktree: { history: 'merge' } };
@@ -79,6 +79,7 @@ test.each<{ why: string; plan?: BacklogPlan; change(run: MergedRun): unknown; fi
   const before = run.history();
   const { into, lines } = await backlog.resume('approve');
   expect([into, backlog.files()], lines.join('\n')).toEqual(['main', files]);
+  expect(await backlog.outcomes()).toBe(files === 'b.txt' ? 'reverted done' : 'done done');
   expect(new Set(run.history().slice(before.length))).toEqual(new Set(['b']));
   expect([backlog.judged, branchesOf(run)]).toEqual([['item-a', 'item-b'], []]);
 });
@@ -183,37 +184,40 @@ test.each<{ why: string; end(backlog: BacklogRun): ReturnType<BacklogRun['host']
     'the finished part has landed on main, and nothing else is left to land',
   );
   expect([backlog.files(), (await backlog.run.store.run()).result?.into]).toEqual(['', 'main']);
+  expect(await backlog.outcomes()).toBe('reverted unmet');
+});
+
+test('an item that the user restores on the target is done again', async () => {
+  const backlog = await backlogRun();
+  await backlog.host();
+  for (const outcomes of ['reverted pending', 'done pending']) {
+    revert(backlog.run);
+    await backlog.resume();
+    expect(await backlog.outcomes()).toBe(outcomes);
+  }
 });
 
 describe('after the pull request of the first part is squashed', () => {
-  async function squashed(): Promise<BacklogRun> {
-    const before = withRemote({ pullRequest: { remote: 'origin', base: 'main' } });
-    const backlog = await backlogRun({ before, into: null, files: { b: { 'a.txt': 'a and b\n' } } });
-    const { folder, git } = backlog.run.repository;
-    const gh = `#!/bin/sh\nexec node '${folder}/bin/gh.mjs' "$@"`;
-    write(folder, { 'bin/gh': gh, 'bin/gh.mjs': TRACKER, 'bin/github.json': '{}' });
-    chmodSync(join(folder, 'bin/gh'), 0o755);
-    vi.stubEnv('PATH', `${folder}/bin:${process.env.PATH}`);
-    expect((await backlog.host()).lines.at(-1)).toMatch(/^opened pull request/);
-    git('merge', '--quiet', '--squash', `origin/${RESULT}`);
-    git('commit', '--quiet', '--message', 'Squashed');
-    git('push', '--quiet', 'origin', 'main');
-    write(folder, { 'bin/github.json': '{}' });
-    return backlog;
-  }
-
   test('the next one has only the rest, as it was judged', async () => {
-    const backlog = await squashed();
-    const { git, store } = backlog.run;
+    const { backlog, closes, maintainer } = await proposed({ files: { b: { 'a.txt': 'a and b\n' } } });
+    maintainer('squash');
     expect((await backlog.resume('approve')).lines.at(-1)).toMatch(/^opened pull request/);
-    const commit = git('rev-parse', `origin/${RESULT}`);
-    expect([git('rev-parse', `${commit}^`), (await store.run()).goal?.check?.commit]).toEqual([
-      git('rev-parse', 'main'),
-      commit,
-    ]);
+    const checked = (await backlog.run.store.run()).goal?.check?.commit;
+    expect(maintainer(`git rev-parse ${checked} ${checked}^`)).toBe(maintainer(`git rev-parse origin/${RESULT} main`));
+    expect([backlog.judged, closes()]).toEqual([['item-a', 'item-b'], ['Closes #2']]);
   });
 
   test('none is opened if the rest is dropped', async () => {
-    expect((await (await squashed()).resume('drop')).lines.at(-1)).toMatch(/is merged, and has all the work$/);
+    const { backlog, maintainer } = await proposed();
+    maintainer('squash; revert');
+    expect((await backlog.resume('drop')).lines.at(-1)).toMatch(/is merged, and has all the work$/);
   });
+});
+
+test("the rest joins a reviewer's commit on the pull request, and is judged with it", async () => {
+  const { backlog, changes, maintainer } = await proposed();
+  maintainer('review; echo >note.txt; save');
+  await backlog.resume('approve');
+  const checked = (await backlog.run.store.run()).goal?.check?.commit;
+  expect([changes(), checked]).toEqual(['A a.txt A b.txt A note.txt', maintainer(`git rev-parse origin/${RESULT}`)]);
 });

@@ -3,7 +3,9 @@ import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
 import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
+import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
+import { TARGET_LEVEL } from '#consensus/tasks/run/run-result.ts';
 import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -508,4 +510,60 @@ test('a closed issue takes out nothing that has landed, that still waits, or who
   night.judge();
   night.landPart();
   expect(night.closeIssues('i1')).toEqual([]);
+});
+
+/** Reports that the pull request with all completed tasks is merged, or only the items that are gone. */
+function recordTarget(night: Night, { goneItems = [] as string[], isMerged = true } = {}): void {
+  const reading = { goneItems, ...(isMerged && { merged: { commit: commitId(9_000), upTo: night.index } }) };
+  const command = { kind: 'record-target', runId: 'r', reading };
+  expect(levelOf(command)).toBe(TARGET_LEVEL);
+  night.ok({ kind: 'raise-level', level: TARGET_LEVEL });
+  night.ok(command);
+}
+
+test.each([
+  { why: 'judged', goal: {}, isJudged: true },
+  { why: 'not judged', goal: {}, isJudged: false },
+  { why: 'only claimed', goal: { tester: undefined }, isJudged: false },
+])('the items of a merged pull request have landed, or are reverted, if they were $why', ({ goal, isJudged }) => {
+  const night = new Night(goal);
+  night.deliver('a', { parts: ['i1', 'i2'] });
+  night.hold('b');
+  if (isJudged) night.judge();
+  recordTarget(night, { goneItems: ['i2'] });
+  expect([night.items, night.due]).toEqual(['done/landed reverted/skipped pending/skipped', undefined]);
+  night.ok({ kind: 'retry', taskId: 'r/b' });
+  night.deliver('b');
+  expect(night.due && night.judge()).toBe('tester' in goal ? undefined : 'i3 docs of-b');
+  expect([night.items, night.mayLand]).toEqual(['done/landed reverted/skipped done', true]);
+  recordTarget(night, { isMerged: false });
+  expect(night.items).toBe('done/landed done/landed done');
+});
+
+test('an unmet item stays if its pull request is merged while its removal waits', async () => {
+  const night = withUnmetItem();
+  night.propose();
+  await night.addRemoval();
+  night.hold('take-out');
+  recordTarget(night);
+  expect([night.items, night.dueRemovals, night.task('r/take-out').phase.state]).toEqual([
+    'done/landed unmet/landed done/landed',
+    [],
+    'cancelled',
+  ]);
+});
+
+test('a removal that precedes the merge of its item undoes merged work, and may be reverted', async () => {
+  const night = withUnmetItem();
+  night.propose();
+  const upTo = night.index;
+  await night.addRemoval();
+  night.deliver('take-out');
+  const task = night.tasks.at(-1);
+  const revert = () => selectWork({ run: { record: night.run('r') }, task }, night.tasks);
+  expect(undoesMergedWork(task, night.goal.items)).toBe(false);
+  expect(revert).toThrow('would deliver the unmet');
+  night.ok({ kind: 'raise-level', level: TARGET_LEVEL });
+  night.ok({ kind: 'record-target', runId: 'r', reading: { goneItems: [], merged: { commit: commitId(1), upTo } } });
+  expect([undoesMergedWork(task, night.goal.items), revert().commits.length]).toEqual([true, 1]);
 });

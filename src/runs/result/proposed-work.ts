@@ -1,0 +1,109 @@
+/** Asks git what has become of the work that a run, or one that it continues, has proposed in a pull request. */
+
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { asLines } from '#base/values/text.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { commitOf, isInAny, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { fetchObjects, listRemote } from '#work/git/remote-refs.ts';
+import { readLog } from '#work/worktree/record/task-commits.ts';
+import { hasLandedIn } from '#work/worktree/result/later-base.ts';
+import { fetchBase, type NamedCommit } from './landing-base.ts';
+import { fetchPullBranch } from './pull-branch.ts';
+
+type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
+
+/** The tip of a branch, and the commits of the run that it has received. It may have squashed, amended or dropped them since. */
+export interface Recipient extends NamedCommit {
+  readonly received: ReadonlySet<string>;
+}
+
+export interface ProposedWork {
+  /** The base of the pull request. */
+  readonly base?: Recipient | undefined;
+  /** The branch of the pull request, unless that is merged. */
+  readonly open?: Recipient;
+  /** The tip of the run's own branch if that is merged, so that the next part may overwrite it. */
+  readonly replaces?: string | undefined;
+}
+
+interface Request {
+  readonly plan: PullRequestPlan;
+  /** The runs of the result, newest first. */
+  readonly runs: readonly RunJson[];
+  /** The head of the result and the commits of the tasks, latest first. */
+  readonly commits: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+/** The plan, if its pull request is the run's own. A branch on GitLab is never overwritten, so its parts stay in the result. */
+export function ownPullRequest({ pullRequest: plan }: Pick<RunWorktrees, 'pullRequest'>): PullRequestPlan | undefined {
+  return plan?.branch === undefined && plan?.forge !== 'gitlab' ? plan : undefined;
+}
+
+/** The latest pull request of a run, also after a landing that has failed. */
+export function findPullRequestUrl({ proposal, result }: RunJson): string | undefined {
+  return result?.pullRequest ?? proposal?.url;
+}
+
+/** Fetches the branch and the base of the pull request, and finds out which work they have. @throws SwarmError as `listRemote` */
+export async function readProposedWork(place: RunPlace, request: Request): Promise<ProposedWork> {
+  const { plan, runs, signal } = request;
+  // Git may have deleted the commits of a part that was merged long ago.
+  const known = await readLog(place, ['--no-walk=unsorted', '--ignore-missing', '--stdin'], asLines(request.commits));
+  const commits = known.map(({ id }) => id);
+  const latest = runs.find(findPullRequestUrl);
+  const url = latest && findPullRequestUrl(latest);
+  let tip: NamedCommit | undefined;
+  // A later run pushes to the branch of the run that has opened the pull request.
+  for (const { id } of runs.filter((run) => run.id === place.run || findPullRequestUrl(run) === url))
+    tip ??= await fetchPullBranch(place, { ...plan, branch: resultBranch(id) }, signal);
+  const base = await fetchBase(place, plan, signal);
+  const head = tip?.commit ?? (await fetchPullHead(place, url, request));
+  const pushed = latest?.proposal && (await commitOf(place, latest.proposal.commit));
+  // A reviewer may have changed the work before the merge, so that only the head of the pull request is found in the base.
+  const isMerged = head !== undefined && base !== undefined && (await hasLandedIn(place, head, base.commit));
+  const receive = (branch: NamedCommit, proposed: string | undefined): Promise<Recipient> =>
+    findReceived(place, branch, { commits, ...(proposed !== undefined && { proposed, pushed }) });
+  const found = { base: base && (await receive(base, isMerged ? head : undefined)) };
+  if (tip === undefined) return found;
+  if (!isMerged) return { ...found, open: await receive(tip, head) };
+  return tip.name.endsWith(`/${resultBranch(place.run)}`) ? { ...found, replaces: head } : found;
+}
+
+/** Finds the `commits` that `branch` has. If it has taken the head `proposed` of the pull request, it has received all that was `pushed`. */
+async function findReceived(
+  place: RunPlace,
+  branch: NamedCommit,
+  {
+    commits,
+    proposed = branch.commit,
+    pushed,
+  }: Pick<Request, 'commits'> & Partial<Record<'proposed' | 'pushed', string | undefined>>,
+): Promise<Recipient> {
+  const tips = pushed === undefined ? [] : [pushed];
+  for (const commit of commits) {
+    if (await isInAny(place, commit, tips)) continue;
+    for (const holder of new Set([branch.commit, proposed]))
+      if (await hasLandedIn(place, commit, holder)) tips.push(commit);
+  }
+  // The order in which tasks finish need not be that of their commits.
+  const received = new Set(tips);
+  for (const commit of commits) if (await isInAny(place, commit, tips)) received.add(commit);
+  return { ...branch, received };
+}
+
+/** The last commit of the pull request at `url`. GitHub keeps it after the branch is deleted. */
+async function fetchPullHead(
+  place: RunPlace,
+  url: string | undefined,
+  { plan, signal }: Request,
+): Promise<string | undefined> {
+  const number = /\/pull\/(\d+)$/.exec(url ?? '')?.[1];
+  if (number === undefined) return undefined;
+  const [ref, options] = [`refs/pull/${number}/head`, { remote: (await baseRemoteFor(place, plan)).source, signal }];
+  const commit = (await listRemote(place, ref, options).catch(ifSwarmError))?.get(ref);
+  if (commit !== undefined && (await commitOf(place, commit)) === undefined) await fetchObjects(place, [ref], options);
+  return commit && commitOf(place, commit);
+}
