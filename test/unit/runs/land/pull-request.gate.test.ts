@@ -30,7 +30,8 @@ test.each([
   const { base, repository } = run;
   const secret = `${base.slice(0, 12)} work`;
   const start = { repository: repository.top, base, branch: 'main', into: undefined, pullRequest, withBase: undefined };
-  expect((await reviewBase(start)).warning).toContain(`1 commit that origin/main lacks (${secret})`);
+  const pullTarget = { name: 'origin/main', commit: repository.git('rev-parse', 'origin/main') };
+  expect((await reviewBase({ ...start, pullTarget })).warning).toContain(`1 commit that origin/main lacks (${secret})`);
   change(run);
   install(repository, 'gh', GH_SCRIPT);
   install(repository, 'pre-push', '#!/bin/sh\nexit 1');
