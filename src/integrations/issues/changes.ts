@@ -7,7 +7,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { type IssueName, parseIssueSource } from '#base/values/issue-source.ts';
 import { present } from '#base/values/present.ts';
 import { listText, shortened } from '#base/values/text.ts';
-import type { IssueChange, IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
+import { describeClosing, type IssueChange, type IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { type IssueSection, isSection, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
 import { Permissions } from '../import/github-access.ts';
@@ -127,8 +127,7 @@ function listChanges(compared: readonly ComparedIssue[], work: BacklogWork): rea
 
 function describeState(issue: Issue | undefined): readonly string[] {
   if (issue === undefined) return ['was deleted or transferred'];
-  const reason = issue.stateReason ? ` as ${issue.stateReason.toLowerCase().replace('_', ' ')}` : '';
-  return issue.state === 'OPEN' ? [] : [`was closed${reason}`];
+  return issue.state === 'OPEN' ? [] : [describeClosing(issue.stateReason)];
 }
 
 /** How an issue differs from its section, as clauses. They have none of its text, which no one has reviewed. */

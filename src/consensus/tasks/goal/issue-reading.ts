@@ -1,5 +1,7 @@
 /** What the host of a run has found when it read the issues of the goal again. It belongs to log level 13. */
 
+import type { ItemJson } from './item.ts';
+
 /** How the issue of an item has changed since it was planned. */
 export interface IssueChange {
   /** The id of the item. */
@@ -23,5 +25,18 @@ export interface IssueReading {
 export const NOT_PLANNED_SOURCE = 'raft-manager:not-planned';
 
 /** The `reason` of such an item. */
-export const NOT_PLANNED_REASON =
-  'Its issue was closed as not planned or as a duplicate. Reopen it before another try.';
+export const NOT_PLANNED_REASON = 'Its issue was closed as not planned. Reopen it before another try.';
+const DUPLICATE_REASON = 'Its issue was closed as a duplicate. Reopen it before another try.';
+
+/** The clause of `IssueChange.text` for a closed issue. `stateReason` is GitHub's. */
+export function describeClosing(stateReason: string | null | undefined): string {
+  return `was closed${stateReason ? ` as ${stateReason.toLowerCase().replace('_', ' ')}` : ''}`;
+}
+
+/** Corrects the reason of the items that were taken out as duplicates. Their task does not tell them from those that are not planned. */
+export function withDuplicateReasons(items: readonly ItemJson[], { changes }: IssueReading): readonly ItemJson[] {
+  const duplicates = changes.flatMap(({ item, text }) => (text.includes(describeClosing('DUPLICATE')) ? item : []));
+  return items.map((item) =>
+    item.reason === NOT_PLANNED_REASON && duplicates.includes(item.id) ? { ...item, reason: DUPLICATE_REASON } : item,
+  );
+}

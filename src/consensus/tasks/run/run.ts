@@ -3,6 +3,7 @@
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
+import { withDuplicateReasons } from '../goal/issue-reading.ts';
 import type { ItemClaim } from '../goal/item.ts';
 import { listDroppedItems } from '../goal/later-outcomes.ts';
 import type { RestFacts } from '../goal/scope.ts';
@@ -313,7 +314,8 @@ export function goalOfRun(
   const queue = state.queues.get(id);
   const goal = plan.goal && toGoalJson(plan.goal, tasksOfRun(state, id), finalHead ?? queue?.head ?? plan.base);
   const isInRepair = queue?.fallback !== undefined && !hasEnded(phase);
-  return goal && { ...goal, ...present({ issues }), ...(isInRepair && { isInRepair }) };
+  const items = issues && goal?.items && withDuplicateReasons(goal.items, issues);
+  return goal && { ...goal, ...present({ issues, items }), ...(isInRepair && { isInRepair }) };
 }
 
 /** The reason of the first task that waits out an outage. */

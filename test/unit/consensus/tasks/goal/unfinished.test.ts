@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
 import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
-import { NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
+import { describeClosing, NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { TARGET_LEVEL } from '#consensus/tasks/run/run-result.ts';
@@ -497,6 +497,9 @@ test('an item whose issue is closed as not planned after its check is taken out,
   night.deliver('take-out');
   expect([night.closeIssues('i2'), night.judge(), night.close()]).toEqual([[], 'i1 i3 docs of-b', 'landing']);
   expect(night.goal.items[1]).toMatchObject({ state: 'unmet', delivery: 'skipped', reason: NOT_PLANNED_REASON });
+  const changes = [{ item: 'i2', text: `acme/app#2 ${describeClosing('DUPLICATE')}`, isNotPlanned: true }];
+  night.ok({ kind: 'report-run', runId: 'r', fence: night.run('r').fence, reason: '', issues: { changes } });
+  expect(night.goal.items[1].reason).toContain('closed as a duplicate');
 });
 
 test('a closed issue takes out nothing that has landed, that still waits, or whose removal the user has dropped', async () => {
