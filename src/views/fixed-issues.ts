@@ -4,7 +4,7 @@ import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { listAttempts } from '#consensus/tasks/issue/attempt.ts';
-import { type Fate, findIssueRecord } from '#consensus/tasks/issue/record.ts';
+import { findIssueRecord, type PastAttempt } from '#consensus/tasks/issue/record.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 
@@ -38,15 +38,19 @@ export function describeReading(
 export function closingLines(run: RunJson, tasks: readonly TaskJson[]): readonly string[] {
   const { goal, into, result } = run;
   const attempts = new Map(listAttempts(run, tasks).map((attempt) => [attempt.source, [attempt]]));
-  const records = [...attempts.keys()].map((source) => findIssueRecord(source, { attempts }));
-  const commands = (fates: readonly Fate[]): readonly string[] =>
+  const fixed = [...attempts.keys()]
+    .flatMap((source) => findIssueRecord(source, { attempts }).history)
+    .filter(({ fate }) => fate === 'delivered' || fate === 'in-review');
+  const commands = (some: readonly PastAttempt[]): readonly string[] =>
     formatIssueCommands(
       'close',
-      records.flatMap(({ history, source }) => (history.some(({ fate }) => fates.includes(fate)) ? source : [])),
+      some.map(({ source }) => source),
     );
-  if (result?.pullRequest == null || into === null || into === goal?.issues?.defaultBranch)
-    return commands(['delivered']).map((command) => `to close the fixed issues after a push: ${command}`);
+  if (result?.pullRequest == null || into === null || into === goal?.issues?.defaultBranch) {
+    const landed = fixed.filter(({ landedOn }) => landedOn !== undefined);
+    return commands(landed).map((command) => `to close the fixed issues after a push: ${command}`);
+  }
   const verb = goal?.issues?.defaultBranch === undefined ? 'may not be' : 'is not';
   const advice = `${into} ${verb} the default branch, so close the fixed issues after the merge`;
-  return commands(['in-review', 'delivered']).map((command) => `${advice}: ${command}`);
+  return commands(fixed).map((command) => `${advice}: ${command}`);
 }

@@ -6,7 +6,7 @@ import type { IssueNews, IssueStanding, PastAttempt } from '#consensus/tasks/iss
 export function describeStanding(standing: Exclude<IssueStanding, { state: 'ready' }>): string {
   if (standing.state === 'in-planning') return `is being planned by process ${standing.pid}`;
   const { attempt, state } = standing;
-  const { landedOn, pullRequest, run } = attempt;
+  const { isMerged, landedOn, pullRequest, run } = attempt;
   if (state === 'waits') return describeWait(attempt);
   if (state === 'in-run') {
     const command =
@@ -14,6 +14,7 @@ export function describeStanding(standing: Exclude<IssueStanding, { state: 'read
     return `is in the unfinished run ${run?.id} (to continue that: raft-manager ${command} ${run?.id})`;
   }
   if (landedOn !== undefined) return `has landed on ${landedOn} with run ${run?.id}`;
+  if (isMerged) return `was merged as a part of run ${run?.id}`;
   return `is done in the ${state === 'delivered' ? 'merged' : 'open'} pull request ${pullRequest}`;
 }
 

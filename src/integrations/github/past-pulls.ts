@@ -118,22 +118,25 @@ const listSchema = z.object({
 });
 
 /**
- * The URLs of the latest pull requests whose branch is named like a run's result, newest first. Issues and pull requests are
+ * The branches of the latest pull requests that are named like a run's result, by URL. Issues and pull requests are
  * numbered together, so the search ends at `oldestIssue`. Empty if the token may not read pull requests.
  *
  * @throws SwarmError as `queryRepository`
  */
-export async function listResultPulls(oldestIssue: number, { gh, repository }: Access): Promise<readonly string[]> {
-  const urls: string[] = [];
+export async function listResultPulls(
+  oldestIssue: number,
+  { gh, repository }: Access,
+): Promise<ReadonlyMap<string, string>> {
+  const found: (readonly [string, string])[] = [];
   let after: string | null = null;
   for (let page = 0; page < MAX_LISTED_PAGES; page += 1) {
     const query: string = `pullRequests(first: ${PAGE_SIZE}, after: ${JSON.stringify(after)}, orderBy: { field: CREATED_AT, direction: DESC }) {
       nodes { number url headRefName } pageInfo { hasNextPage endCursor } }`;
     const { data } = listSchema.safeParse((await queryRepository(gh, repository, query)).found?.pullRequests);
     const pulls = nodesOf(data);
-    urls.push(...pulls.flatMap(({ headRefName, url }) => (isResultBranch(headRefName) ? url : [])));
+    for (const { headRefName, url } of pulls) if (isResultBranch(headRefName)) found.push([url, headRefName]);
     if (!data?.pageInfo.hasNextPage || pulls.some(({ number }) => number < oldestIssue)) break;
     after = data.pageInfo.endCursor ?? null;
   }
-  return urls.slice(0, MAX_RESULT_PULLS);
+  return new Map(found.slice(0, MAX_RESULT_PULLS));
 }

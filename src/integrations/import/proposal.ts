@@ -24,7 +24,7 @@ export function pullNumberIn(url: string): string | undefined {
 }
 
 /** Reads a pull request. Undefined if it does not exist. @throws SwarmError as `queryRepository` */
-export async function readPullRequest(gh: Tool, url: string): Promise<PullRequest | undefined> {
+async function readPullRequest(gh: Tool, url: string): Promise<PullRequest | undefined> {
   const number = pullNumberIn(url);
   if (number === undefined) return undefined;
   const fields = `defaultBranchRef { name } pullRequest(number: ${number}) { state baseRefName body }`;

@@ -90,12 +90,18 @@ export class Project {
     return records.find((run) => !hasEnded(run.state) && isRunOfFile(project, run, resolve(cwd, path)));
   }
 
-  /** Finds a run by its id, its key or the start of its id. @throws SwarmError UNKNOWN_RUN with the candidates. */
+  /**
+   * Finds a run by its id, its key or the start of its id. Unlike `runs`, it asks git whether its landed items are still there.
+   *
+   * @throws SwarmError UNKNOWN_RUN with the candidates.
+   */
   async run(name: string): Promise<NamedRun> {
     // The caller may be a task that cannot see the files of its swarm.
     if (name === this.#connection?.scope?.runId) return (await this.current()).run as NamedRun;
     const { log, run } = await this.#catalog.run(name);
-    return new Run(this.context, log, run);
+    if (run.state === 'running' || run.goal?.items === undefined) return new Run(this.context, log, run);
+    const { withGoneItems } = await import('../read/gone-items.ts');
+    return new Run(this.context, log, (await withGoneItems({ log, run }, this.context).catch(ifSwarmError)) ?? run);
   }
 
   /**

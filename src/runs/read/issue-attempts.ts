@@ -1,20 +1,23 @@
 /** Reads what the runs and the planners of this clone have done with GitHub issues. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { otherMachine } from '#base/shell/machine-name.ts';
-import { type IssueAttempt, listAttempts } from '#consensus/tasks/issue/attempt.ts';
+import { type IssueAttempt, listAttempts, pullRequestOf } from '#consensus/tasks/issue/attempt.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type IssuePlanning, readPlannings } from '#swarm/data-dir/plannings.ts';
+import { resultBranch } from '#work/git/place.ts';
 import type { ReadContext } from '../record/context.ts';
 import { listReadableRuns } from './catalog.ts';
+import { hasLandedElsewhere } from './gone-items.ts';
 import { readOrigins } from './later-reverts.ts';
 
 export interface CloneHistory {
   readonly attempts: readonly IssueAttempt[];
   /** The URLs of the pull requests of the runs, and whether a follower has found that each has landed. */
   readonly pulls: ReadonlyMap<string, boolean>;
+  /** The result branches of the runs. */
+  readonly branches: ReadonlySet<string>;
   /** The ids of the runs that have landed in the clone of another machine. */
   readonly elsewhere: ReadonlySet<string>;
   /** The pid of the `plan` that holds each issue, by source. */
@@ -55,8 +58,9 @@ export function toCloneHistory(
   const merged = new Set(records.flatMap(({ follow }) => (follow?.state === 'merged' ? follow.url : [])));
   return {
     attempts: [...attempts, ...plannings.flatMap(listPlannerAttempts)],
-    pulls: new Map(records.flatMap(({ result }) => result?.pullRequest ?? []).map((url) => [url, merged.has(url)])),
-    elsewhere: new Set(records.flatMap((run) => (otherMachine((run.landedPart ?? run.result)?.machine) ? run.id : []))),
+    pulls: new Map(records.flatMap((run) => pullRequestOf(run) ?? []).map((url) => [url, merged.has(url)])),
+    branches: new Set(records.map(({ id }) => resultBranch(id))),
+    elsewhere: new Set(records.flatMap((run) => (hasLandedElsewhere(run) ? run.id : []))),
     planners: new Map(waiting.flatMap(({ marks, pid = 0 }) => Object.keys(marks).map((source) => [source, pid]))),
   };
 }

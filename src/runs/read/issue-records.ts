@@ -33,8 +33,7 @@ interface RecordRequest {
 }
 
 /**
- * The records of the selected issues, which need the fields `comments` and `events`. Our pull requests stand in for the runs that this
- * clone lacks.
+ * The records of the selected issues, which need the fields `comments` and `events`.
  *
  * @throws SwarmError if GitHub fails.
  */
@@ -42,22 +41,13 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   const { goal, history } = request;
   const { repository, selected } = read;
   if (selected.length === 0) return new Map();
-  const { listResultPulls, readPastPulls } = await loadPastPulls();
-  const oldest = selected.reduce((least, { number }) => Math.min(least, number), Number.POSITIVE_INFINITY);
-  const unknown = (await listResultPulls(oldest, read)).filter((url) => !history.pulls.has(url));
-  const sources = new Set(selected.map(({ number }) => sourceOf(repository.path, String(number))));
-  const known = history.attempts.flatMap(({ pullRequest, source }) => (sources.has(source) && pullRequest) || []);
-  const pulls = new Map(await readPastPulls([...unknown, ...known], read));
-  // Some merge queues close a pull request that they have landed.
-  for (const [url, pull] of pulls) if (history.pulls.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
-  const described = [...pulls].flatMap(([url, pull]) =>
-    unknown.includes(url) ? listDescribedAttempts({ ...pull, url }, repository.path) : [],
-  );
+  const { described, pulls } = await readPulls(read, history);
   const all = [...history.attempts, ...described];
-  const own = all.filter(({ source }) => sources.has(source));
-  const targetOf = ({ landedOn, pullRequest = '', run }: IssueAttempt): string | undefined => {
+  const own = ofSelected(all, read);
+  const targetOf = ({ isMerged, landedOn, pullRequest = '', run }: IssueAttempt): string | undefined => {
     if (landedOn !== undefined) return history.elsewhere.has(run?.id ?? '') ? undefined : `refs/heads/${landedOn}`;
-    return pulls.get(pullRequest)?.state === 'MERGED' ? pulls.get(pullRequest)?.baseTip : undefined;
+    const pull = pulls.get(pullRequest);
+    return isMerged || pull?.state === 'MERGED' ? pull?.baseTip : undefined;
   };
   const gone = await findGoneAttempts(own, targetOf, request);
   const awaited = [
@@ -71,14 +61,39 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   });
 }
 
+/** The pull requests of the selected issues, and the attempts of the runs that only their descriptions tell of. */
+async function readPulls(read: SelectedIssues, { attempts, branches, pulls: own }: CloneHistory) {
+  const { listResultPulls, readPastPulls } = await loadPastPulls();
+  const listed = await listResultPulls(Math.min(...read.selected.map(({ number }) => number)), read);
+  const unknown = [...listed.keys()].filter((url) => !own.has(url));
+  const known = ofSelected(attempts, read).flatMap(({ pullRequest }) => pullRequest ?? []);
+  const pulls = new Map(await readPastPulls([...unknown, ...known], read));
+  // Some merge queues close a pull request that they have landed.
+  for (const [url, pull] of pulls) if (own.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
+  const described = [...pulls].flatMap(([url, pull]): readonly IssueAttempt[] => {
+    const rows = unknown.includes(url) ? listDescribedAttempts({ ...pull, url }, read.repository.path) : [];
+    // A run records only its latest pull request. That of an earlier part adds its comments, but the run knows the outcomes.
+    const isOfOwnRun = branches.has(listed.get(url) ?? '');
+    return isOfOwnRun ? rows.map((row) => ({ ...row, outcome: 'unfinished', startedAt: 0 })) : rows;
+  });
+  return { described, pulls };
+}
+
+function ofSelected(
+  attempts: readonly IssueAttempt[],
+  { repository, selected }: SelectedIssues,
+): readonly IssueAttempt[] {
+  const sources = new Set(selected.map(({ number }) => sourceOf(repository.path, String(number))));
+  return attempts.filter(({ source }) => sources.has(source));
+}
+
 /** The issues that an import skips for their pull request. It does not skip those that runs have, or that wait. */
 export async function readProposedIssues(
   read: SelectedIssues,
   context: Omit<ReadContext, 'warn'>,
 ): Promise<ProposedIssues> {
-  const sources = new Set(read.selected.map(({ number }) => sourceOf(read.repository.path, String(number))));
-  const attempts = (await readCloneHistory(context)).attempts
-    .filter(({ outcome, pullRequest, source }) => sources.has(source) && outcome === 'fixed' && pullRequest)
+  const attempts = ofSelected((await readCloneHistory(context)).attempts, read)
+    .filter(({ outcome, pullRequest }) => outcome === 'fixed' && pullRequest)
     .map((attempt) => ({ ...attempt, isHeld: false, landedOn: undefined }));
   const urls = attempts.flatMap(({ pullRequest }) => pullRequest ?? []);
   const pulls = await (await loadPastPulls()).readPastPulls(urls, read);

@@ -87,6 +87,11 @@ test('the done items of a backlog land, and two answers to the open ones land in
     '#3 has landed on main',
     'add: --issue 5 --issue 1 --issue 3',
   ]);
+
+  repository.git('revert', '--no-edit', repository.git('log', '-1', '--format=%H', '--', 'item-1'));
+  const shown = (await backlog.command('runs', 'show', run.id)).stdout;
+  expect([shown.includes('[reverted] item-1'), shown.includes('gh issue close')]).toEqual([true, false]);
+  expect((await again()).stderr).toContain('planned again: #1 was reverted');
 });
 
 test('an answer that needs no change does not keep the next one from landing', async () => {

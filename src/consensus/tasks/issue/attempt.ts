@@ -35,9 +35,11 @@ export interface IssueAttempt {
   readonly of?: string | undefined;
   /** Its change, oldest first, also if that was taken out. */
   readonly commits: readonly string[];
-  /** The branch that has received its work. */
+  /** The local branch that has received its work. */
   readonly landedOn?: string | undefined;
-  /** The URL of the run's pull request. */
+  /** Whether its work was merged in the pull request of an earlier part of the run. */
+  readonly isMerged?: boolean;
+  /** The URL of the run's latest pull request. */
   readonly pullRequest?: string | undefined;
   /** The tip of its target, if git shows that this no longer has the change. */
   readonly goneFrom?: string | undefined;
@@ -58,10 +60,16 @@ export function listAttempts(run: RunJson, tasks: readonly TaskJson[]): readonly
     return {
       ...attempt,
       ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
-      ...{ isHeld: isHeld && !hasEnded(state) && landedOn === undefined, landedOn },
-      pullRequest: result?.pullRequest ?? undefined,
+      ...{ isHeld: isHeld && !hasEnded(state) && !isInPart, landedOn },
+      isMerged: isInPart && landedOn === undefined,
+      pullRequest: pullRequestOf(run),
     };
   });
+}
+
+/** The URL of a run's latest pull request, also if a later attempt to update it has failed. */
+export function pullRequestOf({ proposal, result }: RunJson): string | undefined {
+  return result?.pullRequest ?? proposal?.url;
 }
 
 type Work = Pick<IssueAttempt, 'account' | 'commits' | 'isCutShort' | 'of' | 'outcome'> & {

@@ -12,7 +12,7 @@ import type { IssueAttempt, IssueOutcome } from './attempt.ts';
 import { type IssueActivity, type IssueEvent, type IssueMark, listEventsSince, markIssue } from './mark.ts';
 
 /** A comment or review by a person with write access, on one of our pull requests. */
-export interface PullComment {
+interface PullComment {
   readonly id: string;
   readonly author: string;
   readonly text: string;
@@ -129,10 +129,10 @@ function listHistory(source: string, facts: IssueFacts): readonly PastAttempt[] 
 }
 
 function findFate(attempt: IssueAttempt, facts: IssueFacts): Fate {
-  const { goneFrom, landedOn, outcome, pullRequest } = attempt;
+  const { goneFrom, isMerged, landedOn, outcome, pullRequest } = attempt;
   if (outcome !== 'fixed') return outcome;
   if (goneFrom !== undefined) return 'reverted';
-  if (landedOn !== undefined) return 'delivered';
+  if (landedOn !== undefined || isMerged) return 'delivered';
   if (pullRequest === undefined) return 'unfinished';
   const fates = { CLOSED: 'rejected', MERGED: 'delivered', OPEN: 'in-review' } as const;
   return fates[findPull(attempt, facts)?.state ?? 'OPEN'];

@@ -128,11 +128,13 @@ async function listRuns(options: ListOptions): Promise<void> {
 
 async function showRun(name: string | undefined, options: ReachOptions): Promise<void> {
   const project = readProject(options);
-  const runs = name === undefined ? await project.runs() : [await project.run(name)];
-  const run = runs.find(({ record }) => record.follow?.repairRuns.includes(runs[0]?.record.id ?? '')) ?? runs[0];
-  if (run === undefined) {
+  const runs = name === undefined ? await project.runs() : [];
+  const latest = runs.find(({ record }) => record.follow?.repairRuns.includes(runs[0]?.record.id ?? '')) ?? runs[0];
+  const key = name ?? latest?.record.key;
+  if (key === undefined) {
     throw new SwarmError('UNKNOWN_RUN', `this project has no runs; start one with "${ownCommand()} run FILE"`);
   }
+  const run = await project.run(key);
   const { readTiming } = await import('#runs/inspect/timing/timing.ts');
   const tasks = await run.tasks();
   const history = { ...describeRun({ run: run.record, tasks }), timing: readTiming(run, tasks) };

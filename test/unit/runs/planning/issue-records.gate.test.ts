@@ -121,6 +121,32 @@ test.each([
   expect(isTaken ? await night.told(1) : '').toMatch(told ?? '');
 });
 
+test('an issue returns once the one that it has waited for has landed, and only once', async () => {
+  const it = new IssueNights(2);
+  const night = async (ends) => {
+    const { numbers } = await it.plan();
+    it.run(ends, 'land');
+    return numbers;
+  };
+  const waiting = { ...ENDS.asked, of: 'item-1' };
+  await night({ 1: ENDS.asked, 2: waiting });
+  it.comment(1, 'Blue.');
+  expect([await night({ 1: ENDS.fixed }), await night({ 2: waiting }), await night({})]).toEqual([[1], [2], []]);
+});
+
+test('closing the pull request of the rest does not reject a part that was merged before', async () => {
+  const it = new IssueNights(2);
+  await it.plan();
+  it.merge(it.run({ 1: { ...ENDS.fixed, delivery: 'landed' } }, 'pr'), 'squash');
+  const rest = it.run({ 2: ENDS.fixed }, 'pr');
+  it.runs[0].run.result = it.runs[1].run.result;
+  it.comment(rest, 'No.');
+  it.model.close(rest);
+  expect((await it.plan()).numbers).toEqual([2]);
+  it.revert(1);
+  expect((await it.plan()).numbers).toEqual([1, 2]);
+});
+
 test('a comment between the plan and its run is news', async () => {
   const it = new IssueNights(1);
   await it.plan();
