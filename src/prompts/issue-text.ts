@@ -26,6 +26,7 @@ const ATTEMPT_LABELS = {
   'given-up': 'An earlier run has failed, and has given it up',
   rejected: 'An earlier change was rejected, and its pull request closed',
   reverted: 'An earlier change was reverted',
+  undelivered: 'An earlier change was finished, but has not landed',
   delivered: 'An earlier change has landed',
   'in-review': 'An earlier change is in an open pull request',
 } as const satisfies Record<Exclude<Fate, 'unfinished'>, string>;

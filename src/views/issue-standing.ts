@@ -18,7 +18,9 @@ export function describeStanding(standing: Exclude<IssueStanding, { state: 'read
   return `is done in the ${state === 'delivered' ? 'merged' : 'open'} pull request ${pullRequest}`;
 }
 
-function describeWait({ fate }: PastAttempt): string {
+function describeWait({ fate, run }: PastAttempt): string {
+  if (fate === 'undelivered')
+    return `is done in run ${run?.id}, which has not landed (to see why: raft-manager runs show ${run?.id})`;
   if (fate === 'rejected') return 'had its pull request closed without a comment';
   return fate === 'asked' ? 'has an unanswered question' : fate === 'needless' ? 'needed no work' : 'was given up';
 }

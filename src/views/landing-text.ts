@@ -224,11 +224,7 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
           : [`after that merge: raft-manager task drop ${run.id}/${refusal.task}`]),
       ];
     case 'target-fails':
-      return [
-        `it fails without the work of this run: ${refusal.reason}`,
-        `fix ${refusal.into}, then run: ${retry}`,
-        `to merge the result without verifying it: ${refusal.merge}`,
-      ];
+      return targetFailureLines(refusal, { isRemote: facts.target.pullRequest !== undefined, retry });
     case 'target-deleted': {
       const { current, into } = refusal;
       const other = current === undefined ? [] : [`to land on ${current}: ${landCommand(run.id, { into: current })}`];
@@ -349,4 +345,16 @@ function retryCommand(facts: LandingFacts): string {
   const { into = null, pullRequest, withBase } = facts.target;
   const land = pullRequest === undefined && into === facts.run.into ? landCommand(facts.run.id) : targetCommand(facts);
   return withFollowing(facts, typeof withBase === 'boolean' ? `${land} --${withBase ? '' : 'no-'}with-base` : land);
+}
+
+/** The lines for a branch that fails by itself. One in a remote cannot be merged into by hand. */
+function targetFailureLines(
+  { into, merge, reason }: Extract<Refusal, { kind: 'target-fails' }>,
+  { isRemote, retry }: { readonly isRemote: boolean; readonly retry: string },
+): Explanation {
+  return [
+    `${isRemote ? into : 'it'} fails without the work of this run: ${reason}`,
+    `fix ${into}, then run: ${retry}`,
+    ...(isRemote ? [] : [`to merge the result without verifying it: ${merge}`]),
+  ];
 }

@@ -62,9 +62,10 @@ const pullSchema = z.object({
 });
 type Pull = z.infer<typeof pullSchema>;
 
-const DELETED: Pull = { state: 'CLOSED', body: '', isCrossRepository: false, viewerDidAuthor: false, author: null };
+/** Stands for a pull request that cannot be read. It counts as open, so that its work is not done twice. */
+const UNREADABLE: Pull = { state: 'OPEN', body: '', isCrossRepository: false, viewerDidAuthor: false, author: null };
 
-/** The pull requests with these URLs. One that no longer exists counts as closed. @throws SwarmError if GitHub fails. */
+/** The pull requests with these URLs. @throws SwarmError if GitHub fails. */
 export async function readPastPulls(urls: readonly string[], access: Access): Promise<ReadonlyMap<string, PastPull>> {
   const pulls = new Map<string, Pull>();
   const known = [...new Set(urls)].filter((url) => pullNumberIn(url) !== undefined);
@@ -76,7 +77,7 @@ export async function readPastPulls(urls: readonly string[], access: Access): Pr
       if (result.found === undefined) throw result.error;
       if (failure) throw externalError('service', `cannot read pull requests from GitHub: ${failure.message}`);
       for (const number of result.batch)
-        pulls.set(`${site}${number}`, pullSchema.safeParse(result.found[`i${number}`]).data ?? DELETED);
+        pulls.set(`${site}${number}`, pullSchema.safeParse(result.found[`i${number}`]).data ?? UNREADABLE);
     }
   }
   await access.permissions.load([...pulls.values()].flatMap((pull) => [pull, ...listShown(pull).map(toAuthored)]));

@@ -36,6 +36,12 @@ async function readPullRequest(gh: Tool, url: string): Promise<PullRequest | und
   );
 }
 
+/** The numbers of the issues that a pull request has fixed, if it is closed unmerged; else undefined. @throws SwarmError as `queryRepository` */
+export async function readRejectedIssues(gh: Tool, url: string): Promise<readonly string[] | undefined> {
+  const pull = await readPullRequest(gh, url);
+  return pull?.state === 'CLOSED' ? (pull.body.match(/(?<=Closes #)\d+/g) ?? []) : undefined;
+}
+
 /** The state of a pull request, as it concerns one issue. */
 export interface ProposalState {
   readonly pullRequest: PullRequest['state'];

@@ -7,7 +7,12 @@ import type { Millis } from '#base/values/ids.ts';
 import { type IssueName, parseIssueSource } from '#base/values/issue-source.ts';
 import { present } from '#base/values/present.ts';
 import { listText, shortened } from '#base/values/text.ts';
-import { describeClosing, type IssueChange, type IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
+import {
+  describeClosing,
+  type IssueChange,
+  type IssueReading,
+  REJECTED_CLAUSE,
+} from '#consensus/tasks/goal/issue-reading.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { type IssueSection, isSection, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
 import { Permissions } from '../import/github-access.ts';
@@ -15,6 +20,7 @@ import { fetchIssues, type Issue } from '../import/github-issues.ts';
 import { visibleIssue } from '../import/github-items.ts';
 import { defaultBranchOf, repositoryAt } from '../import/github-repository.ts';
 import { labelsAmong, listShownComments } from '../import/github-trust.ts';
+import { readRejectedIssues } from '../import/proposal.ts';
 import { type Tool, toolNamed } from '../import/tool.ts';
 import { visibleText } from '../import/visible-text.ts';
 import { type BacklogWork, type Dismissal, findNeededDuplicates } from './unwanted-work.ts';
@@ -30,6 +36,9 @@ const PATIENCE_MS: Millis = 60_000;
 /** The items of a run, and the whole text of its goal. Without that text, only the states of the issues are compared. */
 export interface QuotedBacklog extends BacklogWork {
   readonly goal: string | undefined;
+  /** The URL of the pull request of an earlier part, and the reading before this one. */
+  readonly pullRequest?: string | undefined;
+  readonly earlier?: IssueReading | undefined;
 }
 
 /**
@@ -37,7 +46,7 @@ export interface QuotedBacklog extends BacklogWork {
  * `error` of the reading.
  */
 export async function readIssueChanges(
-  { goal = '', ...work }: QuotedBacklog,
+  { earlier, goal = '', pullRequest, ...work }: QuotedBacklog,
   { cwd, signal }: { readonly cwd: string; readonly signal?: AbortSignal | undefined },
 ): Promise<IssueReading | undefined> {
   const named = work.items.flatMap((item) => {
@@ -61,7 +70,9 @@ export async function readIssueChanges(
         )),
       );
     const defaultBranch = shortened(await defaultBranchOf(gh, first.path), MAX_LINE_CHARS);
-    return { changes: listChanges(compared, work), defaultBranch };
+    const rejected = (pullRequest && (await readRejectedIssues(gh, pullRequest))) || [];
+    const judged = compared.map((issue) => withRejection(issue, { earlier, rejected }));
+    return { changes: listChanges(judged, work), defaultBranch };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     return { changes: listChanges(compared, work), error: shortened(error.message, MAX_LINE_CHARS) };
@@ -99,6 +110,19 @@ async function compareIssues(
     const dismissal = findDismissal(duplicates.find(({ number }) => number === issue?.number) ?? issue, host);
     return { ...one, dismissal, clauses: [...describeState(issue), ...edits] };
   });
+}
+
+/** Dismisses an issue whose number is `rejected`. Once its work is taken out, only the clause stays, so that it can get another try. */
+function withRejection(
+  issue: ComparedIssue,
+  { earlier, rejected }: Pick<QuotedBacklog, 'earlier'> & { readonly rejected: readonly string[] },
+): ComparedIssue {
+  const { delivery, id, state, takenOutBy } = issue.item;
+  const clauses = [...issue.clauses, REJECTED_CLAUSE];
+  if (takenOutBy === undefined && delivery !== 'landed' && rejected.includes(issue.number))
+    return { ...issue, clauses, dismissal: { as: 'not-planned' } };
+  const wasRejected = earlier?.changes.some(({ item, text }) => item === id && text.includes(REJECTED_CLAUSE));
+  return wasRejected && takenOutBy !== undefined && state === 'unmet' ? { ...issue, clauses } : issue;
 }
 
 /** `host` is the start of the source of an issue on the same server. */

@@ -7,12 +7,12 @@ import { splitDescription } from './description.ts';
 /** Matches a row for an issue. The groups are its mark, the number of an issue that it closes or of another, and its details. */
 const ROW = /^- (?:\*\*([^*\n]+)\*\* )?.*(?:Closes #(\d+)|\(#(\d+)\))$((?:\n {2}- .*)*)/gm;
 const COMMITS = /^[0-9a-f]{8}(?:, [0-9a-f]{8})*$/;
-const ADVICE = /^(?:to continue:|to try again:|continued in run|Answer in a comment)/;
+const ADVICE = /^(?:to [a-z ]+: raft-manager |continued in run|Answer in a comment)/;
 
 const OUTCOMES: readonly (readonly [RegExp, IssueOutcome])[] = [
   [/^open/, 'asked'],
   [/^(?:no change|duplicate)/, 'needless'],
-  [/^(?:taken out|unmet)/, 'given-up'],
+  [/^(?:taken out|unmet|waits for task|to be taken out)/, 'given-up'],
   [/^reverted/, 'reverted'],
 ];
 

@@ -9,6 +9,7 @@ import { NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { checkRounds } from '#consensus/tasks/goal/round.ts';
 import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
+import { pullRequestOf } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
@@ -50,10 +51,12 @@ export async function recordIssueChanges(
   { held, warn }: { readonly held: RunFence; warn(text: string): void },
 ): Promise<void> {
   if (!planned.goal?.criteria.some(({ item }) => item?.source !== undefined)) return;
-  const { goal, plannedGoal, reason = '' } = await store.run();
+  const run = await store.run();
+  const { goal, plannedGoal, reason = '' } = run;
   const dependencies = new Map((await store.tasks()).map(({ dependsOn, id }) => [bareId(id), dependsOn.map(bareId)]));
+  const known = { dependencies, earlier: goal?.issues, pullRequest: pullRequestOf(run) };
   const read =
-    goal?.items && plannedGoal && (await readIssues({ goal: wholeGoal(plannedGoal), items: goal.items, dependencies }));
+    goal?.items && plannedGoal && (await readIssues({ ...known, goal: wholeGoal(plannedGoal), items: goal.items }));
   if (read === undefined) return;
   const issues = read.error === undefined ? read : { ...read, ...goal?.issues, error: read.error };
   if (isDeepStrictEqual(issues, goal?.issues)) return;

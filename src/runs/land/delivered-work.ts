@@ -4,17 +4,12 @@ import { present } from '#base/values/present.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { isGone, listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
 import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
+import { pullRequestOf } from '#consensus/tasks/run/run.ts';
 import type { TargetReading } from '#consensus/tasks/run/run-result.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
-import {
-  findPullRequestUrl,
-  ownPullRequest,
-  type ProposedWork,
-  type Recipient,
-  readProposedWork,
-} from '../result/proposed-work.ts';
+import { ownPullRequest, type ProposedWork, type Recipient, readProposedWork } from '../result/proposed-work.ts';
 import { readResultWork } from '../result/result-work.ts';
 import type { StepOptions } from './landing-steps.ts';
 
@@ -23,7 +18,7 @@ export async function mayBeProposed({ context, store, worktrees }: StepOptions):
   const { follow, result } = await store.run();
   if (ownPullRequest(worktrees) === undefined || follow !== undefined) return false;
   if (result !== null || (await store.tasks()).some(({ isLanded }) => isLanded)) return true;
-  return (await readResultWork(context, store)).continued.some(findPullRequestUrl);
+  return (await readResultWork(context, store)).continued.some(pullRequestOf);
 }
 
 /** What has become of the run's pull request. @throws as `readProposedWork` */

@@ -3,6 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
+import { pullRequestOf } from '#consensus/tasks/run/run.ts';
 import { openerFor } from '#integrations/forges.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { isUnanswered } from '#swarm/client/lost-quorum.ts';
@@ -12,7 +13,6 @@ import { lackedText } from '#work/worktree/result/base-commits.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { fetchBase } from '../result/landing-base.ts';
-import { findPullRequestUrl } from '../result/proposed-work.ts';
 import { continuedRuns, describedWork } from '../result/result-work.ts';
 import { mayBeProposed, recordTarget, withoutReceivedItems } from './delivered-work.ts';
 import type { RunEnding } from './landing-outcome.ts';
@@ -51,7 +51,7 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     const { base = await fetchBase(worktrees, plan, signal), replaces } = proposed;
     const run = await store.run();
     const runs = [run, ...(await held.work()).continued];
-    const [url] = runs.flatMap((one) => findPullRequestUrl(one) ?? []);
+    const [url] = runs.flatMap((one) => pullRequestOf(one) ?? []);
     if (url !== undefined && held.edit === undefined && base?.received?.has((await held.read()).head))
       return { kind: 'proposed', change: 'merged', url } as const;
     const task = (await store.tasks()).find((one) => undoesMergedWork(one, run.goal?.items))?.id;

@@ -20,7 +20,7 @@ import { type ExecutorName, isCustomExecutor, isPlainProgram } from '#definition
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { checkSpecOf } from '#definitions/task-file/checks.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
-import { withPlanId } from '#definitions/task-file/plan-id.ts';
+import { readPlanId, withPlanId } from '#definitions/task-file/plan-id.ts';
 import { withoutFirstUse } from '#definitions/task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { lostCriteria } from '#definitions/task-file/run-goal.ts';
@@ -190,6 +190,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   );
   const text = await withRoles(draft.text, planning, { agent, client, current, repository });
   signal.throwIfAborted();
+  planning.backlog?.claim.record({ planId: readPlanId(text) });
   return readPlan({ ...draft, text }, out, planning);
 }
 

@@ -153,7 +153,7 @@ export function withoutPlan(answer: CheckedAnswer<never>, { claim, items }: Back
     const outcome = answer.idle?.find((one) => one.id === id)?.item?.outcome;
     return item?.source === undefined || outcome === undefined ? [] : [[item.source, outcome] as const];
   });
-  claim.recordOutcomes(Object.fromEntries(outcomes));
+  claim.record({ outcomes: Object.fromEntries(outcomes) });
   return answer;
 }
 

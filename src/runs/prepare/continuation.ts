@@ -4,9 +4,12 @@ import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { isItemAnswer } from '#consensus/tasks/goal/item.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { readRejectedIssues } from '#integrations/import/proposal.ts';
+import { toolNamed } from '#integrations/import/tool.ts';
 import { resultComments } from '#prompts/passages.ts';
 import { newClusterId, withBudget } from '#swarm/data-dir/roster.ts';
 import { newRunKey, type RunWorktrees } from '#swarm/data-dir/run-folder.ts';
@@ -50,7 +53,7 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
   const latest = later ?? run;
   const { base, isResult } =
     onForge ??
-    (await baseAfterMerge(latest, { ...place, run: latest.id }, stored)) ??
+    (await baseAfterDecision(latest, { ...place, run: latest.id }, { pullRequest: stored, spec })) ??
     (await baseAfter(latest, { ...place, run: later?.id ?? spec.worktree.run }));
   const pullRequest = onForge?.pullRequest ?? stored;
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
@@ -155,11 +158,14 @@ async function baseOnForge(
   throw new SwarmError('WRONG_STATE', `cannot continue run ${id}: ${cause}; check out a commit that has it`);
 }
 
-/** The base of the pull request of `run` if that is merged, also before the user has pulled it. Undefined without the remote. */
-async function baseAfterMerge(
+/**
+ * The base of the pull request of `run` if that is merged, also before the user has pulled it. Also if it was closed and `spec` answers an
+ * item, which must not bring the rejected work back. Undefined without the remote.
+ */
+async function baseAfterDecision(
   run: RunJson,
   place: RunPlace,
-  pullRequest: PullRequestPlan | undefined,
+  { pullRequest, spec }: { readonly pullRequest: PullRequestPlan | undefined; readonly spec: TaskSpec },
 ): Promise<{ readonly base: string; readonly isResult: boolean } | undefined> {
   const plan = ownPullRequest(present({ pullRequest }));
   if (plan === undefined || run.result?.pullRequest == null || run.queue == null) return undefined;
@@ -168,7 +174,10 @@ async function baseAfterMerge(
   const { base } = (await readProposedWork(place, request).catch(ifSwarmError)) ?? {};
   // Git may have deleted the result since its branches were removed.
   const isMerged = base?.received.has(head) || (await commitOf(place, head)) === undefined;
-  return base && isMerged ? { base: base.commit, isResult: false } : undefined;
+  const gh = toolNamed('gh', place.repository);
+  const isRejected =
+    !isMerged && isItemAnswer(spec) && (await readRejectedIssues(gh, run.result.pullRequest).catch(ifSwarmError));
+  return base && (isMerged || isRejected) ? { base: base.commit, isResult: false } : undefined;
 }
 
 /**

@@ -69,9 +69,8 @@ function isUnrelated({ goal, tasks }: PlannedRun, file: TaskFile): boolean {
 }
 
 function areDisjoint(one: readonly string[], other: readonly string[]): boolean {
-  return (
-    one.length > 0 && other.length > 0 && new Set([...one, ...other]).size === new Set(one).size + new Set(other).size
-  );
+  const known = new Set(one);
+  return one.length > 0 && other.length > 0 && !other.some((id) => known.has(id));
 }
 
 function wordsOf(goal: RunGoal | undefined): readonly unknown[] {

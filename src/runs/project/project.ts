@@ -18,6 +18,7 @@ import { listWaitingItems } from '#views/item-report.ts';
 import type { StartContext } from '../host/detach.ts';
 import { Catalog, listReadableRuns } from '../read/catalog.ts';
 import { impliedRun, type RunPurpose } from '../read/implied-run.ts';
+import { withLaterNights } from '../read/later-items.ts';
 import { SwarmLog } from '../read/log-reader.ts';
 import { ambiguousTaskAmong, bestMatches, fullIdInRun, unknownTaskAmong } from '../read/names.ts';
 import { type NamedRun, Run } from './run.ts';
@@ -68,7 +69,9 @@ export class Project {
 
   /** Lists the runs, newest first, without the default run. */
   async runs(): Promise<readonly NamedRun[]> {
-    return (await this.#catalog.currentRuns()).map(({ log, run }) => new Run(this.context, log, run));
+    const entries = await this.#catalog.currentRuns();
+    const all = entries.map(({ run }) => run);
+    return entries.map(({ log, run }) => new Run(this.context, log, withLaterNights(run, all)));
   }
 
   /**

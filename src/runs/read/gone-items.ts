@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
-import { withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
-import { asGone, listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
+import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
+import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import { commitOf } from '#work/git/place.ts';
@@ -32,6 +32,5 @@ export async function withGoneItems({ log, run }: CatalogEntry, { project }: Rea
   );
   const work = new Map(landed.map((item) => [item.id, listKeptCommits(item, tasks).map(({ commit }) => commit)]));
   const gone = await findGoneWork(place, work, tip);
-  const items = goal.items.map((item) => (gone.has(item.id) ? asGone(item) : item));
-  return { ...run, goal: { ...goal, items: withRevertedItems(items, []) } };
+  return { ...run, goal: { ...goal, items: withFates(goal.items, { gone: [...gone], landed: [] }) } };
 }

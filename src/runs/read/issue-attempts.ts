@@ -1,8 +1,8 @@
 /** Reads what the runs and the planners of this clone have done with GitHub issues. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { type IssueAttempt, listAttempts, pullRequestOf } from '#consensus/tasks/issue/attempt.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { type IssueAttempt, listAttempts } from '#consensus/tasks/issue/attempt.ts';
+import { pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type IssuePlanning, readPlannings } from '#swarm/data-dir/plannings.ts';
@@ -46,7 +46,9 @@ export function toCloneHistory(
 ): CloneHistory {
   const records = runs.map(({ run }) => run);
   const attempts = runs.flatMap(({ run, tasks }) => {
-    const earlier = plannings.filter(({ at }) => at <= run.createdAt);
+    // A plan that has lost its id is taken for the latest one. Plans with the same text have the same id.
+    const { planId } = readOrigins(run);
+    const earlier = plannings.filter((one) => one.at <= run.createdAt && (planId ?? one.planId) === one.planId);
     return listAttempts(withOwnItems(run, records), tasks).map((attempt) => ({
       ...attempt,
       seen: earlier.findLast(({ marks }) => attempt.source in marks)?.marks[attempt.source],

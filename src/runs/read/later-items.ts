@@ -1,6 +1,6 @@
 /** Finds the runs that continue the open items of a backlog, or take items out of its pull request. Each may be in a log of its own. */
 
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -16,9 +16,6 @@ export function findBacklogKey(run: RunJson): string {
 export function listFollowUps(run: RunJson, runs: readonly RunJson[]): readonly RunJson[] {
   if (run.goal?.items === undefined) return [];
   const key = findBacklogKey(run);
-  const isGivenUp = (other: RunJson): boolean =>
-    !isDelivered(other) &&
-    (other.state === 'cancelled' || (other.state === 'finished' && !goalStanding(other.goal).mayLand));
   return runs
     .filter(
       (other) =>
@@ -28,6 +25,32 @@ export function listFollowUps(run: RunJson, runs: readonly RunJson[]): readonly 
         !isGivenUp(other),
     )
     .sort((one, other) => one.createdAt - other.createdAt);
+}
+
+function isGivenUp(run: RunJson): boolean {
+  const { goal, state } = run;
+  return !isDelivered(run) && (state === 'cancelled' || (state === 'finished' && !goalStanding(goal).mayLand));
+}
+
+/**
+ * The record of a run, in which an item that needs the user has passed to a later night that works on its issue or has done it.
+ * Otherwise a follow-up would do it again. `runs` are newest first.
+ */
+export function withLaterNights(run: RunJson, runs: readonly RunJson[]): RunJson {
+  const { createdAt, goal } = run;
+  if (!goal?.items?.some(takesFollowUp)) return run;
+  const nights = runs.filter((other) => other.createdAt > createdAt && !isGivenUp(other));
+  const items = goal.items.map((item): ItemJson => {
+    if (item.source === undefined || !takesFollowUp(item)) return item;
+    const isTaken = (other: ItemJson): boolean =>
+      other.source === item.source && other.id === item.id && ['done', 'no-change', 'pending'].includes(other.state);
+    const night = nights.find(
+      (other) => other.goal?.items?.some(isTaken) && findBacklogKey(other) !== findBacklogKey(run),
+    );
+    const later = night?.goal?.items?.find(isTaken);
+    return night && later ? { run: night.id, ...later } : item;
+  });
+  return { ...run, goal: { ...goal, items } };
 }
 
 /** The record of a run, with what the follow-ups among `runs` have made of its items. */

@@ -17,9 +17,9 @@ interface LoggedRun {
   readonly run: RunJson;
 }
 
-const originsSchema = z.object({ itemsOf: z.optional(z.string()), revertsIn: z.optional(z.string()) });
+const originsSchema = z.partial(z.object({ itemsOf: z.string(), planId: z.string(), revertsIn: z.string() }));
 
-/** The keys of the earlier runs that a run was started for. Damaged settings name none. */
+/** The keys of the earlier runs that a run was started for, and the id of its plan. Damaged settings name none. */
 export function readOrigins({ id, settings }: RunJson): z.output<typeof originsSchema> {
   const stored = orElse(() => parseJson(settings, `the settings of run ${id}`), ifSwarmError);
   return originsSchema.safeParse(stored).data ?? {};

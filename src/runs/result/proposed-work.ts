@@ -2,7 +2,7 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { asLines } from '#base/values/text.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { commitOf, isInAny, type RunPlace, resultBranch } from '#work/git/place.ts';
@@ -42,22 +42,17 @@ export function ownPullRequest({ pullRequest: plan }: Pick<RunWorktrees, 'pullRe
   return plan?.branch === undefined && plan?.forge !== 'gitlab' ? plan : undefined;
 }
 
-/** The latest pull request of a run, also after a landing that has failed. */
-export function findPullRequestUrl({ proposal, result }: RunJson): string | undefined {
-  return result?.pullRequest ?? proposal?.url;
-}
-
 /** Fetches the branch and the base of the pull request, and finds out which work they have. @throws SwarmError as `listRemote` */
 export async function readProposedWork(place: RunPlace, request: Request): Promise<ProposedWork> {
   const { plan, runs, signal } = request;
   // Git may have deleted the commits of a part that was merged long ago.
   const known = await readLog(place, ['--no-walk=unsorted', '--ignore-missing', '--stdin'], asLines(request.commits));
   const commits = known.map(({ id }) => id);
-  const latest = runs.find(findPullRequestUrl);
-  const url = latest && findPullRequestUrl(latest);
+  const latest = runs.find(pullRequestOf);
+  const url = latest && pullRequestOf(latest);
   let tip: NamedCommit | undefined;
   // A later run pushes to the branch of the run that has opened the pull request.
-  for (const { id } of runs.filter((run) => run.id === place.run || findPullRequestUrl(run) === url))
+  for (const { id } of runs.filter((run) => run.id === place.run || pullRequestOf(run) === url))
     tip ??= await fetchPullBranch(place, { ...plan, branch: resultBranch(id) }, signal);
   const base = await fetchBase(place, plan, signal);
   const head = tip?.commit ?? (await fetchPullHead(place, url, request));

@@ -22,14 +22,16 @@ export interface IssuePlanning {
   readonly at: number;
   /** What the planner has read of each, by source. */
   readonly marks: Readonly<Record<string, IssueMark>>;
+  /** The id of the plan that it has written. */
+  readonly planId?: string | undefined;
   /** What it has said about each, if it has found none to work on, so that no run follows. */
   readonly outcomes?: Readonly<Record<string, ItemOutcome>>;
 }
 
 /** The hold of a process on the issues that it plans. */
 export interface IssueClaim {
-  /** @throws if the file cannot be written. */
-  recordOutcomes(outcomes: NonNullable<IssuePlanning['outcomes']>): void;
+  /** Adds what has come of the planning. @throws if the file cannot be written. */
+  record(answer: Pick<IssuePlanning, 'outcomes' | 'planId'>): void;
   release(): void;
 }
 
@@ -66,5 +68,5 @@ export function claimIssues({ plannings }: Project, marks: IssuePlanning['marks'
   const folder = join(plannings, `${at}-${randomBytes(4).toString('hex')}`);
   const write = (planning: IssuePlanning): void => writeWhole(join(folder, FILE), JSON.stringify(planning), 0o600);
   write({ at, marks });
-  return { recordOutcomes: (outcomes) => write({ at, marks, outcomes }), release: lockFolder(folder) };
+  return { record: (answer) => write({ at, marks, ...answer }), release: lockFolder(folder) };
 }

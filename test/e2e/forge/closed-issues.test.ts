@@ -30,3 +30,25 @@ test('a reading says whose work is to be taken out, is needed, or has landed', a
     ['#4 was closed as not planned, but its work has already landed', undefined],
   ]);
 });
+
+test('the issues of a closed pull request are dismissed once, and keep their reason', async () => {
+  const { github, repository } = await hostedRepository({ 'base.txt': '' });
+  for (const [name, value] of Object.entries(github.environment)) vi.stubEnv(name, value);
+  const { model } = github;
+  model.issues.push({ number: 1 }, { number: 2 }, { number: 3 });
+  const pull = model.open('main', { body: 'Closes #1, Closes #2 (#3)' });
+  const read = async (first: object, earlier?: object) => {
+    const items = [first, { delivery: 'landed' }, {}].map((more, at) => ({
+      ...{ id: `item-${at + 1}`, source: `${model.host}/acme/app#${at + 1}`, state: 'done', tasks: [], ...more },
+    }));
+    const pullRequest = `https://${model.host}/acme/app/pull/1`;
+    return readIssueChanges({ earlier, goal: undefined, items, pullRequest }, { cwd: repository.top });
+  };
+  expect((await read({})).changes).toEqual([]);
+  model.close(pull);
+  const rejected = await read({});
+  const line = { item: 'item-1', text: expect.stringContaining('#1 was in a pull request that was closed') };
+  expect(rejected.changes).toEqual([{ ...line, isNotPlanned: true }]);
+  expect((await read({ state: 'unmet', takenOutBy: 'take-out' }, rejected)).changes).toEqual([line]);
+  expect((await read({ takenOutBy: 'take-out' }, rejected)).changes).toEqual([]);
+});

@@ -165,6 +165,24 @@ test('comments on a followed pull request answer an item and take another out', 
   await it.merge(follower);
 });
 
+test('an answer does not bring back a closed pull request, and an item that a later night has done takes no follow-up', async () => {
+  const { it, model, night, project } = await tracker([
+    { number: 1 },
+    ...[3, 4].map((number) => ({ number, body: 'Ask.' })),
+  ]);
+  await night('--pr');
+  const [{ id }] = await it.runs();
+  model.close();
+  const { stdout } = await project.run(['task', 'follow-up', `${id}/item-3`, 'Ten.', '--json']);
+  await project.run(['runs', 'watch', JSON.parse(stdout).runId]);
+  expect(model.git('diff', '--name-only', `main...${model.pulls[1].branch}`)).toBe('item-3');
+
+  model.issues[2].comments = [['ann', 'It is fourteen.', 11]];
+  expect((await night('--pr')).stderr).toContain('#1 had its pull request closed without a comment');
+  expect((await project.run(['status'])).stdout).not.toContain('open item');
+  expect((await project.run(['task', 'follow-up', `${id}/item-4`, 'Ten.'])).stderr).toContain('item-4 is done');
+});
+
 test('without a follower the next planner gets the answer, and a result lands although GitHub refuses the issues', async () => {
   const { it, model, night, plan, project } = await tracker(structuredClone(WITH_QUESTION));
   it.repository.git('push', '--quiet', 'origin', 'main:develop');

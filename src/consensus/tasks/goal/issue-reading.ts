@@ -8,7 +8,7 @@ export interface IssueChange {
   readonly item: string;
   /** One line that names the issue. */
   readonly text: string;
-  /** Present if it was closed as not planned, or as a duplicate whose work no other item needs. */
+  /** Present if it was closed as not planned, or as a duplicate whose work no other item needs, or if its pull request was closed. */
   readonly isNotPlanned?: true;
 }
 
@@ -26,17 +26,25 @@ export const NOT_PLANNED_SOURCE = 'raft-manager:not-planned';
 
 /** The `reason` of such an item. */
 export const NOT_PLANNED_REASON = 'Its issue was closed as not planned. Reopen it before another try.';
-const DUPLICATE_REASON = 'Its issue was closed as a duplicate. Reopen it before another try.';
+
+/** The clause of `IssueChange.text` for an issue whose work the maintainer has rejected. */
+export const REJECTED_CLAUSE = 'was in a pull request that was closed unmerged';
 
 /** The clause of `IssueChange.text` for a closed issue. `stateReason` is GitHub's. */
 export function describeClosing(stateReason: string | null | undefined): string {
   return `was closed${stateReason ? ` as ${stateReason.toLowerCase().replace('_', ' ')}` : ''}`;
 }
 
-/** Corrects the reason of the items that were taken out as duplicates. Their task does not tell them from those that are not planned. */
-export function withDuplicateReasons(items: readonly ItemJson[], { changes }: IssueReading): readonly ItemJson[] {
-  const duplicates = changes.flatMap(({ item, text }) => (text.includes(describeClosing('DUPLICATE')) ? item : []));
-  return items.map((item) =>
-    item.reason === NOT_PLANNED_REASON && duplicates.includes(item.id) ? { ...item, reason: DUPLICATE_REASON } : item,
-  );
+const OTHER_REASONS = [
+  [describeClosing('DUPLICATE'), 'Its issue was closed as a duplicate. Reopen it before another try.'],
+  [REJECTED_CLAUSE, 'Its pull request was closed unmerged.'],
+] as const;
+
+/** Corrects the reason of the items that were taken out like those that are not planned. Their task does not tell them apart. */
+export function withDismissalReasons(items: readonly ItemJson[], { changes }: IssueReading): readonly ItemJson[] {
+  return items.map((item) => {
+    const change = item.reason === NOT_PLANNED_REASON ? changes.find((one) => one.item === item.id) : undefined;
+    const [, reason] = OTHER_REASONS.find(([clause]) => change?.text.includes(clause)) ?? [];
+    return reason === undefined ? item : { ...item, reason };
+  });
 }

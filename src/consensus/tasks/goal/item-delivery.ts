@@ -87,9 +87,13 @@ export function findGivingUp(
     .at(-1);
 }
 
+/** The reason with which the log cancels a removal, because one of its items is merged. The others get a new one. */
+export const MERGED_REMOVAL_REASON = 'the pull request with that work was merged';
+
 /** Whether a user has dropped or reverted a task that was to take the item out. The run then leaves the item to them. */
 export function isRemovalRefused(id: string, all: readonly TaskJson[]): boolean {
-  return all.some(({ revertedBy, state, takesOut }) => takesOut?.includes(id) && (state === 'cancelled' || revertedBy));
+  const isDropped = ({ reason, state }: TaskJson): boolean => state === 'cancelled' && reason !== MERGED_REMOVAL_REASON;
+  return all.some((task) => task.takesOut?.includes(id) && (isDropped(task) || task.revertedBy));
 }
 
 /** The commits of an item that are still in the result: neither the run nor a user has taken them out. */

@@ -4,7 +4,7 @@ import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { ItemJson } from '../goal/item.ts';
 import { needsNoWork } from '../goal/item.ts';
 import { listKeptCommits } from '../goal/item-delivery.ts';
-import { hasEnded, type RunJson } from '../run/run.ts';
+import { hasEnded, pullRequestOf, type RunJson } from '../run/run.ts';
 import { listMergedCommits } from '../task/division.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
@@ -22,6 +22,8 @@ export interface IssueAttempt {
   readonly run?: Pick<RunJson, 'id' | 'state'>;
   /** Whether the run may still work on it. */
   readonly isHeld?: boolean;
+  /** Whether the run waits, and will take the work out if its pull request is closed. */
+  readonly takesOutRejected?: boolean;
   /** Whether a cancel or the budget has ended the work, so that the issue has not had its turn. */
   readonly isCutShort?: boolean;
   /** Wall clock in ms. The attempts of one run have the same start. */
@@ -62,14 +64,11 @@ export function listAttempts(run: RunJson, tasks: readonly TaskJson[]): readonly
       ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
       ...{ isHeld: isHeld && !hasEnded(state) && !isInPart, landedOn },
       isMerged: isInPart && landedOn === undefined,
-      pullRequest: pullRequestOf(run),
+      // After a failed update, the pull request may lack the work.
+      pullRequest: attempt.outcome === 'fixed' && !isInPart ? (result?.pullRequest ?? undefined) : pullRequestOf(run),
+      takesOutRejected: goal?.unfinished !== undefined && state !== 'running',
     };
   });
-}
-
-/** The URL of a run's latest pull request, also if a later attempt to update it has failed. */
-export function pullRequestOf({ proposal, result }: RunJson): string | undefined {
-  return result?.pullRequest ?? proposal?.url;
 }
 
 type Work = Pick<IssueAttempt, 'account' | 'commits' | 'isCutShort' | 'of' | 'outcome'> & {

@@ -4,7 +4,7 @@
  * ```
  * ready → in-run → in-review → delivered
  *   ↑       ↓          ↓           ↓
- *   └─ news ─ waits: asked, needless, given-up, rejected; a revert is news itself
+ *   └─ news ─ waits: asked, needless, given-up, rejected, undelivered; a revert is news itself
  * ```
  */
 
@@ -43,8 +43,8 @@ export interface IssueFacts {
   readonly answered?: ReadonlySet<string>;
 }
 
-/** What has become of an attempt. A fixed issue is in review, delivered, rejected or reverted. */
-export type Fate = Exclude<IssueOutcome, 'fixed'> | 'delivered' | 'in-review' | 'rejected';
+/** What has become of an attempt. A fixed issue is in review, delivered, rejected, reverted, or only in the result of its run. */
+export type Fate = Exclude<IssueOutcome, 'fixed'> | 'delivered' | 'in-review' | 'rejected' | 'undelivered';
 export type PastAttempt = IssueAttempt & { readonly fate: Fate };
 
 /** Why an issue is ready after an attempt. */
@@ -95,7 +95,9 @@ interface KnownIssue extends Pick<IssueRecord, 'history' | 'source'> {
 
 function findStanding(issue: KnownIssue, facts: IssueFacts): IssueStanding {
   const { history, source } = issue;
-  const held = history.findLast(({ isHeld }) => isHeld);
+  const held = history.findLast(
+    ({ fate, isHeld, takesOutRejected }) => isHeld && !(takesOutRejected && fate === 'rejected'),
+  );
   if (held !== undefined) return { state: 'in-run', attempt: held };
   const pid = facts.planners?.get(source);
   if (pid !== undefined) return { state: 'in-planning', pid };
@@ -129,11 +131,11 @@ function listHistory(source: string, facts: IssueFacts): readonly PastAttempt[] 
 }
 
 function findFate(attempt: IssueAttempt, facts: IssueFacts): Fate {
-  const { goneFrom, isMerged, landedOn, outcome, pullRequest } = attempt;
+  const { goneFrom, isMerged, landedOn, outcome, pullRequest, run } = attempt;
   if (outcome !== 'fixed') return outcome;
   if (goneFrom !== undefined) return 'reverted';
   if (landedOn !== undefined || isMerged) return 'delivered';
-  if (pullRequest === undefined) return 'unfinished';
+  if (pullRequest === undefined) return run?.state === 'finished' ? 'undelivered' : 'unfinished';
   const fates = { CLOSED: 'rejected', MERGED: 'delivered', OPEN: 'in-review' } as const;
   return fates[findPull(attempt, facts)?.state ?? 'OPEN'];
 }

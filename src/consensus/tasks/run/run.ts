@@ -3,7 +3,7 @@
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
-import { withDuplicateReasons } from '../goal/issue-reading.ts';
+import { withDismissalReasons } from '../goal/issue-reading.ts';
 import type { ItemClaim } from '../goal/item.ts';
 import { listDroppedItems } from '../goal/later-outcomes.ts';
 import type { RestFacts } from '../goal/scope.ts';
@@ -148,6 +148,11 @@ export function hasEnded(state: RunPhase | RunState): state is 'finished' | 'can
 export function awaitsLanding({ base, counts, queue, result, state }: RunJson): boolean {
   const hasWork = base !== null && counts.completed > 0 && queue?.head !== base;
   return state === 'finished' && hasWork && result?.into == null && result?.pullRequest == null;
+}
+
+/** The URL of a run's latest pull request, also after a landing that has failed. */
+export function pullRequestOf({ proposal, result }: RunJson): string | undefined {
+  return result?.pullRequest ?? proposal?.url;
 }
 
 /** The budget of a run, as a command sets it. */
@@ -314,7 +319,7 @@ export function goalOfRun(
   const queue = state.queues.get(id);
   const goal = plan.goal && toGoalJson(plan.goal, tasksOfRun(state, id), finalHead ?? queue?.head ?? plan.base);
   const isInRepair = queue?.fallback !== undefined && !hasEnded(phase);
-  const items = issues && goal?.items && withDuplicateReasons(goal.items, issues);
+  const items = issues && goal?.items && withDismissalReasons(goal.items, issues);
   return goal && { ...goal, ...present({ issues, items }), ...(isInRepair && { isInRepair }) };
 }
 

@@ -4,6 +4,7 @@ import { present } from '#base/values/present.ts';
 import type { CommandOf } from '../commands/command.ts';
 import type { TaskResult } from '../commands/result.ts';
 import { collectItems } from '../goal/collect-items.ts';
+import { MERGED_REMOVAL_REASON } from '../goal/item-delivery.ts';
 import { accept, type Change, putRun, putTask, unknownRun } from '../machine/change.ts';
 import { cancel } from '../task/lifecycle.ts';
 import { bareId } from '../task/task-id.ts';
@@ -40,7 +41,7 @@ export function recordTarget(
   const kept = readItems().filter(({ commits }) => commits?.every(({ task }) => merged.includes(task)));
   for (const { id: taskId, spec } of tasks) {
     if (kept.some(({ id }) => spec.worktree?.takesOut?.includes(id)))
-      cancel(change, { kind: 'cancel', taskId, reason: 'the pull request with that work was merged' });
+      cancel(change, { kind: 'cancel', taskId, reason: MERGED_REMOVAL_REASON });
   }
   putRun(change, run, 'reported');
   return accept({ runId });

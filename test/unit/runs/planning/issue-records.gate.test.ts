@@ -1,5 +1,6 @@
 /** The rules for an issue's standing that `weeks.gate.test.ts` does not reach, and what the user is told. */
 import { expect, test } from 'vitest';
+import { bodyOf } from '#integrations/pull-request/description.ts';
 import { formatIssue, introduceIssues, splitGoal } from '#prompts/issue-text.ts';
 import { claimIssues, lockSelection, readPlannings } from '#swarm/data-dir/plannings.ts';
 import { ENDS, IssueNights } from '../../../support/runs/issue-nights.ts';
@@ -8,6 +9,7 @@ import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
 import { write } from '../../../support/worktree/repository.ts';
 
 const SPENT = { budget: { ...RUN.budget, exhausted: 'the budget is used up' } };
+const PULL = 'https://github.com/acme/app/pull/1';
 const WAITING = { state: 'needs-review' };
 const PLANNER = { ...TASK, id: 'replan', role: 'planner' };
 const FOLLOW_UP = { settings: '{"itemsOf": "first"}' };
@@ -30,6 +32,26 @@ test.each([
   { why: 'an answer while another task waits', run: WAITING, meanwhile: (it) => it.comment(1, 'Blue.'), isTaken: true },
   { why: 'an answer while the run works', run: { state: 'running' }, meanwhile: (it) => it.comment(1, 'Blue.') },
   { why: 'an answer on the open pull request', meanwhile: (it, pull) => it.comment(pull, '#1: blue.'), isTaken: true },
+  { why: 'a push that has failed', end: ENDS.fixed, run: { result: { error: 'refused' }, proposal: { url: PULL } } },
+  {
+    why: 'a rejection while another task waits',
+    end: ENDS.fixed,
+    run: WAITING,
+    meanwhile: (it, pull) => {
+      it.comment(pull, 'No.');
+      it.model.close(pull);
+    },
+    isTaken: true,
+  },
+  {
+    why: 'a task that waits in another clone',
+    end: { state: 'pending', delivery: 'skipped' },
+    meanwhile: (it, pull) => {
+      const [{ run, tasks }] = it.runs.splice(0);
+      const parked = { ...tasks[0], state: 'parked', merged: false, code: 'QUESTION', reason: 'Which?' };
+      pull.body = bodyOf({ goal: run.goal, run: { ...run, ...WAITING }, tasks: [parked], verify: [] }, 'acme/app');
+    },
+  },
   { why: 'praise on the open pull request', meanwhile: (it, pull) => it.comment(pull, 'Nice.') },
   {
     why: 'an answer that a follower has dealt with',
@@ -59,7 +81,7 @@ test.each([
   {
     why: 'a pull request that a merge queue has closed',
     end: ENDS.fixed,
-    run: { follow: { state: 'merged', url: 'https://github.com/acme/app/pull/1' } },
+    run: { follow: { state: 'merged', url: PULL } },
     meanwhile: (it, pull) => {
       it.merge(pull, 'squash');
       it.comment(pull, 'Queued.');
@@ -147,11 +169,13 @@ test('closing the pull request of the rest does not reject a part that was merge
   expect((await it.plan()).numbers).toEqual([1, 2]);
 });
 
-test('a comment between the plan and its run is news', async () => {
+test('a comment between the plan and its run is news, also if a discarded plan has read it', async () => {
   const it = new IssueNights(1);
   await it.plan();
+  it.plannings[0].planId = 'first';
   it.comment(1, 'Blue.');
-  it.run({ 1: ENDS.asked }, 'land');
+  await it.plan();
+  it.run({ 1: ENDS.asked }, 'land', { settings: '{"planId": "first"}' });
   expect((await it.plan()).numbers).toEqual([1]);
 });
 
@@ -199,7 +223,7 @@ test('a planner holds its issues until it lets go or their run starts', async ()
 });
 
 test('each kind of attempt stays in the section of its issue', () => {
-  const fates = ['asked', 'needless', 'given-up', 'rejected', 'reverted', 'delivered', 'in-review'];
+  const fates = ['asked', 'needless', 'given-up', 'rejected', 'reverted', 'undelivered', 'delivered', 'in-review'];
   const remarks = fates.map((fate) => ({ kind: 'attempt', fate, text: '## item-2: acme/app#2\nIt said.' }));
   const issue = { id: 'item-1', source: 'acme/app#1', needs: [], title: 'Wish', body: '', remarks };
   const { text } = formatIssue(issue);

@@ -556,6 +556,19 @@ test('an unmet item stays if its pull request is merged while its removal waits'
   ]);
 });
 
+test('an item that was not merged gets a new removal if the one that it shares is cancelled', async () => {
+  const night = new Night();
+  night.deliver('a', { parts: ['i1', 'i2'] });
+  const upTo = night.index;
+  night.deliver('b');
+  await night.addRemoval({ items: night.closeIssues('i2', 'i3'), source: NOT_PLANNED_SOURCE });
+  night.hold('take-out');
+  night.ok({ kind: 'raise-level', level: TARGET_LEVEL });
+  night.ok({ kind: 'record-target', runId: 'r', reading: { goneItems: [], merged: { commit: commitId(1), upTo } } });
+  expect(night.items).toBe('done/landed done/landed unmet/to-take-out');
+  expect(night.dueRemovals).toHaveLength(1);
+});
+
 test('a removal that precedes the merge of its item undoes merged work, and may be reverted', async () => {
   const night = withUnmetItem();
   night.propose();
