@@ -10,7 +10,7 @@ export function withPlanId(text: string): string {
   return `# Plan ${sha256Of(text).slice(0, 12)}. By this line, a run tells your edits from another plan.\n${text}`;
 }
 
-/** Undefined for a task file that no planner has written, or that has lost the comment. */
+/** The id of the plan in a task file. Undefined if no planner has written the file, or it has lost the comment. */
 export function readPlanId(text: string): string | undefined {
   return COMMENT.exec(text)?.[1];
 }

@@ -31,7 +31,7 @@ interface Access {
   readonly repository: Repository;
 }
 
-/** Each can have 10,000 comments in its threads, and GitHub allows 500,000 nodes in a query. */
+/** The most pull requests in one query. Each can have 10,000 comments in its threads, and GitHub allows 500,000 nodes. */
 const PULLS_PER_REQUEST = 10;
 /** How far back `listResultPulls` looks, and how many it returns. */
 const MAX_LISTED_PAGES = 5;

@@ -17,7 +17,12 @@ export interface BacklogWork {
   readonly dependencies?: ReadonlyMap<string, readonly string[]>;
 }
 
-/** For each duplicate whose work must stay, the id of an item that needs it. The keys of both maps are ids of items. */
+/**
+ * Finds the items that were closed as duplicates, but whose work must stay because another item needs it.
+ *
+ * @param dismissals How the issues were closed, by the id of their item.
+ * @returns A map from the id of each such item to the id of an item that needs it.
+ */
 export function findNeededDuplicates(
   dismissals: ReadonlyMap<string, Dismissal>,
   work: BacklogWork,

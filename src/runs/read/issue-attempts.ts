@@ -24,7 +24,11 @@ export interface CloneHistory {
   readonly planners: ReadonlyMap<string, number>;
 }
 
-/** @throws SwarmError DATA_FOREIGN if a later release has recorded a planning. */
+/**
+ * Reads what the runs and plannings of this clone have done with issues.
+ *
+ * @throws SwarmError DATA_FOREIGN if a later release has recorded a planning.
+ */
 export async function readCloneHistory(context: Omit<ReadContext, 'warn'>): Promise<CloneHistory> {
   // A planner lets go of its issues only once its run has them, so the runs are read second.
   const plannings = readPlannings(context.project);

@@ -18,7 +18,7 @@ import { fetchBaseCommit, type NamedCommit } from './landing-base.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
-/** Without `base`, the target is the default branch. */
+/** Where a pull request will be opened. Without `base`, the target is the default branch. */
 type Destination = Omit<PullRequestPlan, 'base'> & { readonly base: string | undefined };
 
 /** The branch for which a pull request is meant. */

@@ -18,7 +18,7 @@ type Project = Pick<ProjectPlace, 'plannings' | 'state'>;
 
 /** The issues of one call of `plan`. */
 export interface IssuePlanning {
-  /** Wall clock in ms. */
+  /** When it started: wall clock in ms. */
   readonly at: number;
   /** What the planner has read of each, by source. */
   readonly marks: Readonly<Record<string, IssueMark>>;

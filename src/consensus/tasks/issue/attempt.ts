@@ -11,14 +11,14 @@ import { bareId } from '../task/task-id.ts';
 import { isFixedItem, whyNotFixed } from './fixed.ts';
 import type { IssueMark } from './mark.ts';
 
-/** `needless`: it needed no work. `unfinished`: the run has come to no conclusion. */
+/** How an attempt has ended. `needless`: it needed no work. `unfinished`: the run has come to no conclusion. */
 export type IssueOutcome = 'asked' | 'fixed' | 'given-up' | 'needless' | 'reverted' | 'unfinished';
 
 export interface IssueAttempt {
-  /** `OWNER/NAME#NUMBER` */
+  /** The issue, as `OWNER/NAME#NUMBER`. */
   readonly source: string;
   readonly outcome: IssueOutcome;
-  /** Absent if only a planner has seen the issue, or only a pull request tells of the run. */
+  /** The run that has made it. Absent if only a planner has seen the issue, or only a pull request tells of the run. */
   readonly run?: Pick<RunJson, 'id' | 'state'>;
   /** Whether the run may still work on it. */
   readonly isHeld?: boolean;
@@ -26,7 +26,7 @@ export interface IssueAttempt {
   readonly takesOutRejected?: boolean;
   /** Whether a cancel or the budget has ended the work, so that the issue has not had its turn. */
   readonly isCutShort?: boolean;
-  /** Wall clock in ms. The attempts of one run have the same start. */
+  /** When it started: wall clock in ms. The attempts of one run have the same start. */
   readonly startedAt: number;
   readonly endedAt: number;
   /** What its planner has read of the issue. Absent unless `plan` has read it in this clone. */

@@ -9,7 +9,7 @@ export interface IssueActivity {
   /** When labels were set, and whether each is one that selects the issue. */
   readonly labels: readonly { readonly at: number; readonly isSelecting: boolean }[];
   readonly reopenedAt?: number | undefined;
-  /** Present if it is closed as completed. */
+  /** When it was closed. Present only if it is closed as completed. */
   readonly completedAt?: number | undefined;
   /** The sources of its blockers and sub-issues. */
   readonly needs: readonly string[];
@@ -26,7 +26,7 @@ export interface IssueMark {
 
 export type IssueEvent = 'comment' | 'edit' | 'label' | 'reopening';
 
-/** `answers`: the times of the comments on pull requests that concern the issue. */
+/** The mark of an issue as it is now. `answers`: the times of the comments on pull requests that concern the issue. */
 export function markIssue(
   { comments, labels, reopenedAt, text }: IssueActivity,
   answers: readonly number[],

@@ -29,12 +29,12 @@ export interface PastPullFacts {
   readonly comments: readonly PullComment[];
 }
 
-/** The maps and sets have the sources of issues as keys, except `pulls`. */
+/** What the runs, git and GitHub say about issues. The maps and sets have the sources of issues as keys, except `pulls`. */
 export interface IssueFacts {
-  /** Oldest first. */
+  /** The attempts at each issue, oldest first. */
   readonly attempts: ReadonlyMap<string, readonly IssueAttempt[]>;
   readonly issues?: ReadonlyMap<string, IssueActivity>;
-  /** By URL. One that is missing counts as open. */
+  /** The pull requests of the attempts, by URL. One that is missing counts as open. */
   readonly pulls?: ReadonlyMap<string, PastPullFacts>;
   /** The pid of another `plan` that has taken the issue, and has not started its run. */
   readonly planners?: ReadonlyMap<string, number>;
@@ -58,7 +58,7 @@ export type IssueStanding =
 
 export type IssueRecord = IssueStanding & {
   readonly source: string;
-  /** Oldest first. */
+  /** Its attempts, oldest first. */
   readonly history: readonly PastAttempt[];
   /** The comments on pull requests that concern it: those that name it, and all of one that was closed unmerged. */
   readonly answers: readonly PullComment[];

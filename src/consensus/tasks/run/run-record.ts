@@ -63,7 +63,7 @@ export interface RunRecord {
   readonly result?: RunResult;
   /** The latest part of its backlog that has landed. Unlike `result`, it outlasts a landing that fails. */
   readonly landedPart?: LandedPart;
-  /** Also outlasts a landing that fails. From level 14. */
+  /** What it has last pushed to its pull request. This also outlasts a landing that fails. From level 14. */
   readonly proposal?: PushedResult;
   /** With `unfinished: skip`, the log index at which it last closed with tasks left. The planner's rounds count from there. */
   readonly closedIndex?: number;
