@@ -7,9 +7,8 @@ import { isResultBranch } from '#work/git/place.ts';
 import type { Comment } from '../forge.ts';
 import { ACTOR, type Authored, actorSchema, type Permissions } from '../import/github-access.ts';
 import { nodesOf, PAGE_SIZE, queryNumbered } from '../import/github-issues.ts';
-import { queryRepository, type Repository, repositoryAt } from '../import/github-repository.ts';
+import { queryRepository, type Repository, repositoryAt, sourceOfIssue } from '../import/github-repository.ts';
 import { pullNumberIn } from '../import/proposal.ts';
-import { sourceOf } from '../import/source.ts';
 import type { Tool } from '../import/tool.ts';
 import { listNamedIssues } from '../issues/references.ts';
 import { commentsOf } from './comments.ts';
@@ -94,7 +93,7 @@ function toPastPull(pull: Pull, { permissions, repository }: Access): PastPull {
     comments: comments.map((one) => ({
       ...{ id: one.id, author: one.author.login, at: Date.parse(one.revision), hasReply: one.reply !== undefined },
       text: one.thread === undefined ? one.body : `On ${JSON.stringify(one.thread.path)}:\n\n${one.body}`,
-      names: listNamedIssues(one.body, repository).map((number) => sourceOf(repository.path, String(number))),
+      names: listNamedIssues(one.body, repository).map((number) => sourceOfIssue(repository, number)),
     })),
   };
 }

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { externalError, SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { type GhRequest, ghErrorOf, isTimeout, runGh, tryGh } from './gh.ts';
+import { sourceOf } from './source.ts';
 import type { Tool } from './tool.ts';
 
 export interface Repository {
@@ -43,6 +44,11 @@ export function repositoryAt(url: string): Repository {
   const { host, pathname } = new URL(url);
   const [, owner = '', name = ''] = pathname.split('/');
   return { host, owner, name, path: `${host === 'github.com' ? '' : `${host}/`}${owner}/${name}` };
+}
+
+/** The source of an issue of a repository: `OWNER/NAME#NUMBER`. */
+export function sourceOfIssue({ path }: Repository, number: number): string {
+  return sourceOf(path, String(number));
 }
 
 export type QueryError = z.infer<typeof errorSchema>;

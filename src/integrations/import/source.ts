@@ -53,6 +53,8 @@ export interface SkippedItem {
   readonly title?: string;
   /** Present if a pull request has its work. Its task leaves a task file, which would repeat that work. */
   readonly isProposed?: true;
+  /** Present if `plan` skips it only because nothing has happened since its last attempt. */
+  readonly isWaiting?: true;
   /** The line of the source file on which the item starts, counted from 1. */
   readonly line?: number;
 }

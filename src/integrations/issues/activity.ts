@@ -4,8 +4,8 @@ import { sha256Of } from '#base/shell/digest.ts';
 import type { IssueActivity } from '#consensus/tasks/issue/mark.ts';
 import type { SelectedIssues } from '../import/github.ts';
 import { fetchIssues, type Issue, nodesOf } from '../import/github-issues.ts';
+import { sourceOfIssue } from '../import/github-repository.ts';
 import { listShownComments } from '../import/github-trust.ts';
-import { sourceOf } from '../import/source.ts';
 
 /**
  * The activity of the selected issues, and the state of those with the numbers `awaited`, by source.
@@ -22,7 +22,7 @@ export async function readActivities(
   const numbers = [...new Set(awaited)].filter((number) => !open.has(number));
   const others = await fetchIssues(gh, repository, { fields: ['stateReason', 'closedAt', 'reopened'], numbers });
   return new Map(
-    [...selected, ...others].map((issue) => [sourceOf(repository.path, String(issue.number)), toActivity(issue, read)]),
+    [...selected, ...others].map((issue) => [sourceOfIssue(repository, issue.number), toActivity(issue, read)]),
   );
 }
 
@@ -48,6 +48,6 @@ function toActivity(issue: Issue, read: SelectedIssues): IssueActivity {
     ),
     reopenedAt: nodesOf(timelineItems)[0]?.createdAt,
     completedAt: state === 'CLOSED' && (stateReason ?? 'COMPLETED') === 'COMPLETED' ? closedAt : undefined,
-    needs: listNeededIssues(issue, read).map((number) => sourceOf(repository.path, String(number))),
+    needs: listNeededIssues(issue, read).map((number) => sourceOfIssue(repository, number)),
   };
 }

@@ -46,7 +46,12 @@ function withOnlyReady(parsed: GithubSource, records: IssueRecords): GithubSourc
     // News would not bring back an issue that is also skipped for its author.
     if (record.state === 'ready' || (record.state === 'waits' && refused.has(key))) continue;
     const isTaken = record.state === 'in-run' || record.state === 'in-planning';
-    skipped.set(key, { key, why: describeStanding(record), ...(!isTaken && { remedy: `--issue ${key}` }) });
+    skipped.set(key, {
+      key,
+      why: describeStanding(record),
+      ...(!isTaken && { remedy: `--issue ${key}` }),
+      ...(record.state === 'waits' && { isWaiting: true }),
+    });
     if (record.state === 'delivered') done.add(key);
   }
   const isLeft = ({ key }: { readonly key: string }): boolean => !skipped.has(key);

@@ -4,8 +4,8 @@ import { MAX_BACKLOG_BYTES, MAX_ISSUE_BYTES } from '#base/limits/tasks.ts';
 import { KIB } from '#base/limits/units.ts';
 import type { Issue } from '#integrations/import/github-issues.ts';
 import { visibleIssue } from '#integrations/import/github-items.ts';
+import { sourceOfIssue } from '#integrations/import/github-repository.ts';
 import { labelsAmong } from '#integrations/import/github-trust.ts';
-import { sourceOf } from '#integrations/import/source.ts';
 import { formatIssue, type IssueText, introduceIssues } from '#prompts/issue-text.ts';
 import type { RunContext } from '../record/context.ts';
 import { type ContextSources, describeLostContext, readIssueContext } from './issue-context.ts';
@@ -34,7 +34,7 @@ export function quoteIssue(
 ): QuotedIssue {
   const { labels, permissions, repository } = sources;
   const [title, body] = visibleIssue(issue, permissions.canWrite(issue) ? 'writer' : 'stranger');
-  const source = sourceOf(repository.path, String(issue.number));
+  const source = sourceOfIssue(repository, issue.number);
   const text = {
     ...place,
     source,

@@ -5,7 +5,7 @@ import { firstItems, listText } from '#base/values/text.ts';
 import type { GithubSource } from '#integrations/import/github.ts';
 import type { Issue } from '#integrations/import/github-issues.ts';
 import { type SkippedItem, sourceOf } from '#integrations/import/source.ts';
-import { describeNews, describeStanding } from '#views/issue-standing.ts';
+import { describeNews } from '#views/issue-standing.ts';
 import type { IssueRecords } from '../read/issue-records.ts';
 
 /** The most issues with one reason that get a clause each. Last night's hundred would hide the others. */
@@ -27,11 +27,8 @@ export function describeSkips(
   skipped: readonly SkippedItem[],
   { records, source: { issues, origin, permissions }, trustLabel }: SkipFacts,
 ): Record<'remarks' | 'warnings', readonly string[]> {
-  const waiting = skipped.filter(({ key, why }) => {
-    const record = records.get(Number(key));
-    return record?.state === 'waits' && why === describeStanding(record);
-  });
-  const others = skipped.filter((one) => !waiting.includes(one));
+  const waiting = skipped.filter(({ isWaiting }) => isWaiting);
+  const others = skipped.filter(({ isWaiting }) => !isWaiting);
   const { clauses, flags } = listClauses(others, origin);
   const keys = new Set(skipped.map(({ key }) => key));
   const hasStranger = issues.some((issue) => keys.has(String(issue.number)) && !permissions.canWrite(issue));

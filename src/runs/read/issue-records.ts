@@ -1,6 +1,5 @@
 /** Collects the facts about GitHub issues from this clone, GitHub and git, and returns where each stands. */
 
-import { ifGitRefuses } from '#base/shell/git.ts';
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { IssueAttempt } from '#consensus/tasks/issue/attempt.ts';
 import {
@@ -11,7 +10,7 @@ import {
 } from '#consensus/tasks/issue/record.ts';
 import { loadPastPulls } from '#integrations/forges.ts';
 import type { ProposedIssues, SelectedIssues } from '#integrations/import/github.ts';
-import { sourceOf } from '#integrations/import/source.ts';
+import { sourceOfIssue } from '#integrations/import/github-repository.ts';
 import { listNeededIssues, readActivities } from '#integrations/issues/activity.ts';
 import { listNamedIssues } from '#integrations/issues/references.ts';
 import { listDescribedAttempts } from '#integrations/pull-request/described-attempts.ts';
@@ -57,7 +56,7 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   return findRecords(read, {
     attempts: all.map((attempt) => ({ ...attempt, goneFrom: gone.get(attempt) })),
     ...{ pulls, planners: history.planners, issues: await readActivities(read, awaited) },
-    answered: new Set(listNamedIssues(goal, repository).map((number) => sourceOf(repository.path, String(number)))),
+    answered: new Set(listNamedIssues(goal, repository).map((number) => sourceOfIssue(repository, number))),
   });
 }
 
@@ -83,7 +82,7 @@ function ofSelected(
   attempts: readonly IssueAttempt[],
   { repository, selected }: SelectedIssues,
 ): readonly IssueAttempt[] {
-  const sources = new Set(selected.map(({ number }) => sourceOf(repository.path, String(number))));
+  const sources = new Set(selected.map(({ number }) => sourceOfIssue(repository, number)));
   return attempts.filter(({ source }) => sources.has(source));
 }
 
@@ -113,7 +112,7 @@ function findRecords(
   { repository, selected, selection }: SelectedIssues,
   { attempts: all, ...others }: Omit<IssueFacts, 'attempts'> & { readonly attempts: readonly IssueAttempt[] },
 ): IssueRecords {
-  const nameOf = (number: number): string => sourceOf(repository.path, String(number));
+  const nameOf = (number: number): string => sourceOfIssue(repository, number);
   const attempts = new Map<string, IssueAttempt[]>();
   for (const attempt of all.toSorted((one, other) => one.startedAt - other.startedAt))
     if (attempts.get(attempt.source)?.push(attempt) === undefined) attempts.set(attempt.source, [attempt]);
@@ -130,7 +129,7 @@ async function findGoneAttempts(
   const fixed = attempts.filter(({ outcome }) => outcome === 'fixed');
   const gone = new Map<IssueAttempt, string>();
   for (const target of new Set(fixed.map(targetOf))) {
-    const tip = target && (await commitOf(place, target).catch(ifGitRefuses));
+    const tip = target && (await commitOf(place, target));
     if (!tip) continue;
     const landed = fixed.filter((attempt) => targetOf(attempt) === target);
     const keys = await findGoneWork(place, new Map(landed.map(({ commits }, at) => [String(at), commits])), tip);

@@ -3,6 +3,7 @@
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { asLines } from '#base/values/text.ts';
 import { pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
+import { pullNumberIn } from '#integrations/import/proposal.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { commitOf, isInAny, type RunPlace, resultBranch } from '#work/git/place.ts';
@@ -95,7 +96,7 @@ async function fetchPullHead(
   url: string | undefined,
   { plan, signal }: Request,
 ): Promise<string | undefined> {
-  const number = /\/pull\/(\d+)$/.exec(url ?? '')?.[1];
+  const number = pullNumberIn(url ?? '');
   if (number === undefined) return undefined;
   const [ref, options] = [`refs/pull/${number}/head`, { remote: (await baseRemoteFor(place, plan)).source, signal }];
   const commit = (await listRemote(place, ref, options).catch(ifSwarmError))?.get(ref);

@@ -1,10 +1,12 @@
 /** Translates requests about the plan for a goal into calls of the planner. */
+
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { checked } from '#base/errors/checked.ts';
 import { SwarmError } from '#base/errors/errors.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
+import { objectId } from '#consensus/tasks/commands/evidence-schema.ts';
 import { usageSchema } from '#consensus/tasks/commands/field-schema.ts';
 import { shapeOf } from '#definitions/task-file/surface-schemas.ts';
 import { projectForge } from '#runs/config/forge.ts';
@@ -16,7 +18,7 @@ import { costOf } from './cards.ts';
 import { httpError } from './http.ts';
 import type { LineStream } from './line-stream.ts';
 import type { DraftedPlan, PlanMessage } from './plan-wire.ts';
-import { commitId, executorSchema, PLAN_NAME, planProblemsOf } from './run-actions.ts';
+import { executorSchema, PLAN_NAME, planProblemsOf } from './run-actions.ts';
 
 const text = z.string().trim().min(1, 'must not be empty');
 
@@ -24,7 +26,7 @@ const editedPlan = z.strictObject({
   text: z.string(),
   origin: z
     .strictObject({
-      base: commitId.exactOptional(),
+      base: objectId.exactOptional(),
       choices: z.array(
         z.object({
           what: z.enum(['client', 'setup', 'verify']),

@@ -7,6 +7,7 @@ import { checked } from '#base/errors/checked.ts';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
 import { present } from '#base/values/present.ts';
+import { objectId } from '#consensus/tasks/commands/evidence-schema.ts';
 import { microsOf } from '#consensus/tasks/task/usage.ts';
 import { COMMAND_PREFIXES, EXECUTOR_NAMES } from '#definitions/agents/executor-name.ts';
 import { isNotifyTarget } from '#definitions/task-file/notify-target.ts';
@@ -58,8 +59,6 @@ const landing = z.strictObject({
   withBase: z.boolean().exactOptional(),
 });
 
-export const commitId: z.ZodString = z.string().regex(/^[0-9a-f]{40,64}$/);
-
 /** Each option but `plannedBase` has the name of its flag of `raft-manager run`, in camel case. */
 const newRun = z.strictObject({
   ...hosting,
@@ -74,7 +73,7 @@ const newRun = z.strictObject({
   agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).exactOptional(),
   agentFile: z.array(text).min(1).exactOptional(),
   model: text.exactOptional(),
-  plannedBase: commitId.exactOptional(),
+  plannedBase: objectId.exactOptional(),
   ...landing.shape,
   ...shapeOf('board'),
 });
