@@ -7,10 +7,14 @@ import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
 import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { commitOf } from '#work/git/place.ts';
 import { findGoneWork } from '#work/worktree/result/gone-work.ts';
+import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import type { ReadContext } from '../record/context.ts';
 import { worktreesOf } from '../record/settings.ts';
+import { findLastFetched } from '../result/fetched-base.ts';
 import type { CatalogEntry } from './catalog.ts';
 
 /** Whether a run has landed in the clone of another machine. */
@@ -18,19 +22,30 @@ export function hasLandedElsewhere({ landedPart, result }: RunJson): boolean {
   return otherMachine(result?.machine ?? landedPart?.machine) !== undefined;
 }
 
-/** The run, in which a landed item is `reverted` if its change is gone from the local branch. @throws SwarmError if git or the log fails. */
+/** The run, in which a landed or merged item is `reverted` if its change is gone from the target. @throws SwarmError if git or the log fails. */
 export async function withGoneItems({ log, run }: CatalogEntry, { project }: ReadContext): Promise<RunJson> {
-  const { goal, landedPart, result } = run;
-  const into = result?.into ?? landedPart?.into;
+  const { goal, result } = run;
   const place = orElse(() => worktreesOf(project, run), ifSwarmError);
-  if (goal?.items === undefined || into === undefined || hasLandedElsewhere(run)) return run;
-  const tip = place && existsSync(place.repository) && (await commitOf(place, `refs/heads/${into}`));
-  if (!place || !tip) return run;
+  if (goal?.items === undefined || place === undefined || !existsSync(place.repository)) return run;
+  const tip = await findReceivingTip(run, place);
+  if (tip === undefined) return run;
+  const isWhole = (result?.into ?? result?.pullRequest) != null;
   const tasks = markReverted(await log.tasks(run.id));
   const landed = goal.items.filter(
-    (item) => item.state === 'done' && item.run === undefined && (result?.into != null || item.delivery === 'landed'),
+    (item) => item.state === 'done' && item.run === undefined && (isWhole || item.delivery === 'landed'),
   );
   const work = new Map(landed.map((item) => [item.id, listKeptCommits(item, tasks).map(({ commit }) => commit)]));
   const gone = await findGoneWork(place, work, tip);
   return { ...run, goal: { ...goal, items: withFates(goal.items, { gone: [...gone], landed: [] }) } };
+}
+
+/** The tip of the branch that has received a run's work: a local one, or the base of its merged pull request as of the last fetch. */
+async function findReceivingTip(run: RunJson, place: RunWorktrees): Promise<string | undefined> {
+  const { landedPart, proposal, result } = run;
+  const into = result?.into ?? landedPart?.into;
+  if (into !== undefined) return hasLandedElsewhere(run) ? undefined : commitOf(place, `refs/heads/${into}`);
+  const { pullRequest: plan } = place;
+  if (plan === undefined || proposal === undefined) return undefined;
+  const base = await findLastFetched(place, await baseRemoteFor(place, plan), plan.base);
+  return base !== undefined && (await hasLandedIn(place, proposal.commit, base.commit)) ? base.commit : undefined;
 }

@@ -50,7 +50,7 @@ export async function fetchTarget(
 }
 
 /** The latest tip that the user or a plan has fetched. Only a clone records the default branch, so others guess it. */
-async function findLastFetched(
+export async function findLastFetched(
   place: Repository,
   { name: remote, source }: BaseRemote,
   base: string | undefined,

@@ -210,4 +210,17 @@ test('without a follower the next planner gets the answer, and a result lands al
   const ended = await project.run(['run', 'plan.yaml', '--agents', '1']);
   expect(ended.exitCode, ended.stdout + ended.stderr).toBe(0);
   expect(ended.stdout).toMatch(/into main.*the issues could not be read again before the landing: .*Forbidden/s);
+
+  const { repository } = it;
+  const { id } = (await it.runs()).find(({ into }) => into === 'develop');
+  const readClosingCommand = async () =>
+    /after the merge: (.*)/.exec((await project.run(['runs', 'show', id])).stdout)?.[1];
+  expect(await readClosingCommand()).toMatch(/^echo 1 2 \|/);
+  model.squash();
+  repository.git('fetch', '--quiet', 'origin');
+  repository.git('switch', '--quiet', '--detach', 'origin/develop');
+  repository.git('rm', '--quiet', 'item-1');
+  repository.git('commit', '--quiet', '--message', 'Remove the first item');
+  repository.git('push', '--quiet', 'origin', 'HEAD:develop');
+  expect(await readClosingCommand()).toMatch(/^gh issue close \S+ 2$/);
 });
