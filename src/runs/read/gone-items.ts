@@ -7,6 +7,7 @@ import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
 import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import { findLastFetched } from '#integrations/pull-request/last-fetched.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { commitOf } from '#work/git/place.ts';
@@ -14,7 +15,6 @@ import { findGoneWork } from '#work/worktree/result/gone-work.ts';
 import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import type { ReadContext } from '../record/context.ts';
 import { worktreesOf } from '../record/settings.ts';
-import { findLastFetched } from '../result/fetched-base.ts';
 import type { CatalogEntry } from './catalog.ts';
 
 /** Whether a run has landed in the clone of another machine. */

@@ -132,8 +132,8 @@ async function findGoneAttempts(
     const tip = target && (await commitOf(place, target));
     if (!tip) continue;
     const landed = fixed.filter((attempt) => targetOf(attempt) === target);
-    const keys = await findGoneWork(place, new Map(landed.map(({ commits }, at) => [String(at), commits])), tip);
-    for (const [at, attempt] of landed.entries()) if (keys.has(String(at))) gone.set(attempt, tip);
+    const work = new Map(landed.map((attempt) => [attempt, attempt.commits]));
+    for (const attempt of await findGoneWork(place, work, tip)) gone.set(attempt, tip);
   }
   return gone;
 }

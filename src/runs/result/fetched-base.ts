@@ -5,27 +5,22 @@ import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { counted, listText } from '#base/values/text.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import { findLastFetched, type PullTarget } from '#integrations/pull-request/last-fetched.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
-import { type BaseRemote, baseRemoteFor } from '#integrations/pull-request/remotes.ts';
+import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import { CLIENTS } from '#work/clients/catalog.ts';
-import { listFetchedTargets, recordFetchedTarget } from '#work/git/fetched-targets.ts';
+import { recordFetchedTarget } from '#work/git/fetched-targets.ts';
 import { hasCommitHook, hooksDirectory } from '#work/git/git-hooks.ts';
 import { Objects } from '#work/git/objects.ts';
-import { commitOf, gitAt, isAncestor, type RunPlace } from '#work/git/place.ts';
+import { gitAt, isAncestor, type RunPlace } from '#work/git/place.ts';
 import { readRemoteBranch } from '#work/git/remote-refs.ts';
 import { readCheckout } from '#work/worktree/result/later-base.ts';
-import { fetchBaseCommit, type NamedCommit } from './landing-base.ts';
+import { fetchBaseCommit } from './landing-base.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
 /** Where a pull request will be opened. Without `base`, the target is the default branch. */
 type Destination = Omit<PullRequestPlan, 'base'> & { readonly base: string | undefined };
-
-/** The branch for which a pull request is meant. */
-export interface PullTarget extends NamedCommit {
-  /** The remote or URL, and the branch, as `git pull` takes them. */
-  readonly pullFrom: readonly [string, string];
-}
 
 const MAX_NAMED_FILES = 5;
 
@@ -47,25 +42,6 @@ export async function fetchTarget(
     warn(`cannot fetch from ${remote.name}, so the work may start from outdated code: ${messageOf(error)}`);
     return findLastFetched(place, remote, destination.base);
   }
-}
-
-/** The latest tip that the user or a plan has fetched. Only a clone records the default branch, so others guess it. */
-export async function findLastFetched(
-  place: Repository,
-  { name: remote, source }: BaseRemote,
-  base: string | undefined,
-): Promise<PullTarget | undefined> {
-  const head = await gitAt(place, ['symbolic-ref', '--quiet', `refs/remotes/${remote}/HEAD`], { exitCodes: [1, 128] });
-  const named = base ?? head.stdout.trim().slice(`refs/remotes/${remote}/`.length);
-  const fetched = await listFetchedTargets(place);
-  for (const branch of named === '' ? ['main', 'master'] : [named]) {
-    const name = `${remote}/${branch}`;
-    let commit = await commitOf(place, `refs/remotes/${name}`);
-    for (const own of fetched.filter((one) => one.name === name))
-      if (commit === undefined || (await isAncestor(place, commit, own.commit))) commit = own.commit;
-    if (commit !== undefined) return { name, commit, pullFrom: [source, branch] };
-  }
-  return undefined;
 }
 
 /** Where the work for a pull request starts. */

@@ -2,11 +2,12 @@
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { findLastFetched } from '#integrations/pull-request/last-fetched.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { requestName } from '#views/request-name.ts';
 import { tipOf } from '#work/git/branches.ts';
-import { commitOf, isAncestor, type RunPlace } from '#work/git/place.ts';
+import { isAncestor, type RunPlace } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
 import { readLog } from '#work/worktree/record/task-commits.ts';
 import { type Division, lackedText } from '#work/worktree/result/base-commits.ts';
@@ -68,23 +69,17 @@ export async function localBranch(place: Repository, name: string | undefined): 
   return name === undefined || commit === undefined ? undefined : { name, commit };
 }
 
-/** The base branch of a pull request, as of the last fetch. */
-async function trackedBase(place: Repository, plan: PullRequestPlan): Promise<NamedCommit | undefined> {
-  const name = `${(await baseRemoteFor(place, plan)).name}/${plan.base}`;
-  const commit = await commitOf(place, `refs/remotes/${name}`);
-  return commit === undefined ? undefined : { name, commit };
-}
-
 /** The base branch of a pull request as its repository has it now, or else as of the last fetch. Moves no ref. */
 export async function fetchBase(
   place: RunPlace,
   plan: PullRequestPlan,
   signal: AbortSignal,
 ): Promise<NamedCommit | undefined> {
-  const { source } = await baseRemoteFor(place, plan);
+  const remote = await baseRemoteFor(place, plan);
   const ref = `refs/heads/${plan.base}`;
-  const commit = (await listRemote(place, ref, { remote: source, signal }).catch(ifSwarmError))?.get(ref);
-  return commit === undefined ? trackedBase(place, plan) : fetchBaseCommit(place, plan, { commit, signal });
+  const commit = (await listRemote(place, ref, { remote: remote.source, signal }).catch(ifSwarmError))?.get(ref);
+  if (commit === undefined) return findLastFetched(place, remote, plan.base);
+  return fetchBaseCommit(place, plan, { commit, signal });
 }
 
 /** Fetches `commit`, the tip of the base branch of a pull request, unless this repository has it. Moves no ref. */

@@ -23,19 +23,19 @@ type ReadLines = (file: Entry | undefined) => readonly string[];
  * first. A change is gone if every place that it touched is as it was before, and its lines have not moved to another file.
  * In doubt it is not gone: after a later edit of its lines, a partial revert, or if git lacks one of its commits.
  */
-export async function findGoneWork(
+export async function findGoneWork<Key>(
   place: Pick<RunPlace, 'repository'>,
-  work: ReadonlyMap<string, readonly string[]>,
+  work: ReadonlyMap<Key, readonly string[]>,
   tip: string,
-): Promise<ReadonlySet<string>> {
+): Promise<ReadonlySet<Key>> {
   return new Set(work.size === 0 ? [] : await listGoneWork(place, work, tip).catch(ifGitRefuses));
 }
 
-async function listGoneWork(
+async function listGoneWork<Key>(
   place: Pick<RunPlace, 'repository'>,
-  work: ReadonlyMap<string, readonly string[]>,
+  work: ReadonlyMap<Key, readonly string[]>,
   tip: string,
-): Promise<readonly string[]> {
+): Promise<readonly Key[]> {
   const objects = new Objects(place, undefined);
   const log = await readLog(place, ['--no-walk', '--ignore-missing', '--stdin'], asLines([...work.values()].flat()));
   const parents = new Map(log.flatMap(({ id, parents: [first] }) => (first === undefined ? [] : [[id, first]])));
