@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { draftPlan } from '#runs/planning/draft.ts';
 import { findPlanningBase } from '#runs/planning/planning-base.ts';
 import { chooseStart, fetchTarget } from '#runs/result/fetched-base.ts';
+import { fetchBase } from '#runs/result/landing-base.ts';
 import { RunFiles } from '#work/worktree/checkout/run-files.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { writeAllowed } from '../../../support/runs/project-file.ts';
@@ -82,7 +83,7 @@ test('the target is that of the pull request, and there is none without one', as
 });
 
 test('offline, the last fetch counts, also that of a plan', async () => {
-  const { bench, find, git, goOffline, origin, tip } = behind();
+  const { bench, find, git, goOffline, origin, tip, top } = behind();
   goOffline();
   expect(await find()).toBeUndefined();
   expect(bench.warnings).toEqual([expect.stringMatching(/^cannot fetch from origin, so/)]);
@@ -90,6 +91,9 @@ test('offline, the last fetch counts, also that of a plan', async () => {
   await find();
   goOffline();
   expect(await find()).toBe(tip);
+  const plan = { remote: 'origin', base: 'main' };
+  const ofLanding = await fetchBase({ repository: top, run: 'r1' }, plan, new AbortController().signal);
+  expect(ofLanding).toMatchObject({ name: 'origin/main', commit: tip });
 });
 
 test('a run takes the base of its plan only while the checkout is behind it and the target has it', async () => {
