@@ -3,10 +3,12 @@ import { hasKind, SwarmError } from '#base/errors/errors.ts';
 import { mkdir, rm } from '#base/shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '#base/shell/git.ts';
 import { lastValue } from '#base/shell/git-settings.ts';
+import { mergeVersions, readFileVersions, storeVersion } from './file-versions.ts';
 import { omittedPaths } from './omitted-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { type CommitSettings, commitSettings, FALLBACK_IDENTITY, signingOption } from './signing.ts';
-import { loadIndex } from './temporary-index.ts';
+import { type Git, loadIndex } from './temporary-index.ts';
+import { parseUnmerged, type Sides } from './versions.ts';
 
 export interface Commit {
   readonly id: string;
@@ -94,9 +96,12 @@ export class TreeMerger {
 
   /** True if `commit` is unsigned although `write` would sign it. */
   async lacksSignature(commit: string): Promise<boolean> {
-    if (!(await this.#commitSettings()).isSigned) return false;
-    const { stdout } = await this.git(['cat-file', 'commit', commit]);
-    return !/^gpgsig/m.test(stdout.slice(0, stdout.indexOf('\n\n')));
+    return (await this.#commitSettings()).isSigned && !(await this.#isSigned(commit));
+  }
+
+  /** True if `commit` is signed although `write` would not sign its copy, as after the key agent has forgotten a passphrase. */
+  async losesSignature(commit: string): Promise<boolean> {
+    return !(await this.#commitSettings()).isSigned && (await this.#isSigned(commit));
   }
 
   /** Applies the difference between `base` and `theirs` to `ours` with a three-way merge. */
@@ -143,6 +148,25 @@ export class TreeMerger {
     return (await this.#inScratch(['write-tree'])).stdout.trim();
   }
 
+  /**
+   * Resolves the conflicts of the last merge with `mergeLines`, and returns the merged tree. Undefined if one remains, or is in a
+   * file that git does not merge as text.
+   */
+  async resolveNeighbours(): Promise<string | undefined> {
+    const git: Git = (args, run) => this.#inScratch(args, run);
+    const unmerged = await this.#unmerged();
+    if (unmerged.size === 0 || !(await this.#mergesAsText([...unmerged.keys()]))) return undefined;
+    const read = await readFileVersions(git, [...unmerged.values()].flatMap(Object.values));
+    let entries = '';
+    for (const [path, { base, ours, theirs }] of unmerged) {
+      const merged = mergeVersions({ base: read(base), ours: read(ours), theirs: read(theirs) });
+      if (merged === undefined) return undefined;
+      entries += `${await storeVersion(git, merged)}\t${path}\0`;
+    }
+    await git(['update-index', '-z', '--index-info'], { input: entries });
+    return (await git(['write-tree'])).stdout.trim();
+  }
+
   async close(): Promise<void> {
     this.#loaded = undefined;
     await rm(this.#scratch, { recursive: true, force: true });
@@ -165,11 +189,28 @@ export class TreeMerger {
       this.#loaded = (await this.#inScratch(['write-tree'])).stdout.trim();
       return { tree: this.#loaded };
     }
-    const unmerged = entriesOf(await this.#inScratch(['ls-files', '--unmerged', '-z']));
-    const conflicts = [...new Set(unmerged.map((entry) => entry.slice(entry.indexOf('\t') + 1)))];
+    const conflicts = [...(await this.#unmerged()).keys()];
     if (conflicts.length > 0) return { conflicts };
     // Some conflicts between renamed directories leave no unmerged entry.
     return { conflicts: entriesOf(await this.git(['diff-tree', '-r', '-z', '--name-only', base, theirs.id])) };
+  }
+
+  async #isSigned(commit: string): Promise<boolean> {
+    const { stdout } = await this.git(['cat-file', 'commit', commit]);
+    return /^gpgsig/m.test(stdout.slice(0, stdout.indexOf('\n\n')));
+  }
+
+  /** Whether each path has git's own driver for text, or one that `overrides` have replaced. */
+  async #mergesAsText(paths: readonly string[]): Promise<boolean> {
+    const { stdout } = await this.#inScratch(['check-attr', '-z', '--stdin', 'merge'], { input: paths.join('\0') });
+    const byDefault = lastValue(await gitSettings(this.#checkout.path), 'merge.default') ?? 'text';
+    const isText = (driver: string): boolean =>
+      ['set', 'text'].includes(driver) || this.#overrides.some((one) => one.startsWith(`merge.${driver}.driver=`));
+    return stdout.split('\0').every((value, at) => at % 3 !== 2 || isText(value === 'unspecified' ? byDefault : value));
+  }
+
+  async #unmerged(): Promise<ReadonlyMap<string, Sides>> {
+    return parseUnmerged((await this.#inScratch(['ls-files', '--unmerged', '-z'])).stdout);
   }
 
   async #load(tree: string): Promise<void> {

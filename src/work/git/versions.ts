@@ -74,7 +74,11 @@ export async function unmergedPaths(
   worktree: Worktree,
   run: Partial<GitRun> = {},
 ): Promise<ReadonlyMap<string, Sides>> {
-  const { stdout } = await gitIn(worktree, ['ls-files', '--unmerged', '-z'], run);
+  return parseUnmerged((await gitIn(worktree, ['ls-files', '--unmerged', '-z'], run)).stdout);
+}
+
+/** Parses the output of `git ls-files --unmerged -z`. */
+export function parseUnmerged(stdout: string): ReadonlyMap<string, Sides> {
   const paths = new Map<string, Sides>();
   for (const [, version, stage, path = ''] of stdout.matchAll(/(\d+ \w+) ([123])\t([^\0]+)\0/g)) {
     paths.set(path, { ...paths.get(path), [stage === '1' ? 'base' : stage === '2' ? 'ours' : 'theirs']: version });

@@ -124,10 +124,10 @@ const WORKTREE_SERVICES = /^src\/work\/worktree\/(checkout\/check|cleanup\/inven
 
 /** Packages that parse a request or render a response. Only surfaces import them. */
 const SURFACE_PACKAGES =
-  /^(commander|diff|pino|preact|refractor|string-width|@bomb\.sh|@clack|@modelcontextprotocol|@preact)(\/|$)/;
+  /^(commander|pino|preact|refractor|string-width|@bomb\.sh|@clack|@modelcontextprotocol|@preact)(\/|$)/;
 
 /** Besides those, surfaces import only these packages. */
-const SHARED_PACKAGES = /^(node:|zod$)/;
+const SHARED_PACKAGES = /^(node:|diff$|zod$)/;
 
 /** Only surfaces write to the terminal, read the arguments or end the process. */
 const TERMINAL = /^(console\.|process\.(argv|exit|exitCode|stderr|stdout)$)/;

@@ -1,0 +1,74 @@
+/** A three-way merge of text in which only changes to the same lines conflict. For git, neighbouring lines do too. */
+
+import { diffArrays } from 'diff';
+
+/** The most added and removed lines of one side. The time of a comparison grows with their square. */
+const MAX_CHANGED_LINES = 2_000;
+
+/** The lines of the base from `start` up to `end`, and those that replace them. */
+interface Edit {
+  readonly start: number;
+  readonly end: number;
+  readonly added: readonly string[];
+}
+
+/**
+ * Applies the change from `base` to `theirs` to `ours`. Lines that both add at one place follow each other, ours first.
+ * Undefined if `ours` has changed a line that `theirs` changes too, or if one side adds lines among those that the other changes.
+ */
+export function mergeLines(texts: Readonly<Record<'base' | 'ours' | 'theirs', string>>): string | undefined {
+  const [base, ours, theirs] = [splitLines(texts.base), splitLines(texts.ours), splitLines(texts.theirs)];
+  const [own, other] = [findEdits(base, ours), findEdits(base, theirs)];
+  if (own === undefined || other === undefined) return undefined;
+  const pieces: (readonly string[])[] = [];
+  let next = 0;
+  for (const edit of other) {
+    const at = locate(edit, { base, ours, own });
+    if (at === undefined || at < next) return undefined;
+    pieces.push(ours.slice(next, at), edit.added);
+    next = at + edit.end - edit.start;
+  }
+  const lines = [...pieces, ours.slice(next)].flat();
+  // The last line of a side may lack its line ending, and would run into the next.
+  return lines.slice(0, -1).every((line) => line.endsWith('\n')) ? lines.join('') : undefined;
+}
+
+function splitLines(text: string): string[] {
+  return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
+}
+
+function findEdits(base: string[], side: string[]): readonly Edit[] | undefined {
+  const changes = diffArrays(base, side, { maxEditLength: MAX_CHANGED_LINES });
+  const edits: Edit[] = [];
+  let at = 0;
+  for (const { added, count, removed, value } of changes ?? []) {
+    const start = at;
+    if (!added) at += count;
+    if (!added && !removed) continue;
+    const open = edits.at(-1)?.end === start ? edits.pop() : undefined;
+    edits.push({ start: open?.start ?? start, end: at, added: added ? value : (open?.added ?? []) });
+  }
+  return changes && edits;
+}
+
+interface OwnSide {
+  readonly base: readonly string[];
+  readonly ours: readonly string[];
+  /** The edits that lead from `base` to `ours`. */
+  readonly own: readonly Edit[];
+}
+
+/** The index in `ours` at which `edit` applies; undefined if it conflicts. */
+function locate({ added, end, start }: Edit, { base, ours, own }: OwnSide): number | undefined {
+  const growth = (edit: Edit): number => edit.added.length - (edit.end - edit.start);
+  const first = own.reduce((at, edit) => at + (edit.end <= start ? growth(edit) : 0), start);
+  const within = own.filter((edit) => edit.end > start && edit.start < end);
+  if (within.some((edit) => edit.end > edit.start)) return undefined;
+  // Both sides may have made the same change, or one a part of the other's.
+  const isRepeated = own.some((edit) => edit.end === start && edit.added.join('').includes(added.join('')));
+  if (start === end) return isRepeated ? undefined : first;
+  // Blocks often begin or end with equal lines, so a comparison may place one that we have added inside its neighbour.
+  const places = [first];
+  for (const edit of within) places.push((places.at(-1) ?? first) + growth(edit));
+  return places.find((at) => base.slice(start, end).every((line, offset) => ours[at + offset] === line));
+}
