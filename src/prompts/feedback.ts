@@ -1,7 +1,7 @@
 /** What an agent is told before a further round of its work. */
 
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { asData } from '#base/values/text.ts';
+import { asData, listText } from '#base/values/text.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
 import type { Note } from '#consensus/tasks/task/note.ts';
@@ -164,6 +164,21 @@ export function unverifiedNoChangeText({ output, reason }: Pick<Rejection, 'outp
 export function refusedCommitText({ advice, output }: Readonly<Record<'advice' | 'output', string>>): string {
   const quoted = output === '' ? '' : `\n${outputText({ output })}`;
   return `Your changes could not be committed:\n${withEscapes(outputTail(advice))}${quoted}`;
+}
+
+/** The most files of each kind that `scratchFilesText` names. */
+const MAX_SCRATCH_FILES = 20;
+
+/** Asks an agent about the new files that it has `left` out of its own commit, and those that `verify` has `written`. */
+export function scratchFilesText({ left, written }: Readonly<Record<'left' | 'written', readonly string[]>>): string {
+  const line = (text: string, paths: readonly string[]): readonly string[] =>
+    paths.length === 0 ? [] : [`${text}: ${listText(paths.map(quotedPath), MAX_SCRATCH_FILES)}`];
+  return [
+    'Some new files may not belong to your work.',
+    ...line('You have committed your work without these', left),
+    ...line('The verification command writes these, also without your change', written),
+    'Every new file that git does not ignore is merged. Delete those that do not belong to your work, keep the others, and finish again. You are asked only once.',
+  ].join('\n');
 }
 
 /** The `advice` of `refusedCommitText`, by the step that has failed. */

@@ -6,11 +6,11 @@ import { OutputTail } from '#base/shell/output.ts';
 import { asPath, listText } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import { gitIn, type RunPlace } from '#work/git/place.ts';
+import type { RunPlace } from '#work/git/place.ts';
 import { firstLine } from '#work/merge-queue/output.ts';
 import type { CheckPhase, PassedCheck } from '#work/merge-queue/port.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
-import { uncommittedWork } from '#work/worktree/files/provenance.ts';
+import { newFiles } from '#work/worktree/commit/stage.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 import type { RunContext } from '../record/context.ts';
@@ -93,9 +93,7 @@ export async function tryChecks(
 async function warnOfOutput(place: RunPlace, warn: RunContext['warn']): Promise<void> {
   const checkout = await openCheckout(place);
   try {
-    const { stdout } = await gitIn(checkout, ['ls-files', '-z', '--others', '--exclude-standard']);
-    const unignored = new Set(stdout.split('\0'));
-    const files = (await uncommittedWork(checkout)).filter((path) => unignored.has(path));
+    const files = await newFiles(checkout, undefined);
     if (files.length === 0) return;
     const risk = 'An agent that runs your tests may commit them; add them to .gitignore, and commit that';
     warn(`verify creates files that git does not ignore: ${listText(files.map(asPath), 3)}. ${risk}`);

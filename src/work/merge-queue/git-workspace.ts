@@ -15,6 +15,7 @@ import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import { confinementOf } from '../executors/trust/task-confinement.ts';
 import { type RunPlace, treeOf, type Worktree } from '../git/place.ts';
 import { markBuildOutput, missingFrom } from '../worktree/commit/ignored-files.ts';
+import { recordVerifyOutput } from '../worktree/commit/verify-output.ts';
 import { worktreeOf } from '../worktree/diff/task-work.ts';
 import { requireConfinement } from '../worktree/isolation/confinement.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';
@@ -28,7 +29,7 @@ import { recordPassedChecks, takePass } from './passes.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { commitWithoutSuite, countDeclaredTests } from './suite-files.ts';
-import { StoredTestHistory } from './test-history.ts';
+import { ifUnusable, StoredTestHistory } from './test-history.ts';
 import type { DeclaredTests } from './test-suites.ts';
 
 export interface GitWorkspaceOptions {
@@ -146,6 +147,7 @@ export class GitWorkspace implements MergeWorkspace {
       verify,
     });
     if (outcome.kind === 'passed') await recordPassedChecks(checkout.place, task);
+    if (outcome.kind === 'passed' && stacked.length === 0) await recordVerifyOutput(checkout).catch(ifUnusable);
     if (stacked.length === 0 && outcome.kind === 'failed') {
       return { ...outcome, failure: await explainBaseFailure(checkout, outcome, { user: own, check: environment }) };
     }

@@ -29,6 +29,11 @@ export class Divider {
     this.#coder = coder;
   }
 
+  /** Whether an agent does the task, and neither a claimant nor a function. */
+  get hasCoder(): boolean {
+    return this.#coder !== undefined;
+  }
+
   /** Begins to divide a change whose content has been screened. Returns false if the task needs no division. */
   async start(change: Range): Promise<boolean> {
     await this.stop();

@@ -23,7 +23,7 @@ import { gitIn, isMergedInto } from '../../git/place.ts';
 import { explainBaseFailure } from '../../merge-queue/base-failure.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { beginAgain, catchUpWithHead, openConflicts } from '../../worktree/commit/catch-up.ts';
-import { changedPaths, commitTask } from '../../worktree/commit/commit.ts';
+import { type CommitOptions, changedPaths, commitTask } from '../../worktree/commit/commit.ts';
 import { setCheckpoint } from '../../worktree/commit/reflog.ts';
 import { type LockFailure, regenerateLockFiles } from '../../worktree/conflicts/lock-files.ts';
 import { applyDecisions } from '../../worktree/conflicts/resolution.ts';
@@ -162,7 +162,9 @@ export class WorktreeSteps implements AttemptSteps {
   async commit({ isBeforePass, round }: AttemptEffect<'commit'>) {
     if (!isBeforePass) await this.#beginChecks(round);
     await this.#refresh();
-    const outcome = await despiteOutages(this.#attempt, () => this.#commitFiles(round));
+    // A command cannot answer, a function would repeat its work, and the script of a claimant would see a failure.
+    const asksAboutFiles = this.#attempt.task.prompt !== undefined && this.#divider.hasCoder;
+    const outcome = await despiteOutages(this.#attempt, () => this.#commitFiles(round, { asksAboutFiles }));
     await noteSharedState(this.#attempt);
     // A server that `setup` left running would answer the tests of the clean checkout.
     if ('commit' in outcome) await endSetupDaemons(this.#attempt);
@@ -178,7 +180,10 @@ export class WorktreeSteps implements AttemptSteps {
     capacity.releaseAfter(keepAgentMs(reviewer === undefined ? 'commit' : 'review', this.#longestRoundMs));
   }
 
-  async #commitFiles({ commitMessage, output }: RoundReport): ReturnType<AttemptSteps['commit']> {
+  async #commitFiles(
+    { commitMessage, output }: RoundReport,
+    asks: Pick<CommitOptions, 'asksAboutFiles'> = {},
+  ): ReturnType<AttemptSteps['commit']> {
     const { confinement, environment, lease, report: onOutput, signal, task, worktree } = this.#attempt;
     await removeOutputCopies(worktree, this.#attempt.spec.directory);
     let lockFailure: LockFailure | undefined;
@@ -199,6 +204,7 @@ export class WorktreeSteps implements AttemptSteps {
       output,
       commitMessage,
       keepsMessage,
+      ...asks,
       environment,
       signal,
       beforeStaging,

@@ -210,7 +210,14 @@ function onCommitted(state: AttemptState, { value }: EffectResult<'commit'>): Tr
   return submit({ ...state, result, committedResult: result }, { kind: 'submitting', tip: value.commit, merges, pass });
 }
 
-function onRefused(before: AttemptState, { advice, isFinal, onTold, refused }: Refusal): Transition {
+function onRefused(before: AttemptState, { advice, isFinal, isQuestion, onTold, refused }: Refusal): Transition {
+  if (isQuestion)
+    return conclude(before, {
+      ...refusedCommit({ reason: refused }),
+      about: 'held',
+      message: refused,
+      ...present({ onTold }),
+    });
   if (isFinal) return conclude(before, parked({ code: 'COMMIT_REFUSED', reason: firstLine(refused) }));
   const { spec } = before.facts;
   const line = missingProgramIn(refused);

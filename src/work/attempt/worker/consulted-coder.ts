@@ -34,7 +34,6 @@ export function openConsultedCoder(
   if (!isExecutorName(executor.name)) return undefined;
   const { confinement, host, lease, spec, task, worktree } = attempt;
   const { budget, fence, instanceId, model, onUsage, swarmBudget, taskId, title, userDirectory } = execution;
-  const agent = { definition: withoutTools(execution.agent, executor.name), executor, model };
   const caller = {
     ...{ attempt: execution.attempt, budget, fence, instanceId, swarmBudget, taskId, title, timeoutMs: TIMEOUT_MS },
     ...present({ onUsage, userDirectory }),
@@ -44,6 +43,7 @@ export function openConsultedCoder(
   const show = (reason: string | undefined) => reason !== undefined && lease.showProgress(`${reason}\n`);
   const recovery = { clock, hardBudget, show, stallMs: task.stallMs };
   const ask: ConsultedCoder['ask'] = ({ commit, id, signal, ...question }) => {
+    const agent = { definition: withoutTools(execution.agent, executor.name), executor, model };
     const request = { commit, base: spec.base, trusted: filesNamedIn(executor.name, spec), signal };
     return withReviewCheckout(worktree.place, request, async ({ checkout }) => {
       const variables = {

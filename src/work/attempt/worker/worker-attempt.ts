@@ -276,14 +276,12 @@ class WorkerAttempt {
     if (attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
     return driveAttempt(attempt, {
       passObstacle,
-      coder:
-        attempt.spec.commitPerItem &&
-        openConsultedCoder(attempt, {
-          clock: this.#options.clock,
-          execution,
-          executor: this.#options.executor,
-          rounds,
-        }),
+      coder: openConsultedCoder(attempt, {
+        clock: this.#options.clock,
+        execution,
+        executor: this.#options.executor,
+        rounds,
+      }),
       hasRetryLeft: this.#record.failures + 1 < allowedAttempts(this.#record, this.#options.machine.settings),
       last: merge?.result ?? last,
       submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,

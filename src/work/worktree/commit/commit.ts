@@ -39,6 +39,7 @@ import { type Commit, ownCommits, readCommits, rewriteCommits, UTF8_MESSAGES } f
 import { type ReconcileOptions, reconcile } from './reconcile.ts';
 import { CHECKPOINT, gitFile, readReflog, setCheckpoint } from './reflog.ts';
 import { readStaged, restageRewritten } from './restage.ts';
+import { askAboutScratchFiles } from './scratch-files.ts';
 import { changesSince, stageWork } from './stage.ts';
 
 export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
@@ -49,6 +50,8 @@ export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
   readonly commitMessage?: string | undefined;
   /** Ignores a proposed message in favor of the earlier one, unless a hook has rejected that. */
   readonly keepsMessage?: boolean;
+  /** Refuses the commit once if some new files may not be meant for it. */
+  readonly asksAboutFiles?: boolean;
   readonly signal?: AbortSignal | undefined;
   /** Variables for the user's git hooks: `raft-manager guard` needs `RAFT_MANAGER_DIR` and `AGENT_ID`. */
   readonly environment?: Readonly<Record<string, string>>;
@@ -94,7 +97,8 @@ const MAX_RECENT_SUBJECT_CHARS = 100;
 export async function commitTask(worktree: TaskWorktree, options: CommitOptions): Promise<CommitOutcome> {
   await noteProposal(worktree, options);
   await grantWorktreeAccess(worktree);
-  const staged = await stageAll(worktree, options);
+  const question = options.asksAboutFiles ? await askAboutScratchFiles(worktree, options.signal) : undefined;
+  const staged = question ?? (await stageAll(worktree, options));
   if ('refused' in staged) return staged;
   const outcome = await commitStaged(worktree, staged, options);
   if ('refused' in outcome) return outcome;

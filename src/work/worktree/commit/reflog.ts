@@ -58,13 +58,18 @@ async function readEntries(worktree: Worktree): Promise<readonly Omit<Move, 'fro
   });
 }
 
+/** Whether a reflog entry is that of `git commit`. */
+export function isCommit({ message }: Pick<Move, 'message'>): boolean {
+  return message.startsWith('commit');
+}
+
 /**
  * Whether a reflog entry created its commit. An unknown command counts as creating, so that its commit is never taken
  * for someone else's.
  */
 function isCreation({ from, message, to }: Move): boolean {
   if (from === to) return false;
-  if (message.startsWith('commit')) return true;
+  if (isCommit({ message })) return true;
   return (
     !isReset({ message }) &&
     !/^checkout|^[^:]*\((?:start|finish|abort|reset)\)|^rebase(?: finished|: (?:checkout|updating))|: fast-forward(?: \(.*\))?$/i.test(

@@ -76,6 +76,8 @@ const recordSchema = z.object({
   failedAsBase: z.object({ commit: commitId, prompt: z.string(), upTo: z.number() }).optional(),
   /** True once the agent has been told about a TESTS_LOST rejection. */
   wasAskedAboutLoss: z.boolean().optional(),
+  /** True once the agent has been asked whether its new files belong to its work. See `askAboutScratchFiles`. */
+  wasAskedAboutFiles: z.boolean().optional(),
   /** The state of the task's commit message between rounds. See `commitTask`. */
   message: z
     .object({

@@ -6,6 +6,8 @@ export interface Refusal {
   readonly advice?: string;
   /** True if the agent has been told the same before, so the task needs review. */
   readonly isFinal?: boolean;
+  /** True if nothing is known to be wrong, so that the round which answers does not count as a failed one. */
+  readonly isQuestion?: boolean;
   /** Must be called when the agent has received `refused`. Until then, the next commit is refused in the same way. */
   readonly onTold?: () => Promise<void>;
 }
