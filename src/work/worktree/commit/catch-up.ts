@@ -141,7 +141,14 @@ async function mergeHead(worktree: TaskWorktree, combined: string | undefined, o
   // The former start applies again if the agent aborts the merge.
   await changeRecord(record, { isMerging: true, starts: [start, before] });
   if (isUnchanged) await gitIn(worktree, ['reset', '--quiet', '--keep', start], { signal });
-  else if (!(await merge(worktree, { commit: start, message: `Merge ${resultBranch(place.run)}`, signal }))) return;
+  else if (
+    !(await merge(worktree, {
+      commit: start,
+      message: `Merge ${resultBranch(place.run)} into ${worktree.branch}`,
+      signal,
+    }))
+  )
+    return;
   if (combined === undefined) await merge(worktree, { commit: base, message: mergeSubject(worktree, base), signal });
 }
 
@@ -171,7 +178,10 @@ async function supersede(
   { before, signal, start }: AbortOptions & { readonly before: string; readonly start: string },
 ): Promise<string> {
   const { identity, isSigned } = await commitSettings(worktree);
-  const message = startMessage(worktree, `Replace ${before.slice(0, 12)} with ${resultBranch(worktree.place.run)}`);
+  const message = startMessage(
+    worktree,
+    `Merge ${before.slice(0, 12)} into ${resultBranch(worktree.place.run)}, which replaces it`,
+  );
   const args = [
     'commit-tree',
     signingOption({ isSigned }),

@@ -42,9 +42,13 @@ export function asSubject(text: string, limit = MAX_SUBJECT_CHARS): string {
   return space < limit / 2 ? clip(line, limit) : line.slice(0, space);
 }
 
-/** The subject of one of our merge commits, which no hook sees: `start`, and as much of `quoted` as commitlint allows. */
+/**
+ * The subject of one of our merge commits, which no hook sees: `start`, and as much of `quoted` as fits. Every release knows
+ * such a commit by `start` and the colon, and commitlint exempts a subject of the form `Merge X into Y`.
+ */
 export function quotingSubject(start: string, quoted: string): string {
-  return `${start}: ${asSubject(quoted, MAX_MERGE_SUBJECT_CHARS - start.length - 2)}`;
+  const subject = (text: string): string => `${start}: "${text}" into the result`;
+  return subject(asSubject(quoted, Math.max(0, MAX_MERGE_SUBJECT_CHARS - subject('').length)));
 }
 
 /**
@@ -152,6 +156,12 @@ export function partMessage(
 export function finalMessage(message: string, trailer: string): string {
   const { text, trailers } = splitTrailers(message);
   return `${paragraphs(text, [...trailers, trailer].join('\n'))}\n`;
+}
+
+/** The `amended` message with the identity of the one that it replaces: its task trailers, and any `Change-Id`. */
+export function amendedMessage(amended: string, replaced: string): string {
+  const marks = replaced.split('\n').filter((line) => TASK_TRAILER.test(line) || line.startsWith('Change-Id: '));
+  return finalMessage(amended.replace(/\nChange-Id: .*/g, ''), marks.join('\n'));
 }
 
 /** True if `message` has no hidden characters and no task trailer other than `trailer`. */

@@ -34,11 +34,16 @@ export interface Division {
 
 /** The message of the merge commit with which a result takes in a commit of the user. */
 export function updateMessage(commit: string, subject: string): string {
-  return `${quotingSubject(`Merge commit '${commit.slice(0, 12)}'`, subject)}\n`;
+  return `${quotingSubject(updateStart(commit), subject)}\n`;
 }
 
-function isUpdate({ parents: [, merged], subject }: LogEntry): boolean {
-  return merged !== undefined && subject.startsWith(updateMessage(merged, '').trim());
+function updateStart(commit: string): string {
+  return `Merge commit '${commit.slice(0, 12)}'`;
+}
+
+/** Whether a commit has an `updateMessage`, of this release or an earlier one. */
+export function isUpdate({ parents: [, merged], subject }: LogEntry): boolean {
+  return merged !== undefined && subject.startsWith(`${updateStart(merged)}:`);
 }
 
 /** Divides the commits of `head` that `target` lacks. */

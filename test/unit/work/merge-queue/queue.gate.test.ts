@@ -58,7 +58,7 @@ test('batch: 1 verifies each commit, and verifyJobs verifies the next on top of 
   await work;
   expect(read(swarm.repository.folder, 'seen')).toContain('a.txt x y\n');
   expect(batchesOf(swarm)).toHaveLength(2);
-  expect(subjectsOf(swarm)).toEqual(['Merge task x: do x', 'Merge task y: do y']);
+  expect(subjectsOf(swarm)).toEqual(['x', 'y'].map((id) => `Merge task ${id}: "do ${id}" into the result`));
 });
 
 test('of two changes that fail only together, the later returns to its agent with the earlier one', async () => {
@@ -248,6 +248,6 @@ test.each(['one', 'several'] as const)(
     await swarm.execute({ kind: 'raise-level', level: 6 });
     const { c } = await swarm.work(ownFiles('c'));
     const merged = swarm.repository.git('log', '--first-parent', '--format=%s', `main..${c?.commit}`).split('\n');
-    expect(merged.sort()).toEqual(['Merge task a: do a', 'Merge task b: do b', 'do c']);
+    expect(merged.sort()).toEqual([...['a', 'b'].map((id) => `Merge task ${id}: "do ${id}" into the result`), 'do c']);
   },
 );

@@ -70,10 +70,14 @@ test.each([
   expect(finalMessage(message, TRAILER)).toBe(message);
 });
 
-test("the subjects of our merge commits fit commitlint's limit", () => {
+test('the subjects of our merge commits begin as in earlier releases, and have the form that commitlint exempts', () => {
   const subject = `fix: ${'word '.repeat(19)}`.trim();
-  expect(updateMessage('a'.repeat(40), subject)).toBe(`Merge commit 'aaaaaaaaaaaa': ${subject.slice(0, 69)}\n`);
-  expect(quotingSubject(`Merge task ${'t'.repeat(64)}`, subject)).toHaveLength(96);
+  expect(updateMessage('a'.repeat(40), subject)).toBe(
+    `Merge commit 'aaaaaaaaaaaa': "${subject.slice(0, 49)}" into the result\n`,
+  );
+  expect(quotingSubject(`Merge task ${'t'.repeat(64)}`, subject)).toMatch(
+    /^Merge task t{64}: ".{0,5}" into the result$/,
+  );
 });
 
 test('combines several messages and keeps one Change-Id', () => {

@@ -158,7 +158,7 @@ describe('stackWork', () => {
     const stack = await stackWork(checkout, [a, b], { parent: base, history: 'merge' });
     expect(stack.stacked.map(({ commit }) => commit)).toEqual([a.commit, b.commit]);
     expect(log('%P', `${stack.commit}~^!`)).toEqual([`${base} ${a.commit}`]);
-    expect(log('%B', `${stack.commit}^!`)).toEqual(['Merge task b: Do b', '', 'Raft-Task: r1/b']);
+    expect(log('%B', `${stack.commit}^!`)).toEqual(['Merge task b: "Do b" into the result', '', 'Raft-Task: r1/b']);
     expect(await stackWork(checkout, [a, b], { parent: stack.commit, history: 'merge' })).toEqual(stack);
   });
 
