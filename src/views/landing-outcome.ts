@@ -58,11 +58,14 @@ export type Delivery = Readonly<
   | { kind: 'kept'; isComplete: boolean; merge: string; lacked?: string }
   /** The run has a target, but was stopped or cancelled. `hasOpenRepair`: a repair is merged, and may yet be removed. */
   | { kind: 'stopped'; isCancelled: boolean; hasOpenRepair?: true; backlog?: StoppedBacklog }
-  | { kind: 'empty' }
+  | Empty
 >;
 
 /** What keeps a run that skips unfinished items from landing a part. `doubt` says why its goal does. */
 type StoppedBacklog = Readonly<{ hasWorkToLand: boolean; doubt: string | undefined }>;
+
+/** A result without changes. A `backlog` may have merged nothing, or work that is all undone. */
+type Empty = Readonly<{ kind: 'empty'; backlog?: 'undone' | 'unmerged' }>;
 
 type AlreadyLanded = Readonly<{ kind: 'already-landed'; into: string; isRecorded: boolean }>;
 
@@ -80,7 +83,7 @@ export type Finding = Readonly<
   | { kind: 'deleted'; landedOn?: string }
   /** Another host has stopped or ended the run, and `record` is what it has logged. */
   | { kind: 'recorded'; record: RunJson['result']; hasEnded: boolean; isFollowed: boolean }
-  | { kind: 'empty' }
+  | Empty
 >;
 
 /** Why a result does not land. */

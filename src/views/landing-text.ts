@@ -3,6 +3,7 @@
 import { shellWord } from '#base/values/shell-word.ts';
 import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { namesText } from './evidence-text.ts';
 import type { BaseRefusal, LandingFacts, LandingOutcome, Mismatch, Refusal, Tally } from './landing-outcome.ts';
 import { isMergeRequest, requestName } from './request-name.ts';
 import { setupLines } from './run-result.ts';
@@ -65,7 +66,10 @@ export function landingError(outcome: Failed): string {
 
 /** Says why the result was not shown to meet the goal of its run. */
 export function goalDoubt(goal: RunJson['goal']): string {
-  if (goal?.items?.some(({ delivery }) => delivery === 'to-take-out')) return 'the result has work on an unmet item';
+  const unmet = (goal?.items ?? []).filter(
+    ({ commits, delivery, state }) => delivery === 'to-take-out' || (state === 'unmet' && commits && !delivery),
+  );
+  if (unmet.length > 0) return `the result has work on the unmet ${namesText(unmet.map(({ id }) => id))}`;
   if (goal?.check == null) return 'the goal was not checked';
   if (!goal.criteria.every(isPassing)) return 'the goal was not met in its latest check';
   return `the goal was met in ${goal.check.commit.slice(0, 12)}, but the result has changed since`;
@@ -113,7 +117,7 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
     case 'stopped':
       return stoppedLines(outcome);
     case 'empty':
-      return ['nothing was merged'];
+      return [emptyText(outcome)];
     case 'already-landed':
       if (outcome.landedPart === undefined) return [`already merged into ${outcome.into}`];
       return [`the finished part has landed on ${outcome.into}, and nothing else is left to land`];
@@ -125,6 +129,12 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
     case 'recorded':
       return recordedLines(outcome);
   }
+}
+
+function emptyText({ backlog, landedPart }: OutcomeOf<'empty'>): string {
+  const fact = `nothing was ${backlog === undefined ? 'merged' : 'finished'}${landedPart === undefined ? '' : ' since'}`;
+  if (backlog === undefined) return fact;
+  return `${fact}: ${backlog === 'undone' ? 'the result changes no file, so nothing is delivered' : 'nothing was merged'}`;
 }
 
 function proposedText({ change, url }: OutcomeOf<'proposed'>): string {

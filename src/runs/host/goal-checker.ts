@@ -60,8 +60,7 @@ export async function recordIssueChanges(
   if (read === undefined) return;
   const issues = read.error === undefined ? read : { ...read, ...goal?.issues, error: read.error };
   if (isDeepStrictEqual(issues, goal?.issues)) return;
-  const { level } = await client.query({ kind: 'overview' }, LONG_TIMEOUT);
-  if (level < SKIP_LEVEL) {
+  if ((await store.level()) < SKIP_LEVEL) {
     for (const text of describeReading(issues)) warn(text);
     return;
   }
@@ -94,7 +93,7 @@ export async function startDueCheck(
   if (goal?.tester === undefined) return;
   const tasks = await store.tasks();
   const run = await store.run();
-  const due = dueCheck(run, tasks);
+  const due = dueCheck(run, tasks, await store.level());
   if (due === undefined) return;
   const addRound = async (): Promise<unknown> => {
     const check = await planCheck(unusedId('check', tasks), { planned: await planOf(store, planned), run, settings });

@@ -1,6 +1,8 @@
 import { MAX_QUEUE_NOTICES } from '#base/limits/tasks.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { listItemCommits } from '#consensus/tasks/goal/collect-items.ts';
 import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
 import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { followJson, resultJson } from '#consensus/tasks/run/run.ts';
@@ -28,6 +30,7 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
   // The record in an archive of an earlier release lacks them.
   const revertedTasks = revertedAmong(markReverted(stored.tasks.map(({ detail }) => detail)));
   return {
+    level: async () => LATEST_LEVEL,
     runs: async () => [{ ...archive.run, ...present({ revertedTasks }) }],
     tasks: async () => archive.tasks.map(({ detail }) => detail),
     task: async (name) => find(name)?.detail ?? null,
@@ -51,24 +54,28 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
   };
 }
 
-function decided(archive: RunArchive, { flaky, from, rewritten, to, verified }: HeadChange): RunArchive {
+function decided(archive: RunArchive, change: HeadChange): RunArchive {
+  const { flaky, folded, from, rewritten, to, verified } = change;
   const ids = new Map(rewritten.map((rewrite) => [rewrite.from, rewrite.to]));
-  const moves = archive.tasks.flatMap(({ detail: { commit, id: taskId, merged } }) => {
-    const replacement = merged && commit !== null ? ids.get(commit) : undefined;
-    return commit === null || replacement === undefined ? [] : [{ taskId, from: commit, to: replacement }];
+  const tasks = archive.tasks.map(({ detail, spec }) => {
+    const { commit, parts } = folded?.find(({ taskId }) => bareId(taskId) === bareId(detail.id)) ?? {};
+    return { spec, detail: detail.merged ? { ...rewriteWork(detail, ids), ...present({ commit, parts }) } : detail };
   });
-  const tasks = archive.tasks.map(({ detail, spec }) => ({
-    spec,
-    detail: detail.merged ? rewriteWork(detail, ids) : detail,
-  }));
+  const work = tasks.map(({ detail }) => detail);
+  const moves = work.flatMap(({ commit, id: taskId }, at) => {
+    const before = archive.tasks[at]?.detail.commit;
+    return before == null || commit === null || commit === before ? [] : [{ taskId, from: before, to: commit }];
+  });
   const { goal } = archive.run;
-  const items = goal?.items?.map((item) => ({
-    ...item,
-    ...present({ commits: item.commits?.map((one) => rewriteWork(one, ids)) }),
-  }));
-  const run = { ...archive.run, ...(goal && items && { goal: { ...goal, items } }) };
+  const items = goal?.items?.map((item) => {
+    const own = work.filter(({ id }) => item.commits?.some(({ task }) => task === bareId(id)));
+    const commits = listItemCommits(item.id, { state: 'done', tasks: own, work: own });
+    return { ...item, ...present({ commits }) };
+  });
+  const check = folded && goal?.check?.commit === from ? { ...goal.check, commit: to } : undefined;
+  const run = { ...archive.run, ...(goal && { goal: { ...goal, ...present({ check, items }) } }) };
   const notices = withNotice(archive, flaky && `flaky: with the result, ${flaky}, then passed on the same files`);
-  const replaced = rewritten.length > 0 ? from : undefined;
+  const replaced = rewritten.length > 0 || folded !== undefined ? from : undefined;
   const queue = { name: archive.run.id, head: to, verified, notices, decision: { from, to, tasks: moves } };
   return withRecord({ ...archive, run, tasks }, { ...queue, ...present({ replaced }) });
 }

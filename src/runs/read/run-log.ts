@@ -33,6 +33,8 @@ export interface HeldQueue {
 
 /** Reads and writes the runs of a log, through a swarm or in an archive. Task ids in results are full ids. */
 export interface RunLog {
+  /** The log level, which limits the commands that may be sent. */
+  level(): Promise<number>;
   /** Reads the run `runId`, or by default all runs, newest first. */
   runs(runId?: string): Promise<readonly RunJson[]>;
   /** Reads the tasks of the run `runId`, or by default all tasks. */
@@ -78,7 +80,9 @@ const HOLDER = 'landing';
 /** `clock` times the renewals of `hold`. Default: the system clock. */
 export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Clock): RunLog {
   const execute = async (command: TaskCommand): Promise<void> => void (await client.execute(command, options));
+  const level = async (): Promise<number> => (await client.query({ kind: 'overview' }, options)).level;
   return {
+    level,
     runs: (runId) => (runId === undefined ? queryRuns(client) : client.query({ kind: 'runs', runId }, options)),
     tasks: (runId) => client.query({ kind: 'tasks', ...present({ runId }) }, options),
     task: (id) => client.query({ kind: 'task', id }, options),
@@ -104,13 +108,11 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Cl
           }),
       ),
     async recordResult(runId, { setup, ...result }) {
-      const keepsSetup =
-        setup !== undefined && (await client.query({ kind: 'overview' }, options)).level >= UNATTENDED_LEVEL;
+      const keepsSetup = setup !== undefined && (await level()) >= UNATTENDED_LEVEL;
       await execute({ kind: 'land-run', runId, result: keepsSetup ? { ...result, setup } : result });
     },
     async recordTarget(runId, reading) {
-      const { level } = await client.query({ kind: 'overview' }, options);
-      if (level >= TARGET_LEVEL) await execute({ kind: 'record-target', runId, reading });
+      if ((await level()) >= TARGET_LEVEL) await execute({ kind: 'record-target', runId, reading });
     },
     recordFollow: (runId, follow) => execute({ kind: 'follow-run', runId, follow }),
   };

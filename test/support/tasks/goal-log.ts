@@ -43,7 +43,7 @@ export class GoalLog extends MergeLog {
   }
 
   get due() {
-    return dueCheck(this.run('r'), [...this.machine.tasks.values()].map(toJson));
+    return dueCheck(this.run('r'), [...this.machine.tasks.values()].map(toJson), this.machine.level);
   }
 
   /** The state of each task, by bare id. */

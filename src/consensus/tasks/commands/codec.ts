@@ -4,7 +4,7 @@ import type { IssueChange, IssueReading } from '../goal/issue-reading.ts';
 import type { LandedPart, RunResult, TargetReading } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
-import type { ItemDivision, MergedPart, PlannedPart } from '../task/division.ts';
+import type { FoldedWork, ItemDivision, LineDraft, MergedPart, PlannedPart } from '../task/division.ts';
 import { SANDBOX_MODES } from '../task/sandbox.ts';
 import type { Usage } from '../task/usage.ts';
 import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
@@ -148,7 +148,7 @@ const usage = record<Usage>(
 );
 const diffstat = record<Diffstat>({ files: natural, insertions: natural, deletions: natural });
 const archived = record<ArchivedFiles>({ location: text, files: natural, bytes: natural, paths: texts });
-const parts = list(record<MergedPart>({ commit: text, items: texts }));
+const parts = list(record<MergedPart>({ commit: text, items: texts }, { amended: text, isRemoved: isTrue }));
 const work = record<WorktreeResult>(
   { branch: text, merged: truth, verified: truth },
   { commit: text, parts, diffstat, archived, checks },
@@ -208,7 +208,12 @@ const requested = record<RequestedWork>(
     division: record<ItemDivision>({
       digest: text,
       wholeFiles: text,
-      parts: list(record<PlannedPart>({ message: text, items: texts, lines: text })),
+      parts: list(
+        record<PlannedPart>(
+          { message: text, items: texts, lines: text },
+          { drafts: list(record<LineDraft>({ line: positive, text })), amended: text },
+        ),
+      ),
     }),
   },
 );
@@ -349,6 +354,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     {
       output: text,
       flaky: text,
+      folded: list(record<FoldedWork>({ taskId: text, commit: text }, { parts })),
       tree: text,
       tests: testCounts,
       parentTests: testCounts,

@@ -1,7 +1,14 @@
 /** The validation of `schema.ts` for the fields that several commands have. */
 import * as z from 'zod';
 import { MAX_ARCHIVED_PATHS } from '#base/limits/local.ts';
-import { MAX_HOOK_RECORDS, MAX_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_USAGE } from '#base/limits/tasks.ts';
+import {
+  MAX_HOOK_RECORDS,
+  MAX_ITEMS,
+  MAX_LINE_CHARS,
+  MAX_NOTE_CHARS,
+  MAX_OUTPUT_CHARS,
+  MAX_USAGE,
+} from '#base/limits/tasks.ts';
 import { ID_PATTERN } from '#base/values/ids.ts';
 import { clip } from '#base/values/text.ts';
 import { MAX_PARTS } from '../task/division.ts';
@@ -43,10 +50,19 @@ const hookRecord = z.strictObject({
 
 export const fenced = { taskId, fence: index };
 export const partItems = z.array(id).max(MAX_ITEMS);
+export const partMessage = z.string().max(MAX_NOTE_CHARS);
 export const mergedParts = z
-  .array(z.strictObject({ commit: commitId, items: partItems }))
+  .array(
+    z.strictObject({
+      commit: commitId,
+      items: partItems,
+      amended: partMessage.exactOptional(),
+      isRemoved: z.literal(true).exactOptional(),
+    }),
+  )
   .min(1)
-  .max(MAX_PARTS);
+  // A fold keeps the former commit of a part from which an item was taken out.
+  .max(2 * MAX_PARTS);
 export const worktreeResult = z.strictObject({
   branch: line,
   commit: commitId.exactOptional(),

@@ -25,6 +25,7 @@ import { RUN_LEVEL } from '../run/run.ts';
 import { TARGET_LEVEL } from '../run/run-result.ts';
 import { SUCCESSION_LEVEL } from '../run/succession.ts';
 import { CAUSE_LEVEL } from '../task/cause.ts';
+import { FOLD_LEVEL } from '../task/division.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import { RETRY_PAUSED_LEVEL } from '../task/lifecycle.ts';
 import { STEERING_LEVEL } from '../task/messages.ts';
@@ -131,7 +132,18 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (usesFolds(command)) return FOLD_LEVEL;
   return LEVELS[command.kind] === TARGET_LEVEL ? TARGET_LEVEL : releasedLevelOf(command);
+}
+
+function usesFolds(command: TaskCommand): boolean {
+  if ('folded' in command) return true;
+  const parts = [
+    ...(command.kind === 'decide-merge' ? command.tasks.flatMap((task) => task.parts ?? []) : []),
+    ...((command.kind === 'enqueue' && command.requested.division?.parts) || []),
+    ...(('work' in command && command.work?.parts) || []),
+  ];
+  return parts.some((part) => 'amended' in part || 'drafts' in part || 'isRemoved' in part);
 }
 
 function releasedLevelOf(command: TaskCommand): number {

@@ -1,6 +1,6 @@
 /** The commands of the merge queue, and the machine's responses. All belong to log level 6. */
 import type { FullId, TaskId } from '#base/values/ids.ts';
-import type { ItemDivision, MergedPart } from '../task/division.ts';
+import type { FoldedWork, ItemDivision, MergedPart } from '../task/division.ts';
 import type { TestCounts } from '../task/evidence.ts';
 
 /** Identifies the holder of a queue. The fence is the log index of its `take-queue`. */
@@ -162,6 +162,8 @@ export interface QueueCommandFields<Id extends TaskId = TaskId> {
       readonly tasks: readonly (RequestId<FullId> & StackedWork)[];
       /** Commits of `from` that `to` replaces, because the result was restacked. */
       readonly rewritten: readonly Rewrite[];
+      /** Present if `to` has the files of `from` in a folded history: the tasks whose commits have changed. From level 14. */
+      readonly folded?: readonly FoldedWork[];
       /** `to` has passed `verify` in a clean checkout. */
       readonly verified: boolean;
       /** The end of the output of `verify`. */

@@ -5,13 +5,12 @@ import {
   MAX_EVIDENCE_ITEMS,
   MAX_LIVE_TASKS,
   MAX_MERGE_BATCH,
-  MAX_NOTE_CHARS,
   MAX_PROGRESS_CHARS,
   MAX_REQUEST_FILES,
   MAX_REWRITES,
   MAX_STATEMENT_CHARS,
 } from '#base/limits/tasks.ts';
-import { MAX_PARTS } from '../task/division.ts';
+import { MAX_DRAFTS, MAX_PARTS } from '../task/division.ts';
 import { agentResult, objectId as commitId, findings, review, secondPass, testCounts } from './evidence-schema.ts';
 import {
   attemptResult,
@@ -24,6 +23,7 @@ import {
   mergedParts,
   output,
   partItems,
+  partMessage,
   taskId,
   usageSchema,
   worktreeResult,
@@ -35,9 +35,14 @@ const fencedQueue = { queue: id, fence: index };
 const rewrite = { from: commitId, to: commitId };
 const finishedWork = { commit: commitId, output, result: attemptResult.result, commentsUpTo: count };
 const part = z.strictObject({
-  message: z.string().max(MAX_NOTE_CHARS),
+  message: partMessage,
   items: partItems,
   lines: z.string().max(MAX_STATEMENT_CHARS),
+  drafts: z
+    .array(z.strictObject({ line: z.int().positive(), text: z.string().max(MAX_STATEMENT_CHARS) }))
+    .max(MAX_DRAFTS)
+    .exactOptional(),
+  amended: partMessage.exactOptional(),
 });
 const division = z.strictObject({ digest: commitId, wholeFiles: output, parts: z.array(part).min(1).max(MAX_PARTS) });
 const stackedWork = { commit: commitId, parts: mergedParts.exactOptional(), whyUndivided: line.exactOptional() };
@@ -127,6 +132,10 @@ export const queueCommands = [
     ...rewrite,
     tasks: z.array(z.strictObject({ taskId, index, ...stackedWork })).max(MAX_MERGE_BATCH),
     rewritten: z.array(z.strictObject(rewrite)).max(MAX_REWRITES),
+    folded: z
+      .array(z.strictObject({ taskId, commit: commitId, parts: mergedParts.exactOptional() }))
+      .max(MAX_REWRITES)
+      .exactOptional(),
     verified: z.boolean(),
     output: output.exactOptional(),
     flaky: line.exactOptional(),

@@ -63,7 +63,7 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const named = { id, title, ...present({ source: item?.source }) };
   const ids = tasks.map((one) => bareId(one.id));
   if (goal.unfinished === undefined) {
-    const commits = listCommits(id, { state: outcome.state, tasks, work });
+    const commits = listItemCommits(id, { state: outcome.state, tasks, work });
     return { ...named, ...outcome, tasks: ids, ...present({ commits }) };
   }
   // The log and the tester must find the same delivery, so it does not depend on `verdicts`.
@@ -73,7 +73,7 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const wasGivenUp = findGivingUp(id, all) !== undefined;
   const hasWorked = (task: TaskJson): boolean => wasGivenUp || !needsNoWork(findClaim(id, [task])?.is ?? 'done');
   const authors = answer === undefined ? tasks : withRepairs([...[...covering, ...answers].filter(hasWorked), answer]);
-  const commits = listCommits(id, { state: wasGivenUp ? 'unmet' : state, tasks: authors, work });
+  const commits = listItemCommits(id, { state: wasGivenUp ? 'unmet' : state, tasks: authors, work });
   const history = { id, tasks, commits: commits ?? [], claimed: claimed.state, verdict: latest };
   const isCarriedOver = item?.outcome?.is === 'partial' && tasks.length === 0;
   const { isGivenUp, ...delivery } = findDelivery({ ...history, isCarriedOver }, goal, all);
@@ -111,7 +111,7 @@ export function findLatestVerdict(
 }
 
 /** The parts of the run's `work` that name an item, and the undivided commits of its `tasks`. Undefined if there are none. */
-function listCommits(
+export function listItemCommits(
   id: string,
   { state, tasks, work }: Pick<ItemJson, 'state'> & Record<'tasks' | 'work', readonly TaskJson[]>,
 ): readonly ItemCommit[] | undefined {
@@ -124,7 +124,9 @@ function listCommits(
     const ids = parts ?? (own.includes(task) ? listMergedCommits(task) : []);
     return ids.map((commit) => ({ commit, task: bareId(task.id) }));
   });
-  return commits.length === 0 ? undefined : commits;
+  // A repair that is folded has the commit of an earlier task.
+  const distinct = commits.filter(({ commit }, at) => commits.findIndex((one) => one.commit === commit) === at);
+  return distinct.length === 0 ? undefined : distinct;
 }
 
 /** Whether a task continues an item, and had not ended when a check began at the log index `startedAt`. */

@@ -2,6 +2,7 @@
 
 import { isFinal } from '../run/completion.ts';
 import { waitsForPerson } from '../task/decision.ts';
+import { FOLD_LEVEL } from '../task/division.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { type GoalJson, LANDING_SOURCE } from './goal.ts';
@@ -43,13 +44,13 @@ export function listNotPlanned(run: RunWithGoal, tasks: readonly TaskJson[]): re
 export type DueCheck = { readonly kind: 'add' } | { readonly kind: 'repeat'; readonly taskId: string };
 
 /** Undefined until the run is at rest, and if the goal is settled or waits for a user. */
-export function dueCheck(run: RunWithGoal, tasks: readonly TaskJson[]): DueCheck | undefined {
+export function dueCheck(run: RunWithGoal, tasks: readonly TaskJson[], level: number): DueCheck | undefined {
   const { goal } = run;
   if (goal === undefined || goal.status === 'off' || goalStanding(goal).mayLand) return undefined;
   const checks = checkRounds(tasks).map(representativeOf);
   const latest = checks.at(-1);
   const others = tasks.filter((task) => task !== latest);
-  if (!isAtRest(run, others) || isCheckInVain(goal, others)) return undefined;
+  if (!isAtRest(run, others) || isCheckInVain(goal, others, level)) return undefined;
   const workedAt = tasks
     .filter(({ role, state }) => role === undefined && state === 'completed')
     // Only the user's own work revives a dropped check.
@@ -65,8 +66,10 @@ export function dueCheck(run: RunWithGoal, tasks: readonly TaskJson[]): DueCheck
 }
 
 /** Whether a verdict on a backlog would neither let anything land, nor end the run with the outcome of an item. */
-function isCheckInVain({ criteria, items = [], unfinished }: GoalJson, tasks: readonly TaskJson[]): boolean {
+function isCheckInVain(goal: GoalJson, tasks: readonly TaskJson[], level: number): boolean {
+  const { criteria, isUndone, items = [], unfinished } = goal;
   if (unfinished === undefined) return false;
   if (items.some(({ delivery }) => delivery === 'to-take-out')) return true;
-  return !hasWorkToLand(tasks) && (!isFinal(tasks) || criteria.every(({ isExempt }) => isExempt));
+  const isEmpty = !hasWorkToLand(tasks) || (isUndone === true && level >= FOLD_LEVEL);
+  return isEmpty && (!isFinal(tasks) || criteria.every(({ isExempt }) => isExempt));
 }

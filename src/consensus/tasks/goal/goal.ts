@@ -166,6 +166,8 @@ export interface GoalJson {
   readonly rounds: number;
   /** The user; null unless the status is `accepted`. */
   readonly acceptedBy: string | null;
+  /** Present if a backlog has merged work since its last landing, and all of that was taken out or reverted. */
+  readonly isUndone?: true;
   /** Present while the run repairs the defects of a result that has met its criteria. */
   readonly isInRepair?: true;
   /** Present if a later run has changed the result, as with a revert. `status` describes the result before that. */

@@ -1,6 +1,7 @@
 /** The part of a goal that a check covers, and when the work on that part is over. */
 
 import { canProgress, isActive, isFinal } from '../run/completion.ts';
+import { isInHistory } from '../task/division.ts';
 import { markReverted } from '../task/reverts.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
@@ -28,8 +29,8 @@ export function isAtRest({ budget, goal }: RestFacts, tasks: readonly TaskJson[]
 }
 
 /** Whether a task has merged work that has not landed as a part of its run. */
-export function hasWorkToLand(tasks: readonly Pick<TaskJson, 'isLanded' | 'merged'>[]): boolean {
-  return tasks.some(({ isLanded, merged }) => merged && !isLanded);
+export function hasWorkToLand(tasks: readonly Pick<TaskJson, 'isLanded' | 'merged' | 'parts'>[]): boolean {
+  return tasks.some((task) => isInHistory(task) && !task.isLanded);
 }
 
 /** `goal` with only the criteria that its tester judges now. `tasks` are those of its run. */

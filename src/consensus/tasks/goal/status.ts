@@ -1,10 +1,12 @@
 /** How far the goal of a run was shown to work. Derived from the run's tasks. */
 
 import { present } from '#base/values/present.ts';
+import { markReverted } from '../task/reverts.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { collectItems, findLatestVerdict, isAnswerAfter } from './collect-items.ts';
+import { isAllUndone } from './folds.ts';
 import {
   type Criterion,
   type GoalCheck,
@@ -46,7 +48,7 @@ export function roundsIn(tasks: readonly TaskRecord[]): number {
 export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: string | undefined): GoalJson {
   const round = latestReportedRound(tasks, goal);
   const check = round && verdictOf(round, goal);
-  const { criteria, isJudged, items, landedCommit } = describeBacklog(goal, { check, round, tasks });
+  const { criteria, isJudged, isUndone, items, landedCommit } = describeBacklog(goal, { check, round, tasks });
   // Removing the unmet criteria from the task file must not make a dropped check land.
   const isDropped = criteria.every(isPassing) && latestCheck(tasks)?.phase.state === 'cancelled';
   const found = statusOf(criteria, { isJudged: check?.commit === (landedCommit ?? head) && isJudged && !isDropped });
@@ -58,7 +60,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     title: goal.title ?? null,
     status,
     criteria,
-    ...present({ items, unfinished: goal.unfinished }),
+    ...present({ items, isUndone, unfinished: goal.unfinished }),
     assumptions: goal.assumptions,
     check: round && check ? { task: bareId(representativeOf(round).id), ...withoutVerdicts(check) } : null,
     rounds: roundsIn(tasks),
@@ -67,7 +69,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
   };
 }
 
-interface Backlog extends Pick<GoalJson, 'criteria' | 'items'> {
+interface Backlog extends Pick<GoalJson, 'criteria' | 'isUndone' | 'items'> {
   /** Whether the check has seen every answer to an item. An answer may have changed no file. */
   readonly isJudged: boolean;
   /** The checked commit, if all merged work has landed with it. Only the target's commits can have changed the result since. */
@@ -101,6 +103,7 @@ function describeBacklog(
     criteria,
     items,
     isJudged,
+    ...(isAllUndone({ items, tasks: markReverted(all) }) && { isUndone: true }),
     landedCommit: round[0]?.isLanded && !hasWorkToLand(all) ? check?.commit : undefined,
   };
 }

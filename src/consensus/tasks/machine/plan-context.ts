@@ -6,13 +6,14 @@ import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '../findings/collect.ts';
 import { bySeverity, type Finding, isOpenFinding, needsRepair, readFindingIds } from '../findings/finding.ts';
 import { readFollowUp } from '../goal/collect-items.ts';
+import { listUnlandedCommits, type WorkCommit } from '../goal/folds.ts';
 import { hasItems, LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
 import { type ItemJson, needsNoWork } from '../goal/item.ts';
 import { listRelatedItems } from '../goal/related-items.ts';
 import { toGoalJson } from '../goal/status.ts';
 import { unresolvedTasks } from '../goal/unresolved-review.ts';
 import type { PlanContext, ResultMessage, TaskItem } from '../task/planned.ts';
-import { isRevert } from '../task/reverts.ts';
+import { isRevert, markReverted } from '../task/reverts.ts';
 import { isPrompt, type TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
@@ -72,7 +73,27 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     dependencies: dependencies.length === 0 ? undefined : dependencies,
     unresolvedReviews: task.replannedFor && unresolvedReviewsFor(task, machine),
     repair,
+    amendable: items && listAmendable(task, { items, machine }),
   });
+}
+
+/** The first commit of each item for a repair, and for a removal those that its items share with others. */
+function listAmendable(
+  { replannedFor, runId = '', spec }: TaskRecord,
+  { items, machine }: { readonly items: readonly ItemJson[]; readonly machine: TaskMachine },
+): PlanContext['amendable'] {
+  const { commitPerItem, takesOut } = spec.worktree ?? {};
+  if (!commitPerItem || spec.role !== undefined || (replannedFor ?? takesOut) === undefined) return undefined;
+  const all = listUnlandedCommits({ items, tasks: markReverted(machine.tasksOfRun(runId).map(toJson)) });
+  const found = all.flatMap(({ commit, items: ids }, at) => {
+    const isSame = (other: WorkCommit): boolean => other.items.join() === ids.join();
+    const kept = items.filter(({ id }) => ids.includes(id) && !takesOut?.includes(id));
+    if (kept.length === 0 || (takesOut && kept.length === ids.length) || all.findIndex(isSame) < at) return [];
+    const amended = all.findLast((other) => isSame(other) && other.amended)?.amended;
+    const named = kept.map(({ id, source, title }) => ({ id, title, ...present({ source }) }));
+    return { commit, items: named, ...present({ amended }) };
+  });
+  return found.length === 0 ? undefined : found;
 }
 
 /** What a task of the planner repairs: the defects that its prompt names by id, or all if no task of its proposal names one. */

@@ -8,10 +8,10 @@ import type { CommandOf } from '../commands/command.ts';
 import type { RequestId, Rewrite } from '../commands/queue-command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { goalStanding } from '../goal/standing.ts';
-import { accept, addNote, type Change, putQueue, putTask, refuse } from '../machine/change.ts';
+import { accept, addNote, type Change, putQueue, putRun, putTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { goalOfRun, hasEnded, tasksOfRun } from '../run/run.ts';
-import { rewriteWork, undividedNote } from '../task/division.ts';
+import { type FoldedWork, rewriteWork, undividedNote } from '../task/division.ts';
 import type { Verification } from '../task/evidence.ts';
 import { completeMerged } from '../task/lease.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
@@ -27,18 +27,18 @@ export function decideMerge(change: Change, command: Decide): TaskResult<'decide
   const { state } = change;
   const held = findQueue(state, command);
   if ('ok' in held) return held;
-  const { flaky, from, rewritten, tasks, to, verified } = command;
+  const { flaky, folded, from, rewritten, tasks, to, verified } = command;
   const refusal = whyNotAtHead(held, from) ?? whyNotMergeable(state, command);
   if (refusal !== undefined) return refusal;
   const moved = [
-    ...applyRewrites(change, held.name, rewritten),
+    ...(folded === undefined ? applyRewrites(change, held.name, rewritten) : applyFold(change, command, folded)),
     ...tasks.flatMap((one) => decide(change, one, command)),
   ];
   const { failure, fallback, ...rest } = held;
   // Returning to the fallback must remove nothing but the repair.
   const isOnlyRepair = tasks.length === 0 ? to === from : tasks.every(({ taskId }) => isRepair(state, taskId));
   const queue = { ...rest, ...present({ fallback: isOnlyRepair && rewritten.length === 0 ? fallback : undefined }) };
-  const replaced = rewritten.length > 0 ? from : undefined;
+  const replaced = rewritten.length > 0 || folded !== undefined ? from : undefined;
   const names = tasks.map(({ taskId }) => bareId(taskId)).join(', ') || 'the result';
   const notice = flaky === undefined ? undefined : `flaky: with ${names}, ${flaky}, then passed on the same files`;
   // Work without a `verify` says nothing about whether the head still fails.
@@ -147,6 +147,24 @@ function applyRewrites(change: Change, name: string, rewritten: readonly Rewrite
     putTask(change, withWork(record, rewriteWork(work, replacements)));
     change.events.push({ type: 'phase', taskId: record.id, phase: null });
     return [{ taskId: record.id, from, to }];
+  });
+}
+
+/** Gives merged tasks their folded commits. The files have not changed, so a verdict on the former head holds for the new one. */
+function applyFold(change: Change, { from, queue, to }: Decide, folded: readonly FoldedWork[]): MergeDecision['tasks'] {
+  const run = change.state.runs.get(queue);
+  if (run?.finalHead === from) putRun(change, { ...run, finalHead: to }, 'reported');
+  return tasksOfRun(change.state, queue).flatMap((record) => {
+    const { id: taskId, last } = record;
+    const result = last?.result;
+    if (last !== undefined && result?.check?.commit === from)
+      putTask(change, { ...record, last: { ...last, result: { ...result, check: { ...result.check, commit: to } } } });
+    const work = record.merge?.result.work ?? last?.work;
+    const { commit, parts } = folded.find((one) => one.taskId === taskId) ?? {};
+    if (commit === undefined || work?.commit === undefined || !work.merged) return [];
+    putTask(change, withWork(record, { ...work, commit, ...present({ parts }) }));
+    change.events.push({ type: 'phase', taskId, phase: null });
+    return [{ taskId, from: work.commit, to: commit }];
   });
 }
 

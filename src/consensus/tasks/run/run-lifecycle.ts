@@ -107,7 +107,7 @@ export function closeRun(change: Change, command: CommandOf<'close-run'>): TaskR
   if (listDueRemovals(facts, tasks).length > 0) {
     return refuse('WRONG_STATE', `the unmet items of run ${run.id} must be taken out first`);
   }
-  if (dueCheck(facts, tasks) !== undefined) {
+  if (dueCheck(facts, tasks, change.state.level) !== undefined) {
     return refuse('WRONG_STATE', `the goal of run ${run.id} must be checked first`);
   }
   const phase = isFinal(tasks) ? 'landing' : 'stopped';

@@ -2,6 +2,7 @@ import type { BareId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Finding } from '../findings/finding.ts';
 import type { ItemJson } from '../goal/item.ts';
+import type { MergedPart } from './division.ts';
 import type { UnresolvedReview } from './evidence.ts';
 
 /** The plan around a task, as its agent receives it. Contains text by others. */
@@ -28,6 +29,13 @@ export interface PlanContext {
   readonly unresolvedReviews?: readonly (UnresolvedReview & { readonly task: BareId })[];
   /** Present if the planner has added it after a goal check: the commit id of the run's base, and its first 50 defects. */
   readonly repair?: { readonly base: string; readonly defects: readonly Finding[] };
+  /** The commits into which its work may be folded. Present for a repair or a removal, if there are any. */
+  readonly amendable?: readonly AmendableCommit[];
+}
+
+/** A commit of the result that has not landed, and the items that it keeps. `amended` replaces its message. */
+export interface AmendableCommit extends Pick<MergedPart, 'amended' | 'commit'> {
+  readonly items: readonly TaskItem[];
 }
 
 /** The plan around a task for a function or a claimant, which gets the whole goal. Omits the other fields of `task`. */

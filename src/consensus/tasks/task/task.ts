@@ -257,7 +257,7 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly merged: boolean;
   /** The full id of the merged task that has undone its changes. Readers add it, because that task may be in another log. */
   readonly revertedBy?: string;
-  /** Its commits in the result, oldest first and up to `commit`. Present if it was merged in parts. */
+  /** Its commits, oldest first and up to `commit`. Present if it was merged in parts, or a fold has joined or removed one. */
   readonly parts?: readonly MergedPart[];
   /** The items that began in this task and were reverted by themselves. Readers add them, like `revertedBy`. */
   readonly revertedItems?: readonly RevertedTask[];

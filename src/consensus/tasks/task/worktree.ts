@@ -51,7 +51,7 @@ export interface WorktreeResult {
   /** The last commit of the task. Absent: it has changed nothing. */
   readonly commit?: string;
   readonly merged: boolean;
-  /** Its commits in the result, oldest first and up to `commit`. Present if it was merged in parts. */
+  /** Its commits, oldest first and up to `commit`. Present if it was merged in parts, or a fold has joined or removed one. */
   readonly parts?: readonly MergedPart[];
   /** `verify` has passed on the merged result, or on `commit` if that is not merged. */
   readonly verified: boolean;

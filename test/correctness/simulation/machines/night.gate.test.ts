@@ -48,7 +48,7 @@ describe('once the faults of a night stop, the run lands or waits for a decision
 });
 
 test('a run whose host and helpers have all died is interrupted, and lands after a resume', async () => {
-  const { counts, failure } = await simulateMachines({ seed: 481205, isNight: true });
+  const { counts, failure } = await simulateMachines({ seed: 801, isNight: true });
   expect(failure).toBeUndefined();
   expect([...counts.keys()]).toEqual(expect.arrayContaining(['interrupted without workers', 'landed by host']));
 });

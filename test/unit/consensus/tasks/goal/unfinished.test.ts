@@ -1,12 +1,15 @@
 import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
+import { listFoldedWork } from '#consensus/tasks/goal/folded-work.ts';
+import { listUnlandedCommits, planFolds } from '#consensus/tasks/goal/folds.ts';
 import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { describeClosing, NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { TARGET_LEVEL } from '#consensus/tasks/run/run-result.ts';
-import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
+import { FOLD_LEVEL } from '#consensus/tasks/task/division.ts';
+import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { repairMessage } from '#prompts/repair.ts';
@@ -14,6 +17,7 @@ import { followUpSpec } from '#runs/act/follow-up-task.ts';
 import { selectWork } from '#runs/act/revert-target.ts';
 import { planRemoval } from '#runs/host/removal-task.ts';
 import { supportedGoal } from '#runs/record/unattended-keys.ts';
+import { goalDoubt } from '#views/landing-text.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
 import { CommandWatch } from '#work/executors/calls/command-watch.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
@@ -249,6 +253,56 @@ test('an item for which the planner has nothing is reverted, and the rest is jud
   });
   expect([goalStanding(night.goal), night.close()]).toMatchObject([{ mayLand: true, isReached: false }, 'landing']);
 });
+
+test('a fold drops an item with its removal, keeps the verdict, and needs its log level', async () => {
+  const night = withUnmetItem({ planner: undefined });
+  expect(goalDoubt(night.goal)).toBe('the result has work on the unmet i2');
+  await night.addRemoval();
+  night.deliver('take-out');
+  night.judge();
+  const backlog = { items: night.goal.items, tasks: markReverted(night.tasks) };
+  const [i1, i2, i3, removal] = listUnlandedCommits(backlog).map(({ commit }) => commit);
+  expect(planFolds(listUnlandedCommits(backlog), backlog)).toEqual([{ kind: 'cancel', commits: [i2, removal] }]);
+
+  const head = commitId(7);
+  const groups = [
+    { commit: i1, from: [i1] },
+    { commit: head, from: [i3] },
+  ];
+  const fold = night.decision([], {
+    to: head,
+    folded: listFoldedWork({ dropped: [i2, removal], groups, head }, backlog),
+  });
+  expect(levelOf(fold)).toBe(FOLD_LEVEL);
+  night.ok({ kind: 'raise-level', level: FOLD_LEVEL });
+  night.ok(fold);
+  night.record();
+  expect(['i1', 'i2', 'i3'].flatMap((id) => night.commitsOf(id))).toEqual([i1, i2, head]);
+  expect(night.tasks[0]).toMatchObject({ commit: i1, parts: [{ commit: i1 }, { commit: i2, isRemoved: true }] });
+  expect([night.items, night.due, night.close(), night.land()]).toEqual([
+    'done unmet/skipped done',
+    undefined,
+    'landing',
+    'ok',
+  ]);
+});
+
+test.each([
+  { level: SKIP_LEVEL, due: { kind: 'add' } },
+  { level: FOLD_LEVEL, due: undefined },
+])(
+  'at level $level, the check of a result whose work is all taken out while a task waits: $due',
+  async ({ due, level }) => {
+    const night = new Night({ planner: undefined });
+    night.ok({ kind: 'raise-level', level });
+    night.deliver('a', { parts: ['i1', 'i2'] });
+    night.hold('b');
+    night.judge({ i1: 'unmet', i2: 'unmet' });
+    await night.addRemoval();
+    night.deliver('take-out');
+    expect([night.goal.isUndone, night.due]).toEqual([true, due]);
+  },
+);
 
 test('an item that shares its commit goes to a coder, and one that needs it goes too', async () => {
   const night = withUnmetItem({ planner: undefined }, []);
