@@ -2,6 +2,7 @@
 
 import { invariant } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import { clip, listText } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
@@ -40,7 +41,9 @@ export async function planRemoval(model: TaskSpec, { findReverted, items, others
   const commits = merged.map(({ commit }) => commit).reverse();
   const shared = commits.filter((commit) => staying.has(commit));
   const [reverts, ...revertsAlso] = (shared.length === 0 && (await findReverted(merged))) || [];
-  const { commitPerItem: _items, secondPass: _pass, ...worktree } = settings;
+  const { commitPerItem, secondPass: _pass, ...rest } = settings;
+  // The division of a removal gives a shared commit its new message.
+  const worktree = { ...rest, ...(shared.length > 0 && present({ commitPerItem })) };
   const hasAgent = all.some(({ isPrompt, role }) => isPrompt && role === undefined);
   return {
     ...spec,

@@ -42,9 +42,10 @@ export class Divider {
     const claims = readClaims((await readRecord(worktree.record))?.items ?? []) ?? [];
     const unfinished = claims.flatMap(({ id, is }) => (is === 'partial' || is === 'open' ? id : []));
     // Only the division tells whether the change still has work on an unfinished item.
-    const items = listWorkedItems({ ...task, claims: claims.filter(({ id }) => !unfinished.includes(id)) });
-    // Only the division tells which items a repair is for.
-    const isRepair = task.replannedFor !== undefined;
+    const worked = listWorkedItems({ ...task, claims: claims.filter(({ id }) => !unfinished.includes(id)) });
+    const items = spec.takesOut ? (task.amendable ?? []).flatMap((commit) => commit.items) : worked;
+    // Only the division tells which items a repair is for. A removal repairs the commits that its items share with others.
+    const isRepair = (task.replannedFor ?? spec.takesOut) !== undefined;
     if (items.length < (isRepair ? 1 : 2)) return false;
     const required = isRepair ? [] : items.flatMap(({ id }) => (unfinished.includes(id) ? [] : id));
     const stop = new AbortController();

@@ -2,12 +2,13 @@
 
 import * as z from 'zod';
 import { MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import { asData } from '#base/values/text.ts';
 import type { PlannedPart } from '#consensus/tasks/task/division.ts';
-import { MAX_PARTS } from '#consensus/tasks/task/division.ts';
+import { MAX_DRAFTS, MAX_PARTS } from '#consensus/tasks/task/division.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { objectSchema } from '../../executors/results/agent-result.ts';
-import { assignLines } from '../../worktree/parts/lines.ts';
+import { assignLines, type NumberedChange } from '../../worktree/parts/lines.ts';
 import { markedValues } from '../reviewer/verdict.ts';
 
 const STRING = { type: 'string' };
@@ -17,11 +18,16 @@ export const DIVISION_SCHEMA = objectSchema(
   {
     commits: {
       type: 'array',
-      items: objectSchema({ message: STRING, items: { type: 'array', items: STRING }, lines: STRING }, [
-        'message',
-        'items',
-        'lines',
-      ]),
+      items: objectSchema(
+        {
+          message: STRING,
+          items: { type: 'array', items: STRING },
+          lines: STRING,
+          drafts: { type: 'array', items: objectSchema({ line: { type: 'integer' }, text: STRING }) },
+          amended: STRING,
+        },
+        ['message', 'items', 'lines'],
+      ),
     },
   },
   ['commits'],
@@ -31,6 +37,8 @@ const partSchema = z.object({
   message: z.string().trim().min(1).max(MAX_STATEMENT_CHARS),
   items: z.array(z.string()).transform((ids) => [...new Set(ids)]),
   lines: z.string().max(MAX_STATEMENT_CHARS),
+  drafts: z.array(z.object({ line: z.int(), text: z.string().max(MAX_STATEMENT_CHARS) })).nullish(),
+  amended: z.string().trim().max(MAX_STATEMENT_CHARS).nullish(),
 });
 const answerSchema = z.object({ commits: z.array(partSchema).min(1).max(MAX_PARTS) });
 
@@ -44,24 +52,31 @@ export function findDivisionAnswer(
 
 /** What an answer is about. */
 interface DividedChange {
-  /** The number of its numbered lines. */
-  readonly count: number;
+  readonly change: NumberedChange;
+  /** Whether parts may have `drafts` and `amended`. They are dropped otherwise. */
+  readonly mayFold: boolean;
   readonly items: readonly { readonly id: string }[];
   /** The ids of the items that must be in a commit. Reverting another item would otherwise remove their work unnoticed. */
   readonly required: readonly string[];
 }
 
 /** The parts in an answer, or what the model must correct. */
-export function readParts(answer: unknown, { count, items, required }: DividedChange): readonly PlannedPart[] | string {
+export function readParts(answer: unknown, divided: DividedChange): readonly PlannedPart[] | string {
+  const { change, items, mayFold, required } = divided;
   const { data, error } = answerSchema.safeParse(answer);
   if (data === undefined)
     return `the answer is invalid at "${error.issues[0]?.path.join('.')}": ${error.issues[0]?.message}`;
   const named = data.commits.flatMap((part) => part.items);
   const unknown = named.find((id) => !items.some((item) => item.id === id));
   if (unknown !== undefined) return `${asData(unknown)} is none of the listed items`;
-  const assignment = assignLines(data.commits, count);
+  const parts = data.commits.map(({ amended, drafts, ...part }) => ({
+    ...part,
+    ...(mayFold && present({ amended: amended || undefined, drafts: drafts?.length ? drafts : undefined })),
+  }));
+  if (parts.flatMap(({ drafts = [] }) => drafts).length > MAX_DRAFTS) return `there are more than ${MAX_DRAFTS} drafts`;
+  const assignment = assignLines(parts, change);
   if (typeof assignment === 'string') return assignment;
   const missing = required.filter((id) => !named.includes(id));
-  if (missing.length === 0) return data.commits;
+  if (missing.length === 0) return parts;
   return `no commit names ${missing.join(', ')}; an item without lines of its own shares the commit that comes closest`;
 }

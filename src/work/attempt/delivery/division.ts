@@ -2,34 +2,29 @@
 
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
-import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
-import type { ItemDivision, PlannedPart } from '#consensus/tasks/task/division.ts';
-import type { TaskItem } from '#consensus/tasks/task/planned.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { FOLD_LEVEL, type ItemDivision, type PlannedPart } from '#consensus/tasks/task/division.ts';
+import type { AmendableCommit, TaskItem } from '#consensus/tasks/task/planned.ts';
 import type { DivisionBrief } from '#prompts/division.ts';
 import { DIVISION_RULES, divisionMessage } from '#prompts/division.ts';
 import { goalForTask } from '#prompts/goal-text.ts';
 import { verdictFormat } from '#prompts/passages.ts';
-import { openInspector } from '../../checks/held/screen.ts';
 import { filtersOf } from '../../git/attributes.ts';
-import { Objects } from '../../git/objects.ts';
 import { gitIn } from '../../git/place.ts';
 import { recentSubjects } from '../../worktree/commit/commit.ts';
-import { cleanMessage, finalMessage, partMessage } from '../../worktree/commit/commit-message.ts';
-import { openMessageHooks } from '../../worktree/commit/message-hooks.ts';
+import { cleanMessage } from '../../worktree/commit/commit-message.ts';
 import { isLockFile } from '../../worktree/conflicts/lock-tools.ts';
 import type { Range } from '../../worktree/diff/review-diff.ts';
 import { readFileDiffs, withWholeFiles } from '../../worktree/parts/change.ts';
 import type { NumberedChange } from '../../worktree/parts/lines.ts';
 import { formatRanges, numberLines } from '../../worktree/parts/lines.ts';
 import { formatNumberedDiff } from '../../worktree/parts/numbered-diff.ts';
-import { partTrailer, readMessages, taskTrailer } from '../../worktree/record/task-commits.ts';
-import { guardSharedState } from '../../worktree/shared-state/guard.ts';
+import { readMessages } from '../../worktree/record/task-commits.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { ConsultedCoder } from '../port.ts';
 import { readRestrictions } from '../read-restrictions.ts';
 import { newCallId } from '../reviewer/resumable-call.ts';
 import { DIVISION_SCHEMA, findDivisionAnswer, readParts } from './division-answer.ts';
+import { openPartChecks } from './part-checks.ts';
 
 /** The longest numbered diff: about 75,000 tokens. */
 const MAX_DIFF_CHARS = 256 * 1024;
@@ -82,9 +77,11 @@ export async function askForParts(
   const diff = formatNumberedDiff(change);
   if (diff.length > MAX_DIFF_CHARS) throw refusal(`its diff has more than ${MAX_DIFF_CHARS / 1024} KiB`);
   const [{ message = '' } = {}] = await readMessages(attempt.worktree.place, ['--max-count=1', commit]);
-  const finish = await openMessageChecks(attempt, order, message);
+  const finish = await openPartChecks(attempt, order, message);
+  const [task, mayFold] = [await attempt.lease.task(), (await attempt.lease.level()) >= FOLD_LEVEL];
   let brief: DivisionBrief = {
-    goal: goalForTask(await attempt.lease.task()),
+    goal: goalForTask(task),
+    earlier: mayFold ? await readEarlierMessages(attempt, task.amendable) : undefined,
     diff,
     items,
     unfinished,
@@ -104,7 +101,7 @@ export async function askForParts(
     if (end.outcome !== 'completed') throw refusal(`the agent failed: ${end.reason ?? end.outcome}`);
     const answer = findDivisionAnswer(end, id);
     if (answer === undefined) throw refusal('the agent did not answer in the required format');
-    const proposed = readParts(answer, { count: change.count, items, required });
+    const proposed = readParts(answer, { change, items, mayFold, required });
     const parts = typeof proposed === 'string' ? proposed : await finish(proposed);
     if (typeof parts !== 'string') return parts;
     brief = { ...brief, rejected: { answer: JSON.stringify(answer), error: parts } };
@@ -112,41 +109,17 @@ export async function askForParts(
   throw refusal(brief.rejected?.error ?? '');
 }
 
-/**
- * Returns a function that completes the messages of parts with the trailers of `whole`, the message of the task, and passes
- * them through the hooks and the search for secrets. It returns the reason if one is rejected.
- */
-async function openMessageChecks(
-  { confinement, environment, spec, task, worktree }: ActiveAttempt,
-  { items, signal, start }: DivisionOrder,
-  whole: string,
-): Promise<(parts: readonly PlannedPart[]) => Promise<readonly PlannedPart[] | string>> {
-  // As for a commit, the hooks of a strict task do not run.
-  const runHooks = confinement ? undefined : await openMessageHooks(worktree, { environment, signal });
-  const inspector = await openInspector(worktree, new Objects(worktree.place, signal), {
-    base: spec.base,
-    known: [start],
-    signal,
-    start,
-  });
-  const trailer = taskTrailer(worktree.place.run, bareId(task.id));
-  const finish = async (parts: readonly PlannedPart[]): Promise<readonly PlannedPart[] | string> => {
-    const finished: PlannedPart[] = [];
-    for (const [at, part] of parts.entries()) {
-      const draft = partMessage(part.message, { whole, items: items.filter(({ id }) => part.items.includes(id)) });
-      // The merge queue writes these lines again, where no hook runs.
-      const marks = `${partTrailer({ number: at + 1, count: parts.length }, part.items)}\n${trailer}`;
-      const checked = (await runHooks?.(finalMessage(draft, marks))) ?? draft;
-      if (typeof checked !== 'string') return checked.rejection;
-      const message = cleanMessage(checked);
-      const [secret] = await inspector.message(message);
-      if (secret !== undefined) return `a message contains ${secret.kind}`;
-      if (message === '' || message.length > MAX_NOTE_CHARS) return 'a message is empty or too long';
-      finished.push({ ...part, message });
-    }
-    return finished;
-  };
-  return (parts) => guardSharedState(worktree, 'command', () => finish(parts));
+/** The messages that the `amendable` commits would land with. A commit that this clone lacks has none. */
+async function readEarlierMessages(
+  { worktree }: ActiveAttempt,
+  amendable: readonly AmendableCommit[] = [],
+): Promise<DivisionBrief['earlier']> {
+  const ids = amendable.map(({ commit }) => commit);
+  const logged = ids.length === 0 ? [] : await readMessages(worktree.place, ['--no-walk', '--ignore-missing', ...ids]);
+  return amendable.map(({ amended, commit, items }) => ({
+    items: items.map(({ id }) => id),
+    message: amended ?? cleanMessage(logged.find(({ id }) => id === commit)?.message ?? ''),
+  }));
 }
 
 function refusal(reason: string): SwarmError {

@@ -1,10 +1,11 @@
 /**
  * Divides a change by its lines. Every changed line has a number, and belongs to one part. A file at part k has its unchanged
- * lines, the added lines of the parts up to k, and the removed lines of later parts, so parts cannot conflict. Texts are bytes,
- * decoded as Latin-1.
+ * lines, the added lines of the parts up to k, and the removed lines of later parts, so parts cannot conflict. An added line
+ * of a later part is there too if a part up to k has a draft of it. Texts are bytes, decoded as Latin-1.
  */
 
 import { createHash } from 'node:crypto';
+import type { PlannedPart } from '#consensus/tasks/task/division.ts';
 
 /** A line of a diff. `text` has its line ending, unless the file ends without one. */
 export interface DiffLine {
@@ -72,11 +73,33 @@ export function formatRanges(numbers: readonly number[]): string {
   return firsts.map((first, at) => (first === lasts[at] ? first : `${first}-${lasts[at]}`)).join(',');
 }
 
-/** The index of the part of each number. Entry 0 is unused. */
-export type Assignment = readonly number[];
+/** Which part changes each numbered line. Parts are given by their indexes. */
+export interface Assignment {
+  /** The part of each number. Entry 0 is unused. */
+  readonly parts: readonly number[];
+  /** The earlier forms of added lines by their numbers, in the order of the parts. */
+  readonly drafts: ReadonlyMap<number, readonly { readonly part: number; readonly text: string }[]>;
+}
 
-/** Assigns the numbers up to `count` by the `lines` of each part. Returns the error unless every number is in exactly one. */
-export function assignLines(parts: readonly { readonly lines: string }[], count: number): Assignment | string {
+type LinesOfPart = Pick<PlannedPart, 'drafts' | 'lines'>;
+
+/** Assigns the numbers of `change` to `parts`. Returns the error unless every number is in exactly one, and each draft fits. */
+export function assignLines(parts: readonly LinesOfPart[], change: NumberedChange): Assignment | string {
+  const owners = findOwners(parts, change.count);
+  if (typeof owners === 'string') return owners;
+  const signs = change.files.flatMap(({ lines }) => lines?.flatMap(({ sign }) => (sign === ' ' ? [] : sign)) ?? '*');
+  const drafts = new Map<number, { part: number; text: string }[]>();
+  for (const [part, own] of parts.entries()) {
+    for (const { line, text } of own.drafts ?? []) {
+      if (signs[line - 1] !== '+' || (owners[line] ?? 0) <= part)
+        return `commit ${part + 1} has a draft of ${line}, which is no added line of a later commit`;
+      drafts.set(line, [...(drafts.get(line) ?? []), { part, text: Buffer.from(text).toString('latin1') }]);
+    }
+  }
+  return { parts: owners, drafts };
+}
+
+function findOwners(parts: readonly LinesOfPart[], count: number): Assignment['parts'] | string {
   const assignment = new Array<number>(count + 1).fill(-1);
   const repeated = new Set<number>();
   for (const [at, { lines }] of parts.entries()) {
@@ -99,11 +122,13 @@ export function fileAtPart(
   assignment: Assignment,
   upTo: number,
 ): 'after' | 'before' | { readonly text: string } {
-  const parts = assignment.slice(first, last + 1);
+  const parts = assignment.parts.slice(first, last + 1);
   if (parts.every((part) => part <= upTo)) return 'after';
-  if (parts.every((part) => part > upTo)) return 'before';
-  let next = 0;
-  const assigned = lines.map((line) => ({ ...line, part: line.sign === ' ' ? -1 : (parts[next++] ?? -1) }));
+  let number = first;
+  const assigned = lines.map((line) =>
+    line.sign === ' ' ? { ...line, part: -1 } : lineAtPart(line, { assignment, number: number++, upTo }),
+  );
+  if (assigned.every(({ part, sign }) => sign === ' ' || part > upTo)) return 'before';
   const kept = pairReplacements(assigned).filter(({ part, sign }) => (sign === '-' ? part > upTo : part <= upTo));
   // The last line of a version may lack its line ending, and need not be the last one here.
   const texts = kept.map(({ text }, at) => (text.endsWith('\n') || at === kept.length - 1 ? text : `${text}\n`));
@@ -112,6 +137,18 @@ export function fileAtPart(
 
 interface AssignedLine extends DiffLine {
   readonly part: number;
+}
+
+/** A changed line with the text that it has after the part `upTo`, and the first part that writes or removes it. */
+function lineAtPart(
+  line: DiffLine,
+  { assignment, number, upTo }: { readonly assignment: Assignment; readonly number: number; readonly upTo: number },
+): AssignedLine {
+  const [owner = -1, drafts = []] = [assignment.parts[number], assignment.drafts.get(number)];
+  const draft = owner <= upTo ? undefined : drafts.findLast(({ part }) => part <= upTo);
+  const ending = /\r?\n$/.exec(line.text)?.[0];
+  const text = draft && [draft.text.replace(/\r?\n$/, '').replace(/\r?\n/g, ending ?? '\n'), ending].join('');
+  return { sign: line.sign, text: text ?? line.text, part: drafts[0]?.part ?? owner };
 }
 
 /**

@@ -1,7 +1,8 @@
 /** Adds the work of a task to a result as one commit for each of its parts. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { ItemDivision, MergedPart } from '#consensus/tasks/task/division.ts';
+import { present } from '#base/values/present.ts';
+import type { ItemDivision, MergedPart, PlannedPart } from '#consensus/tasks/task/division.ts';
 import type { AbortOptions, Worktree } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { finalMessage } from '../commit/commit-message.ts';
@@ -29,25 +30,42 @@ export async function stackParts(
   { checkout, merger }: { readonly checkout: Worktree; readonly merger: TreeMerger },
   parent: Tip,
   work: DividedWork,
-): Promise<{ readonly tip: Tip; readonly parts: readonly MergedPart[] }> {
-  const { commit, division, trailer } = work;
+): Promise<StackedParts> {
+  const { commit, division } = work;
   const trees: string[] = [];
   for (const [at, tree] of (await writePartTrees(checkout, work)).slice(0, -1).entries()) {
     const merged = await merger.apply(parent, work.start, { ...commit, id: tree, tree, parents: [] });
     if ('conflicts' in merged) throw refusal(`commit ${at + 1} alone conflicts with the result`);
     trees.push(merged.tree);
   }
-  trees.push(work.tree);
-  const changing = division.parts
-    .map((part, at) => ({ ...part, tree: trees[at] ?? work.tree }))
-    .filter(({ tree }, at) => tree !== (trees[at - 1] ?? parent.tree));
-  if (changing.length === 0) throw refusal('the result has all of its changes already');
+  const parts = division.parts.map((part, at) => ({ ...part, tree: trees[at] ?? work.tree }));
+  const written = await writeParts(merger, parts, { ...work, parent });
+  if (written.parts.length === 0) throw refusal('the result has all of its changes already');
+  return written;
+}
+
+/** A part, and the files of the result after it. */
+export type PartWithTree = Omit<PlannedPart, 'lines'> & { readonly tree: string };
+
+/** The commits of a task on a result. */
+export interface StackedParts {
+  readonly tip: Tip;
+  readonly parts: readonly MergedPart[];
+}
+
+/** Writes a commit with the author of `commit` for each of the `planned` parts that changes a file. */
+export async function writeParts(
+  merger: TreeMerger,
+  planned: readonly PartWithTree[],
+  { commit, parent, trailer }: Pick<DividedWork, 'commit' | 'trailer'> & { readonly parent: Tip },
+): Promise<StackedParts> {
+  const changing = planned.filter(({ tree }, at) => tree !== (planned[at - 1] ?? parent).tree);
   let tip = parent;
   const parts: MergedPart[] = [];
-  for (const [at, { items, message, tree }] of changing.entries()) {
+  for (const [at, { amended, items, message, tree }] of changing.entries()) {
     const marks = `${partTrailer({ number: at + 1, count: changing.length }, items)}\n${trailer}`;
     tip = await merger.write({ author: commit.author, tree, parents: [tip.id], message: finalMessage(message, marks) });
-    parts.push({ commit: tip.id, items });
+    parts.push({ commit: tip.id, items, ...present({ amended }) });
   }
   return { tip, parts };
 }
@@ -60,7 +78,7 @@ async function writePartTrees(
   const diffs = await readFileDiffs(checkout, { start, commit: commit.id, signal });
   const change = numberLines(withWholeFiles(diffs, parseRanges(division.wholeFiles, diffs.length) ?? []));
   if (change.digest !== division.digest) throw refusal('git finds other changed lines than those that were assigned');
-  const assignment = assignLines(division.parts, change.count);
+  const assignment = assignLines(division.parts, change);
   if (typeof assignment === 'string') throw refusal(assignment);
   const trees: string[] = [];
   for (const upTo of division.parts.keys())

@@ -153,6 +153,28 @@ test('the hooks see the message of a part as it lands, and a trailer that they a
   expect(read(swarm.repository.folder, 'seen').split('\n')).toEqual(expect.arrayContaining(lines));
 });
 
+test.each([
+  { level: 14, first: 'a one', calls: 2 },
+  { level: 13, first: '', calls: 1 },
+])(
+  'at level $level, a line of two items reads $first in between, and has no secret',
+  async ({ calls, first, level }) => {
+    const { asked, coder, swarm } = open({ level });
+    const divide: Script = (_, call) => {
+      const [one, two] = answer().structured.commits;
+      const drafts = [{ line: 2, text: call === 1 ? `a ${madeUpToken()}` : 'a one' }];
+      return { structured: { commits: [{ ...one, drafts }, two] } };
+    };
+    const work: Script = ({ cwd }) => {
+      write(cwd, { 'a.txt': 'a one two\n' });
+      return 'DONE';
+    };
+    const { a } = await swarm.work({ a: coder(divide, work) });
+    expect(a.parts.map(({ commit }) => swarm.repository.git('show', `${commit}:a.txt`))).toEqual([first, 'a one two']);
+    expect([asked.length, asked[0].prompt.includes('"drafts"')]).toEqual([calls, level === 14]);
+  },
+);
+
 test('if the model loses lines twice, the task lands as one commit with a note, and is verified once', async () => {
   const { asked, coder, subjects, swarm } = open({ verify: 'echo "$TASK_IDS" >>"$HOME/verified"' });
   const { a } = await swarm.work({

@@ -19,12 +19,36 @@ test.each([
   ['only removes', [' a', '-b', '-c', ' d'], ['2', '1'], 'a\nb\nd\n'],
   ['appends to a file without a final line ending', ['-a$', '+a', '+b$'], ['3', '1-2'], 'a\nb'],
 ])('a first part that %s', (_, diff, ranges, text) => {
-  const { count, files } = numberLines([fileOf(...diff)]);
+  const change = numberLines([fileOf(...diff)]);
   const assignment = assignLines(
     ranges.map((lines) => ({ lines })),
-    count,
+    change,
   );
-  expect([-1, 0, 2].map((upTo) => fileAtPart(files[0], assignment, upTo))).toEqual(['before', { text }, 'after']);
+  const versions = [-1, 0, 2].map((upTo) => fileAtPart(change.files[0], assignment, upTo));
+  expect(versions).toEqual(['before', { text }, 'after']);
+});
+
+test.each([
+  ['a draft stands for a line until its part', [' x', '-a', '+a b c', ' y'], 'a b', 'x\na b\ny\n'],
+  ['a draft gets the line ending of its line', ['-a\r', '+a b c\r', ' y\r'], 'a b\n', 'a b\r\ny\r\n'],
+  ['a draft of the last line may have none', ['-a$', '+a b c$'], 'a b', 'a b'],
+  ['a draft is written in UTF-8', ['-a', '+a b c'], 'a é', 'a \xc3\xa9\n'],
+])('%s', (_, diff, draft, text) => {
+  const change = numberLines([fileOf(...diff)]);
+  const assignment = assignLines([{ lines: '1', drafts: [{ line: 2, text: draft }] }, { lines: '2' }], change);
+  expect([0, 1].map((upTo) => fileAtPart(change.files[0], assignment, upTo))).toEqual([{ text }, 'after']);
+});
+
+test.each([
+  ['a removed line', 1],
+  ['a line of its own part', 2],
+  ['a file that moves whole', 4],
+  ['a number that does not exist', 5],
+])('a draft of %s is rejected', (_, line) => {
+  const change = numberLines([fileOf('-a', '+b', '+c'), { ...fileOf(), path: 'g', lines: undefined }]);
+  expect(assignLines([{ lines: '2', drafts: [{ line, text: 'x' }] }, { lines: '1,3-4' }], change)).toBe(
+    `commit 1 has a draft of ${line}, which is no added line of a later commit`,
+  );
 });
 
 test.each([
@@ -39,7 +63,7 @@ test.each([
   expect(
     assignLines(
       ranges.map((lines) => ({ lines })),
-      4,
+      numberLines([fileOf('+1', '+2', '+3', '+4')]),
     ),
   ).toEqual(error);
 });
