@@ -213,7 +213,11 @@ async function stack(
     ...one,
     taskId: ids.get(taskId) ?? '',
   });
-  const work = requests.map((request) => ({ ...request.work, taskId: bareId(request.taskId) }));
+  const work = requests.map((request) => ({
+    ...request.work,
+    isRevert: request.worktree.reverts !== undefined,
+    taskId: bareId(request.taskId),
+  }));
   const { conflicts, stacked, ...rest } = await stackWork(checkout, work, { parent, history, remote, signal });
   return { ...rest, stacked: stacked.map(named), conflicts: conflicts.map(named) };
 }

@@ -4,6 +4,7 @@
  */
 
 import type { BareId } from '#base/values/ids.ts';
+import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import { commitOf, gitAt, isAncestor, privatePrefix, type RunPlace } from '../../git/place.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
@@ -195,13 +196,28 @@ export async function findAddition(place: RunPlace, merged: MergedCommit): Promi
   return (await readMessages(place, isHere ? ['--max-count=1', commit] : [...refs, `--grep=${trailer}`])).find(isOnly);
 }
 
+/** The line with which git names the commit that a revert undoes. Release tools pair the two by it. */
+const REVERTED_ID = /(?<=^This reverts commit )[\da-f]{40,64}/gm;
+
+/** The commits that a message says it reverts. */
+export function listRevertedIds(message: string): readonly string[] {
+  return message.match(REVERTED_ID) ?? [];
+}
+
+/** `message` in which a revert names the commit that has replaced the one that it undoes. */
+export function withRewrittenIds(message: string, rewritten: readonly Rewrite[]): string {
+  return message.replace(REVERTED_ID, (id) => rewritten.find(({ from }) => from === id)?.to ?? id);
+}
+
 /** The copy of `original` that `tip` contains, or else `original` itself. A restack or a rebase keeps the message of a commit. */
 export async function findCopy(place: Repository, original: LoggedCommit, tip: string): Promise<LoggedCommit> {
   const [trailer] = listTaskTrailers(original.message);
   if (trailer === undefined) return original;
   if (await isAncestor(place, original.id, tip)) return findPicked(place, original);
+  const isCopy = ({ message }: LoggedCommit): boolean =>
+    message.replace(REVERTED_ID, '') === original.message.replace(REVERTED_ID, '');
   const copies = await readMessages(place, ['--fixed-strings', `--grep=${trailer}`, `${original.id}..${tip}`]);
-  return findPicked(place, copies.find(({ message }) => message === original.message) ?? original);
+  return findPicked(place, copies.find(isCopy) ?? original);
 }
 
 /** The commit that has the changes of the part `id`: the part itself, or the user's cherry-pick of it. */

@@ -2,6 +2,7 @@ import { MAX_REWRITES } from '#base/limits/tasks.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import { type RunPlace, refName } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
+import { withRewrittenIds } from '../record/task-commits.ts';
 
 /**
  * The commits of `head` that `onto` lacks, oldest first. Undefined if they must not be rewritten: they include a merge, are
@@ -54,7 +55,12 @@ export async function replay(
       const later = ['rev-list', '--max-count=1', `${commit.id}..${commits.at(-1)?.id}`, '--', ...merged.conflicts];
       isMisattributed = (await merger.git(['--literal-pathspecs', ...later])).stdout !== '';
     }
-    tip = await merger.write({ ...commit, tree, parents: [tip.id] });
+    tip = await merger.write({
+      ...commit,
+      message: withRewrittenIds(commit.message, rewritten),
+      tree,
+      parents: [tip.id],
+    });
     rewritten.push({ from: commit.id, to: tip.id });
   }
   return { tip, rewritten, isMisattributed };

@@ -4,9 +4,9 @@ import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { gitError } from '#base/shell/git-errors.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { withoutMergeDrivers } from '../../git/merge-drivers.ts';
-import { type AbortOptions, gitIn, isAncestor, type RunPlace } from '../../git/place.ts';
+import { type AbortOptions, gitIn, isAncestor, type RunPlace, type Worktree } from '../../git/place.ts';
 import { FALLBACK_IDENTITY } from '../../git/signing.ts';
-import { type Tip, TreeMerger } from '../../git/tree-merger.ts';
+import { TreeMerger } from '../../git/tree-merger.ts';
 import { asSubject } from '../commit/commit-message.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
 import type { LoggedCommit, MergedCommit } from '../record/task-commits.ts';
@@ -70,7 +70,7 @@ type Sequence = readonly [LoggedCommit, ...LoggedCommit[]];
 /**
  * Applies the inverse of `commits`, which are newest first, to the files and the index of a clean worktree, without
  * committing. If the history was rewritten, it reverts the copies that the worktree has. Merge drivers are off, so that none
- * hides a conflict.
+ * hides a conflict. Changes to neighbouring lines, such as the tests that items have added one after another, are none.
  *
  * @throws SwarmError BAD_INPUT if a commit is missing or git cannot apply it.
  */
@@ -81,6 +81,12 @@ export async function revertCommits(
 ): Promise<RevertOutcome> {
   const sequences = await readSequences(worktree, commits, options);
   const message = await revertMessage(worktree.place, sequences.flat());
+  const tree = await undoSequences(worktree, sequences, { ...options, start: 'HEAD' });
+  if (tree !== undefined) {
+    await gitIn(worktree, ['update-index', '-q', '--refresh'], { exitCodes: [1] });
+    await gitIn(worktree, ['read-tree', '-m', '-u', 'HEAD', tree], { signal: options.signal });
+    return { message, conflicts: [], remaining: [] };
+  }
   for (const [at, sequence] of sequences.entries()) {
     const conflicts = await revertSequence(worktree, sequence, options.signal);
     if (conflicts.length > 0)
@@ -126,18 +132,42 @@ export async function previewRevert(
   options: RevertOptions & { readonly start: string },
 ): Promise<{ readonly tree: string; readonly message: string } | undefined> {
   const sequences = await readSequences(worktree, commits, options);
-  const parents = sequences.flatMap((sequence) => parentOf(sequence) ?? []);
-  if (parents.length < sequences.length) return undefined;
-  const merger = new TreeMerger(worktree, options.signal, await withoutMergeDrivers(worktree));
+  const tree = await undoSequences(worktree, sequences, options);
+  return tree === undefined ? undefined : { tree, message: await revertMessage(worktree.place, sequences.flat()) };
+}
+
+/** The tree of the revision `start` without the changes of `sequences`; undefined if one conflicts. */
+async function undoSequences(
+  worktree: TaskWorktree,
+  sequences: readonly Sequence[],
+  { signal, start }: AbortOptions & { readonly start: string },
+): Promise<string | undefined> {
+  const changes = sequences.map((sequence) => ({ id: sequence[0].id, parent: parentOf(sequence) }));
+  return (await undoInTurn(worktree, changes, { signal, start }))?.at(-1);
+}
+
+/**
+ * The trees that the revision `start` has after each of `changes` is undone, which lead from `parent` to `id`. Undefined if one
+ * conflicts. Only creates objects.
+ */
+export async function undoInTurn(
+  checkout: Worktree,
+  changes: readonly { readonly id: string; readonly parent: string | undefined }[],
+  { signal, start }: AbortOptions & { readonly start: string },
+): Promise<readonly string[] | undefined> {
+  const merger = new TreeMerger(checkout, signal, await withoutMergeDrivers(checkout));
   try {
-    const find = await merger.read([options.start, ...parents]);
-    let tip: Tip = find(options.start);
-    for (const [at, [newest]] of sequences.entries()) {
-      const merged = await merger.apply(tip, newest.id, find(parents[at] ?? ''));
-      if ('conflicts' in merged) return undefined;
-      tip = { id: merged.tree, tree: merged.tree };
+    let [{ tree } = { tree: '' }] = await merger.list('--max-count=1', start);
+    const trees: string[] = [];
+    for (const { id, parent } of changes) {
+      const [before] = parent === undefined ? [] : await merger.list('--max-count=1', parent);
+      const merged = before && (await merger.apply({ id: tree, tree }, id, before));
+      const next = merged && ('tree' in merged ? merged.tree : await merger.resolveNeighbours());
+      if (next === undefined) return undefined;
+      tree = next;
+      trees.push(tree);
     }
-    return { tree: tip.tree, message: await revertMessage(worktree.place, sequences.flat()) };
+    return trees;
   } finally {
     await merger.close();
   }
@@ -151,7 +181,10 @@ async function readSequences(
   await fetchCommits(worktree.place, commits, { remote, signal });
   const sequences: [LoggedCommit, ...LoggedCommit[]][] = [];
   for (const commit of commits) {
-    const [copy, last] = [await currentCopy(worktree, commit), sequences.at(-1)];
+    const [copy, last] = [
+      await findCurrentCopy(worktree.place, commit, `refs/heads/${worktree.branch}`),
+      sequences.at(-1),
+    ];
     if (last?.at(-1)?.parents.join() === copy.id) last.push(copy);
     else sequences.push([copy]);
   }
@@ -162,7 +195,8 @@ function parentOf(sequence: Sequence): string | undefined {
   return sequence.at(-1)?.parents[0];
 }
 
-async function revertMessage(place: RunPlace, reverted: readonly LoggedCommit[]): Promise<string> {
+/** The message for the revert of `reverted`, which are newest first. */
+export async function revertMessage(place: RunPlace, reverted: readonly LoggedCommit[]): Promise<string> {
   const lines = reverted.map(({ id }) => `This reverts commit ${id}.`);
   return `${await revertSubject(place, reverted)}\n\n${lines.join('\n')}`;
 }
@@ -172,11 +206,11 @@ async function unmergedFiles(worktree: TaskWorktree, signal: AbortSignal | undef
   return stdout.split('\0').filter((name) => name !== '');
 }
 
-/** The copy of `commit` on the task's branch, or else `commit` itself. */
-async function currentCopy({ branch, place }: TaskWorktree, commit: string): Promise<LoggedCommit> {
+/** The copy of `commit` that `tip` contains, or else `commit` itself. @throws SwarmError BAD_INPUT if it is missing. */
+export async function findCurrentCopy(place: RunPlace, commit: string, tip: string): Promise<LoggedCommit> {
   const [original] = await readMessages(place, ['--max-count=1', commit]);
   if (original === undefined) throw new SwarmError('BAD_INPUT', `commit ${commit} is not in ${place.repository}`);
-  return findCopy(place, original, `refs/heads/${branch}`);
+  return findCopy(place, original, tip);
 }
 
 /** Quotes the oldest of the `reverted` commits, or the commit of the task that it merges. */

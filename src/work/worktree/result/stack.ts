@@ -9,6 +9,7 @@ import { readLog, taskTrailer } from '../record/task-commits.ts';
 import { updateMessage } from './base-commits.ts';
 import { replay, rewritableCommits } from './restack.ts';
 import { stackParts } from './stack-parts.ts';
+import { stackRevert } from './stack-revert.ts';
 
 /** The submitted work of one task. All commits are full ids. */
 export interface Work {
@@ -20,6 +21,8 @@ export interface Work {
   /** A commit of the user that `commit` contains, and that the result must contain afterwards. */
   readonly onto?: string | undefined;
   readonly division?: ItemDivision | undefined;
+  /** Whether the task is a revert, whose message names the commits that it undoes. */
+  readonly isRevert?: boolean;
 }
 
 export interface Stack {
@@ -55,6 +58,9 @@ interface Submission {
   readonly commit: Commit;
   readonly start: string;
   readonly division: ItemDivision | undefined;
+  readonly isRevert: boolean;
+  /** Replaces the message of `commit`. */
+  readonly message?: string;
 }
 
 type Added = StackedWork & { readonly tip: Tip };
@@ -84,8 +90,8 @@ export async function stackWork(
     let stacked: Stack['stacked'][number][] = [];
     let rewritten: readonly Rewrite[] = [];
     const conflicts: Stack['conflicts'][number][] = [];
-    for (const { commit, division, onto, start, taskId } of work) {
-      const submission = { taskId, start, division, commit: commitOf(commit) };
+    for (const { commit, division, isRevert = false, onto, start, taskId } of work) {
+      const submission = { taskId, start, division, isRevert, commit: commitOf(commit) };
       const step: Step =
         onto === undefined || (await isMergedInto(place, onto, tip.id))
           ? await stackOne(context, tip, submission)
@@ -186,10 +192,15 @@ async function addWork(
 ): Promise<Added> {
   const { checkout, history, signal } = context;
   const { division, taskId } = submission;
-  const addWhole = () => commitWork(context, submission, { tree, parents: [parent.id] });
-  if (division === undefined || history === 'merge') return addWhole();
+  const trailer = taskTrailer(checkout.place.run, taskId);
+  const addWhole = (whole = submission) => commitWork(context, whole, { tree, parents: [parent.id] });
+  if (history === 'merge') return addWhole();
+  if (submission.isRevert) {
+    const revert = await stackRevert(context, parent, { commit: submission.commit, signal, trailer, tree });
+    return 'parts' in revert ? { ...revert, commit: revert.tip.id } : addWhole({ ...submission, ...revert });
+  }
+  if (division === undefined) return addWhole();
   try {
-    const trailer = taskTrailer(checkout.place.run, taskId);
     const { parts, tip } = await stackParts(context, parent, { ...submission, division, signal, trailer, tree });
     return { tip, commit: tip.id, parts };
   } catch (error) {
@@ -201,7 +212,7 @@ async function addWork(
 /** Writes the commit that adds a task to the result. */
 async function commitWork(
   { checkout, history, merger }: Context,
-  { commit, taskId }: Submission,
+  { commit, message: own = commit.message, taskId }: Submission,
   { parents, tree }: Pick<Commit, 'parents' | 'tree'>,
 ): Promise<Added> {
   const trailer = taskTrailer(checkout.place.run, taskId);
@@ -209,7 +220,7 @@ async function commitWork(
     const message = `${quotingSubject(`Merge task ${taskId}`, subjectOf(commit))}\n\n${trailer}\n`;
     return { tip: await merger.write({ tree, parents: [...parents, commit.id], message }), commit: commit.id };
   }
-  const message = withTrailer(commit.message, trailer);
+  const message = withTrailer(own, trailer);
   const isSame = message === commit.message && tree === commit.tree && parents.join() === commit.parents.join();
   const isReused = isSame && !(await merger.lacksSignature(commit.id));
   const tip = isReused ? commit : await merger.write({ author: commit.author, tree, parents, message });

@@ -6,7 +6,7 @@ import { gitAt, type RunPlace } from '../../git/place.ts';
 import { FALLBACK_IDENTITY } from '../../git/signing.ts';
 import { type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { openCheckout } from '../open/merge-checkout.ts';
-import { isTaskMerge } from '../record/task-commits.ts';
+import { isTaskMerge, withRewrittenIds } from '../record/task-commits.ts';
 import type { Division } from './base-commits.ts';
 import type { ResultUpdate } from './stack.ts';
 
@@ -15,6 +15,8 @@ import type { ResultUpdate } from './stack.ts';
  * too many commits.
  */
 export type Transplanted = ResultUpdate | { readonly kind: 'inseparable' };
+
+const SUPERSEDING_SUBJECT = 'Merge the delivered work into the commits that replace it';
 
 const INSEPARABLE = { kind: 'inseparable' } as const;
 
@@ -45,7 +47,7 @@ export async function supersede(place: RunPlace, { baseTips }: Division, onto: s
   if (first === undefined) return onto;
   // With a task's commit as its second parent, it would be taken for the merge of that task.
   const parents = [first, onto, ...others].flatMap((id) => ['-p', id]);
-  const args = ['commit-tree', '--no-gpg-sign', '-m', 'Replace the merged work', ...parents, `${onto}^{tree}`];
+  const args = ['commit-tree', '--no-gpg-sign', '-m', SUPERSEDING_SUBJECT, ...parents, `${onto}^{tree}`];
   return (await gitAt(place, args, { environment: FALLBACK_IDENTITY })).stdout.trim();
 }
 
@@ -70,7 +72,8 @@ async function copyWork(merger: TreeMerger, { baseTips, work }: Division, onto: 
     if (merged === undefined) return INSEPARABLE;
     const tree = 'tree' in merged ? merged.tree : await merger.resolve(merged.conflicts, final.tree);
     const from = (isTaskMerge(entry) ? entry.parents[1] : undefined) ?? entry.id;
-    const copy = await merger.write({ ...commitOf(from), tree, parents: [tip.id] });
+    const message = withRewrittenIds(commitOf(from).message, rewritten);
+    const copy = await merger.write({ ...commitOf(from), message, tree, parents: [tip.id] });
     rewritten.push({ from, to: copy.id });
     tip = from === entry.id ? copy : await merger.write({ ...commitOf(entry.id), tree, parents: [tip.id, copy.id] });
   }

@@ -124,7 +124,7 @@ describe('in a run that has ended', () => {
     await run.result();
     expect(await run.revert('a')).toMatchObject({ branch: 'main', dependents: ['b'] });
     expect([git('ls-tree', '--name-only', 'main'), called]).toEqual(['b\nb.first\nbase.txt', ['a', 'b']]);
-    expect(git('log', '-1', '--format=%s', 'main')).toMatch(/^Merge task revert-a: Revert "/);
+    expect(git('log', '-1', '--format=%s', 'main')).toMatch(/^Merge task revert-a: "Revert "/);
     await expect(run.revert('a')).rejects.toMatchObject({ code: 'WRONG_STATE' });
   });
 });
@@ -230,10 +230,10 @@ describe('in a running run', () => {
   }
 
   test('an agent gets the conflict that `merge=union` would hide, and its work is reviewed', async () => {
-    const run = await withDriver({ name: 'union' }, 'old\na\nb\n');
+    const run = await withDriver({ name: 'union' }, 'old\na and b\n');
     const agent: Script = ({ consultation, cwd }) => {
       if (consultation !== undefined) return { structured: { verdict: 'approve', summary: 'fine', comments: [] } };
-      expect(read(cwd, 'log')).toBe('old\n<<<<<<< ours\na\nb\n||||||| base\na\n=======\n>>>>>>> theirs\n');
+      expect(read(cwd, 'log')).toBe('old\n<<<<<<< ours\na and b\n||||||| base\na\n=======\n>>>>>>> theirs\n');
       write(cwd, { log: 'old\nb\n' });
       return 'Resolved.';
     };
@@ -242,7 +242,7 @@ describe('in a running run', () => {
   });
 
   test.each([
-    { why: 'keeps our side', name: 'ours', command: 'true', log: 'old\na\nb\n' },
+    { why: 'keeps our side', name: 'ours', command: 'true', log: 'old\na and b\n' },
     { why: 'keeps our side of a binary file', name: 'ours', command: 'true', log: 'b\0' },
     { why: 'forbids every merge', name: 'never', command: 'false', log: 'b\nold\na\n' },
   ])('a revert conflicts under a driver that $why', async ({ log, ...driver }) => {
@@ -250,10 +250,13 @@ describe('in a running run', () => {
     expect(await revertIn(await withDriver(driver, log), 'a')).toMatchObject({ state: 'parked', reason });
   });
 
-  test('git alone makes a revert that a driver would replace with the earlier file', async () => {
-    const run = await withDriver({ name: 'Take.theirs', command: 'cp %B %A' }, 'b\nold\na\n');
+  test.each([
+    { why: 'replace with the earlier file', name: 'Take.theirs', command: 'cp %B %A', log: 'b\nold\na\n' },
+    { why: 'leave beside its neighbour', name: 'union', log: 'old\na\nb\n' },
+  ])('git alone reverts a line that a driver would $why', async ({ log, ...driver }) => {
+    const run = await withDriver(driver, log);
     await revertIn(run, 'a', { agent: noAgent, review: {} });
-    expect([run.git('show', `${RESULT}:log`), run.swarm.calls]).toEqual(['b\nold', []]);
+    expect([run.git('show', `${RESULT}:log`), run.swarm.calls]).toEqual([log.replace('a\n', '').trim(), []]);
   });
 
   test('a later attempt submits the revert of an earlier one without an agent or a reviewer', async () => {

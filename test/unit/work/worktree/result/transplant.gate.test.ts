@@ -5,7 +5,7 @@ import { hasTaskCommits } from '#work/worktree/record/task-commits.ts';
 import { divideResult } from '#work/worktree/result/base-commits.ts';
 import { type HistoryOptions, stackWork, updateResult } from '#work/worktree/result/stack.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
-import { commitOn } from '../../../../support/worktree/queue.ts';
+import { checkoutOf, commitOn } from '../../../../support/worktree/queue.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';
 
 type Files = Record<string, string | null>;
@@ -51,6 +51,21 @@ describe.each([{}, { history: 'merge' }, { remote: 'origin' }] as const)('with %
     expect(await hasBoth(moved.commit, 'f'.repeat(40))).toBe(true);
     expect(await hasBoth(`${moved.commit}~1`, base)).toBe(false);
     expect(await hasBoth(moved.commit, moved.commit)).toBe(false);
+  });
+
+  test('a revert that moves names the copy of its commit', async () => {
+    const { base, commit, git, move, place, root, task } = await open(options);
+    const head = await task(base, 'a');
+    const work = git('rev-parse', options.history === 'merge' ? `${head}^2` : head);
+    const revert = commit(head, { a: null }, `Revert "a"\n\nThis reverts commit ${work}.`);
+    const checkout = await checkoutOf(place);
+    const stack = await stackWork(checkout, [{ taskId: 'undo', start: head, commit: revert }], {
+      ...options,
+      parent: head,
+    });
+    checkout.release();
+    const [copy, undo] = (await move(stack.commit, commit(root, { notes: '' }))).rewritten;
+    expect(git('log', '-1', '--format=%b', undo.to)).toContain(`This reverts commit ${copy.to}.`);
   });
 
   test('a commit that the result took in later, and that the log does not know, is left out too', async () => {
