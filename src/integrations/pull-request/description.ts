@@ -30,6 +30,8 @@ export interface Work {
   readonly notices?: readonly string[] | undefined;
   /** The commits that the work builds on and the base branch lacks. */
   readonly baseCommits?: readonly { readonly id: string; readonly subject: string }[];
+  /** The number of commits in the pull request. Absent if that is unknown. */
+  readonly commitCount?: number | undefined;
 }
 
 /** Delimits the generated part of the description, so that an update preserves text that users added. */
@@ -47,6 +49,8 @@ const FRAME_CHARS = 2_500;
 const SECTION_CHARS = 10_000;
 /** The length of a finding outside the folded details. */
 const MAX_LINE_CHARS = 160;
+/** The most commits that GitHub's "Rebase and merge" takes. */
+const MAX_REBASED_COMMITS = 100;
 /** The most tasks that the description lists unfolded. */
 const MAX_UNFOLDED_TASKS = 10;
 
@@ -109,6 +113,7 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
     ...open,
     ['### Tasks', ...(merged.length > MAX_UNFOLDED_TASKS ? fold(`${merged.length} tasks`, listed) : listed)].join('\n'),
     ...headed('earlier commits that are not from this run', commits),
+    ...headed('merging', mergingLines(work)),
     ...headed('evidence', commonEvidence(work, room)),
     ...unchecked.flatMap(brief),
     ...(usage.costMicros === 0 ? [] : [`Cost of the tasks: ${markdownText(costText(usage))}`]),
@@ -157,6 +162,12 @@ class Room {
 
 function goalLines({ goal, tasks }: Work): readonly string[] {
   return [goalTitle(goal) ?? [], goalHeadline(goal, tasks) ?? []].flat().map((text) => markdownText(text));
+}
+
+function mergingLines({ commitCount = 0 }: Work): readonly string[] {
+  if (commitCount <= MAX_REBASED_COMMITS) return [];
+  const limit = `GitHub's "Rebase and merge" takes at most ${MAX_REBASED_COMMITS}`;
+  return [`This has ${commitCount} commits, and ${limit}. To keep them apart, merge it with a merge commit.`];
 }
 
 /** A block of lines below a heading; none if there are no lines. */

@@ -9,10 +9,11 @@ import type { Addition, Opener, PullRequest, PullRequestPlan } from '#integratio
 import { isUnanswered } from '#swarm/client/lost-quorum.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { resultBranch } from '#work/git/place.ts';
+import { readLog } from '#work/worktree/record/task-commits.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
-import { fetchBase } from '../result/landing-base.ts';
+import { fetchBase, type NamedCommit } from '../result/landing-base.ts';
 import { continuedRuns, describedWork } from '../result/result-work.ts';
 import { mayBeProposed, recordTarget, withoutReceivedItems } from './delivered-work.ts';
 import type { RunEnding } from './landing-outcome.ts';
@@ -61,7 +62,8 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     if (isMismatch(blocker)) return { kind: 'pull-branch-moved', mismatch: blocker } as const;
     if (blocker !== undefined) return blocker;
     const baseCommits = await baseLackedBy(options, base);
-    const described = await withoutReceivedItems(options, await describedWork(context, store), proposed);
+    const remaining = await withoutReceivedItems(options, await describedWork(context, store), proposed);
+    const described = { ...remaining, commitCount: await countCommits(options, base) };
     return { kind: 'ready', baseCommits, baseTip: base?.commit, described, replaces } as const;
   });
   if (value.kind === 'proposed') return { notices, value };
@@ -115,8 +117,18 @@ async function workToDescribe(options: StepOptions, plan: PullRequestPlan): Prom
   const continued =
     (revertsInOf(run) ?? run.goal?.items ?? droppedItems) === undefined ? [] : await continuedRuns(context, run);
   if (!continued.some((id) => resultBranch(id) === plan.branch)) return undefined;
-  const baseCommits = await baseLackedBy(options, await fetchBase(worktrees, plan, signal));
-  return { ...(await describedWork(context, store)), baseCommits };
+  const base = await fetchBase(worktrees, plan, signal);
+  const [baseCommits, commitCount] = [await baseLackedBy(options, base), await countCommits(options, base)];
+  return { ...(await describedWork(context, store)), baseCommits, commitCount };
+}
+
+/** The number of commits that the result has and `base` lacks. */
+async function countCommits(
+  { store, worktrees }: StepOptions,
+  base: NamedCommit | undefined,
+): Promise<number | undefined> {
+  const head = (await store.queue())?.head;
+  return base && head !== undefined ? (await readLog(worktrees, [head, `^${base.commit}`])).length : undefined;
 }
 
 async function publish(

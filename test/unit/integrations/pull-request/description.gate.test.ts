@@ -174,3 +174,12 @@ test("the user's text is never cut to make room", () => {
   expect(bodyOf(WORK, 'acme/app', 'n'.repeat(65_000))).toMatch(/^n{65000}\n[\s\S]*… and 1 more/);
   expect(() => bodyOf(WORK, 'acme/app', 'n'.repeat(65_500))).toThrow(/leaves no room .* shorten it/);
 });
+
+test('the text says if the pull request has more commits than "Rebase and merge" takes', () => {
+  const merging = (commitCount: number) =>
+    /### Merging\n(.*)/.exec(bodyOf({ tasks: [], verify: [], commitCount }))?.[1];
+  expect([merging(100), merging(101)]).toEqual([
+    undefined,
+    expect.stringMatching(/^This has 101 commits.*at most 100/),
+  ]);
+});
