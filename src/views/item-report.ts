@@ -7,7 +7,7 @@ import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
 import { isLeftOut, listWords, needsNoWork, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { readUndividedReason } from '#consensus/tasks/task/division.ts';
+import { listMergedCommits, readUndividedReason } from '#consensus/tasks/task/division.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { findingRating } from './finding-text.ts';
@@ -133,15 +133,23 @@ function outcomeText(item: ItemJson, { marksLanded, waits }: RowContext): string
     .join('');
 }
 
-/** One row for each task whose items share its commit because the division has failed, with the reason. */
-export function listUndividedRows(items: readonly ItemJson[], tasks: readonly ReportedTask[]): readonly ReportRow[] {
-  return tasks.filter(isInResult).flatMap(({ commit, id, notes, parts }) => {
-    const reason = parts === undefined ? readUndividedReason(notes) : undefined;
-    const sharing = items.filter(({ commits }) => commits?.some((one) => one.commit === commit)).map((item) => item.id);
-    if (reason === undefined || sharing.length < 2) return [];
-    const text = `${listText(sharing, MAX_NAMED_ITEMS)} could not be divided: ${reason}`;
-    return { label: bareId(id), text, isUrgent: true };
-  });
+/** One row for each commit that has work on several items, with the reason if the division of its task has failed. */
+export function listSharedCommitRows(items: readonly ItemJson[], tasks: readonly ReportedTask[]): readonly ReportRow[] {
+  const kept = items.filter((item) => !isTakenOut(item));
+  return tasks.filter(isInResult).flatMap((task) =>
+    listMergedCommits(task).flatMap((commit) => {
+      const isHere = (one: ItemCommit): boolean => one.commit === commit && one.task === bareId(task.id);
+      const sharing = kept.filter(({ commits }) => commits?.some(isHere));
+      const ids = sharing.flatMap(({ id, of }) => (sharing.some((other) => other.id === of) ? [] : id));
+      if (ids.length < 2) return [];
+      const [names, reason] = [listText(ids, MAX_NAMED_ITEMS), readUndividedReason(task.notes)];
+      const isUndivided = reason !== undefined && listMergedCommits(task).length === 1;
+      const text = isUndivided
+        ? `${names} could not be divided: ${reason}`
+        : `${commit.slice(0, 8)} has work on ${names}`;
+      return task.parts === undefined && !isUndivided ? [] : { label: bareId(task.id), text, isUrgent: true };
+    }),
+  );
 }
 
 /** Why an item without commits has none, as a clause. */

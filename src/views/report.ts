@@ -20,7 +20,7 @@ import {
 import { describeReading } from './fixed-issues.ts';
 import { messagedTasks, plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
-import { formatCommits, listItemRows, listUndividedRows } from './item-report.ts';
+import { formatCommits, listItemRows, listSharedCommitRows } from './item-report.ts';
 import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
 import { markOf, type ReportedTask, type ReportRow } from './report-row.ts';
 import { isCheckedEarlier } from './run-result.ts';
@@ -129,7 +129,7 @@ export function reportParts(
       ...section('abandoned', 'repairs that are not in the result', abandonedRepairs(tasks)),
       ...section('behavior', `changes for existing users${age}`, group('behavior')),
       ...section('instructions', 'changed instructions for agents', changedInstructions(kept)),
-      ...section('undivided', 'items that share a commit', listUndividedRows(items, kept)),
+      ...section('undivided', 'items that share a commit', listSharedCommitRows(items, kept)),
       ...section('serious', 'serious older faults', group('serious')),
     ],
     unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),

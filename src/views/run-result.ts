@@ -24,8 +24,10 @@ export function isWorkDone({ goal }: Pick<RunJson, 'goal'>, tasks: readonly Task
 }
 
 /** Whether the run has finished without changes, so that it has nothing to land. */
-export function isResultEmpty({ base, queue, state }: RunJson): boolean {
-  return state === 'finished' && queue != null && queue.head === base;
+export function isResultEmpty(run: RunJson): boolean {
+  const { base, goal, landedPart, queue, state } = run;
+  const isUndone = goal?.isUndone === true && landedPart === undefined && !isDelivered(run);
+  return state === 'finished' && queue != null && (queue.head === base || isUndone);
 }
 
 /** Whether the result of a run has landed, or is in a pull request. */
@@ -68,9 +70,9 @@ export function currentGoalStatus(goal: GoalJson | undefined): GoalJson['status'
   return goal?.isOutdated && goal.status !== 'off' ? 'unchecked' : goal?.status;
 }
 
-/** Whether the verdicts of a goal are about a result that has changed since. */
+/** Whether the verdicts of a goal are about a result that has changed since, and has work left. */
 export function isCheckedEarlier(goal: GoalJson | undefined): boolean {
-  return goal?.check != null && (goal.isOutdated === true || goal.status === 'unchecked');
+  return goal?.check != null && !goal.isUndone && (goal.isOutdated === true || goal.status === 'unchecked');
 }
 
 /** The tasks of the plan by state. Those of the tester and the planner are no part of it. */

@@ -5,6 +5,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { removeRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
 import { removeArchives } from '#work/worktree/files/archive.ts';
+import { releaseRemovedCommits } from '#work/worktree/result/removed-commits.ts';
 import { removePrivateLog } from '../host/clean-up.ts';
 import { takeRunLock } from '../host/lock.ts';
 import { keepRunCosts } from '../inspect/costs.ts';
@@ -12,7 +13,7 @@ import type { NamedRun } from '../project/run.ts';
 import { worktreesOf } from '../record/settings.ts';
 
 /**
- * Removes a run, its tasks, their transcripts and archives from the history. Branches, worktrees and its cost file stay.
+ * Removes a run, its tasks, their transcripts, archives and removed commits from the history. Branches, worktrees and its cost file stay.
  *
  * @throws SwarmError WRONG_STATE if it is running.
  */
@@ -37,7 +38,10 @@ export async function deleteRun(run: NamedRun): Promise<RunJson> {
     await removePrivateLog(folder, context);
     removeRun(folder);
     await run.log.reset();
-    if (repository !== undefined && existsSync(repository)) await removeArchives(repository, runId);
+    if (repository !== undefined && existsSync(repository)) {
+      await removeArchives(repository, runId);
+      await releaseRemovedCommits({ repository, root: '', run: runId });
+    }
     new TranscriptFolder(context.project.state).removeRun(key);
   } finally {
     unlock();

@@ -49,7 +49,8 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
   const stop = watchStopRequest(folder, options.signal);
   try {
     const outcome = await landWithAgent(run, { ...options, signal: stop.signal });
-    if (hasLanded(outcome) || outcome.kind === 'proposed') return landingOf(outcome);
+    const isUndone = outcome.kind === 'empty' && outcome.backlog === 'undone';
+    if (hasLanded(outcome) || outcome.kind === 'proposed' || isUndone) return landingOf(outcome);
     throw new SwarmError('WRONG_STATE', notLandedText(outcome));
   } finally {
     stop.close();

@@ -3,9 +3,10 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { listIssueSources } from '#base/values/issue-source.ts';
 import { collectItems, listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
-import { type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { type ItemCommit, type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import { listKeptCommits, undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { listMergedCommits } from '#consensus/tasks/task/division.ts';
+import { isRevert } from '#consensus/tasks/task/reverts.ts';
 import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { RevertedTask } from '#consensus/tasks/task/worktree.ts';
@@ -53,6 +54,10 @@ function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJs
     some.some((item) => item.commits?.some((one) => one.commit === commit));
   const reverted = new Set(listRevertedItems(task.runId, tasks).map(({ id }) => id));
   const undone = items.flatMap((item) => (reverted.has(item.id) && item.commits?.map(({ commit }) => commit)) || []);
+  checkNotFolded(task, merged);
+  // The revert of a revert restores the work, also if a fold has dropped both.
+  const dropped = isRevert(task) || task.revertedBy ? [] : (task.parts ?? []).filter(({ isRemoved }) => isRemoved);
+  undone.push(...dropped.map(({ commit }) => commit));
   const commits = listMergedCommits(task).filter(
     (commit) => !undone.includes(commit) && (hasCommit(commit, inResult) || !hasCommit(commit, merged)),
   );
@@ -68,6 +73,19 @@ function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJs
     commits: commits.map((commit) => ({ commit, task })),
     sources: listIssueSources([task, ...own]),
   };
+}
+
+/** Refuses a repair that is folded, because its commit also has the work that it has repaired. */
+function checkNotFolded(task: TaskJson, items: readonly ItemJson[]): void {
+  const own = listMergedCommits(task);
+  const isFolded = (one: ItemCommit): boolean => own.includes(one.commit) && one.task !== bareId(task.id);
+  const item = items.find(({ commits }) => commits?.some(isFolded));
+  if (item === undefined) return;
+  const remedy = `to revert all of that item, run: raft-manager task revert ${qualifiedId(task.runId ?? '', item.id)}`;
+  throw new SwarmError(
+    'WRONG_STATE',
+    `cannot revert ${task.id}: it is folded into the commit of ${item.id}; ${remedy}`,
+  );
 }
 
 /** The commits of an item that are still in the result. It is refused if another item has work in one of them. */

@@ -174,9 +174,9 @@ export async function readPatches(worktrees: RunWorktrees, tasks: readonly TaskJ
   const patches = new Map<string, string>();
   let omitted = 0;
   let remaining = MAX_PATCH_CHARS;
-  for (const { commit, id, merged } of tasks) {
+  for (const { commit, id, merged, parts } of tasks) {
     if (!merged) continue;
-    const { text = '' } = (await readPatch({ id, commit, worktree: worktrees }, worktrees.repository)) ?? {};
+    const { text = '' } = (await readPatch({ id, commit, parts, worktree: worktrees }, worktrees.repository)) ?? {};
     if (text.length > remaining) omitted += 1;
     else patches.set(id, text);
     remaining -= Math.min(remaining, text.length);

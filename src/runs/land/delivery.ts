@@ -6,7 +6,7 @@ import { hasWorkToLand, isAtRest } from '#consensus/tasks/goal/scope.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
-import { hasEnded as hasRunEnded } from '#consensus/tasks/run/run.ts';
+import { hasEnded as hasRunEnded, pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { LandedPart, RunResult } from '#consensus/tasks/run/run-result.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { AgentFailure, Blocker, Delivery, LandingOutcome } from '#views/landing-outcome.ts';
@@ -17,7 +17,8 @@ import { resultBranch } from '#work/git/place.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import { localBranch } from '../result/landing-base.ts';
-import { isLandingTask } from '../result/result-work.ts';
+import { isLandingTask, readResultWork } from '../result/result-work.ts';
+import { changesNothing, foldResult } from './final-history.ts';
 import { goalWarnings } from './goal-check.ts';
 import { factsOf, type RunEnding, recordOf } from './landing-outcome.ts';
 import { destinationOf, type LandingVeto, landOnBranch } from './landing-rule.ts';
@@ -98,28 +99,75 @@ interface ClosedRun {
   readonly tasks: readonly TaskJson[];
 }
 
+/** A closed run, with its record after any fold. */
+type CurrentRun = ClosedRun & { readonly run: RunJson };
+
 async function deliver(options: StepOptions, closed: ClosedRun): Promise<Noted<Delivery>> {
-  const { ending, tasks } = closed;
-  const { into, pullRequest } = options.worktrees;
-  const hasMerged = tasks.some(({ merged }) => merged);
+  const { notices, value: isEmpty } = await finishBacklog(options, closed);
   const run = await options.store.run();
-  const { goal, landedPart } = run;
-  const isOver = ending === 'complete' || hasRunEnded(run.state);
-  // The branch has had all the work, and must not get it again if the user has removed it.
-  if (isOver && landedPart !== undefined && !hasWorkToLand(tasks) && isTargetOf(landedPart, options))
-    return {
-      notices: [],
-      value: { kind: 'already-landed', into: landedPart.into, isRecorded: run.result?.into != null },
-    };
+  const needless = await whyNeedless(options, { ...closed, isEmpty, run });
+  if (needless !== undefined) return { notices, value: needless };
+  const delivered = await deliverWork(options, { ...closed, run });
+  return { ...delivered, notices: [...notices, ...delivered.notices] };
+}
+
+/** Folds the history of a backlog that is about to be delivered. Returns whether its new work changes nothing. */
+async function finishBacklog(options: StepOptions, closed: ClosedRun): Promise<Noted<boolean>> {
+  const [{ store }, { ending, tasks }] = [options, closed];
+  const run = await store.run();
+  const isOver = ending === 'complete' || (ending === 'incomplete' && run.goal?.isUndone);
+  const isDue = isOver || chooseDestination(options, { ...closed, run }) !== 'none';
+  const hasMerged = tasks.some(({ isLanded, merged }) => merged && !isLanded);
+  if (run.goal?.items === undefined || !hasMerged || !isDue) return { notices: [], value: false };
+  // After an error, the delivery meets it too and reports it.
+  const { notices, value } = await attempt(options, async (held) => {
+    await foldResult(held, store);
+    return changesNothing(held, await store.run());
+  });
+  return { notices, value: value === true };
+}
+
+/** The outcome if the target would get nothing new. `isEmpty`: the work since the last landing changes nothing. */
+async function whyNeedless(
+  options: StepOptions,
+  { ending, isEmpty, run, tasks }: CurrentRun & { readonly isEmpty: boolean },
+): Promise<Delivery | undefined> {
+  const { context, store, worktrees } = options;
+  const { landedPart, result, state } = run;
+  if (landedPart !== undefined && (ending === 'complete' || hasRunEnded(state))) {
+    // The branch has had all the work, and must not get it again if the user has removed it.
+    const hasAll = (isEmpty || !hasWorkToLand(tasks)) && isTargetOf(landedPart, options);
+    return hasAll ? { kind: 'already-landed', into: landedPart.into, isRecorded: result?.into != null } : undefined;
+  }
+  if (!isEmpty) return undefined;
+  // A pull request must learn what is left of its work.
+  const runs = worktrees.pullRequest ? [run, ...(await readResultWork(context, store)).continued] : [];
+  const isProposed = worktrees.pullRequest?.branch !== undefined || runs.some(pullRequestOf);
+  return isProposed ? undefined : { kind: 'empty', backlog: 'undone' };
+}
+
+function chooseDestination(
+  { signal, worktrees: { into, pullRequest } }: StepOptions,
+  { ending, run, tasks }: CurrentRun,
+): ReturnType<typeof destinationOf> {
+  const { goal } = run;
+  const hasMerged = tasks.some(({ merged }) => merged);
   const hasFinishedPart =
     goal?.unfinished !== undefined && hasWorkToLand(tasks) && isAtRest(run, tasks) && goalStanding(goal).mayLand;
-  const isAborted = options.signal.aborted;
-  const destination = destinationOf({ ending, hasFinishedPart, hasMerged, into, isAborted, pullRequest });
+  return destinationOf({ ending, hasFinishedPart, hasMerged, into, isAborted: signal.aborted, pullRequest });
+}
+
+async function deliverWork(options: StepOptions, closed: CurrentRun): Promise<Noted<Delivery>> {
+  const { ending, run, tasks } = closed;
+  const { into } = options.worktrees;
+  const hasMerged = tasks.some(({ merged }) => merged);
+  const destination = chooseDestination(options, closed);
   if (destination === 'branch' && into !== undefined) return deliverToBranch(options, into, closed);
   const proposal = destination === 'pull-request' ? await propose(options, { ending, hasMerged }) : undefined;
   if (proposal !== undefined) return proposal;
   const notices = await syncBranches(options);
-  return { notices, value: hasMerged ? await undelivered(options, closed) : { kind: 'empty' } };
+  const empty = { kind: 'empty', ...(run.goal?.items && ({ backlog: 'unmerged' } as const)) } as const;
+  return { notices, value: hasMerged ? await undelivered(options, closed) : empty };
 }
 
 /** Whether this landing is to the branch and the clone that have received `part`, and the user does not ask for it again. */

@@ -5,6 +5,7 @@ import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
+import { isInHistory } from '#consensus/tasks/task/division.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
@@ -109,10 +110,9 @@ async function landedEarlier(
   worktrees: RunWorktrees,
   options: TryOptions,
 ): Promise<Finding | undefined> {
-  const tasks = (await store.tasks()).filter(({ merged }) => merged);
-  if (tasks.length === 0) return { kind: 'empty' };
+  const [tasks, run] = [(await store.tasks()).filter(isInHistory), await store.run()];
+  if (tasks.length === 0) return { kind: 'empty', ...(run.goal?.isUndone && { backlog: 'undone' }) };
   const loggedHead = (await store.queue())?.head;
-  const run = await store.run();
   const work = {
     tasks,
     bases: run.base === null ? [] : [run.base],

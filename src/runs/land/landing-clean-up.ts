@@ -2,6 +2,7 @@
 
 import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
+import { isInHistory } from '#consensus/tasks/task/division.ts';
 import { runArchivesLines } from '#views/archived-files.ts';
 import { requestName } from '#views/request-name.ts';
 import { taskBranch } from '#work/git/place.ts';
@@ -29,7 +30,7 @@ export async function cleanUpAfter(
   const { repository, run } = worktrees;
   const tasks = await store.tasks();
   // The branches stay until the result is delivered, even if another branch already has it.
-  const isNeeded = !hasLanded(outcome) && (ending !== 'complete' || tasks.some(({ merged }) => merged));
+  const isNeeded = !hasLanded(outcome) && (ending !== 'complete' || tasks.some(isInHistory));
   const open = ending === 'complete' ? [] : tasks.filter(({ state }) => state !== 'completed' && state !== 'cancelled');
   const resumable = new Set(open.map(({ id }) => taskBranch(run, id)));
   // The worktrees of unfinished tasks are expected to stay.

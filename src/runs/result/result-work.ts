@@ -8,6 +8,7 @@ import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
 import { checkKey } from '#consensus/tasks/queue/check-key.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { isInHistory } from '#consensus/tasks/task/division.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
 import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -56,7 +57,7 @@ export async function readResultWork(context: ReadContext, store: RunStore): Pro
     runs,
     continued: entries.map((one) => one.run),
     origin: done.at(-1)?.run ?? run,
-    taskCommits: new Set(merged.flatMap(({ task }) => task.commit ?? [])),
+    taskCommits: new Set(merged.flatMap(({ task }) => (isInHistory(task) && task.commit) || [])),
     bases: new Set(onUserCommits.flatMap(({ spec }) => spec.worktree?.base ?? [])),
     landed: new Set(landed.flatMap((one) => [one.task.commit ?? [], one.run.landedPart?.commit ?? []].flat())),
     checks: distinctChecks([...merged, ...done].map(({ spec }) => spec)),

@@ -2,6 +2,7 @@ import { withoutMarkers } from '#base/values/markers.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
+import { findOwnCommit } from '#consensus/tasks/task/division.ts';
 import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
@@ -37,7 +38,7 @@ export async function openedTask(
     result: (isPrompt ? withoutMarkers(printed) : printed) || null,
     report: taskSections(task, cards.tasks()),
     evidence: evidenceLines(task),
-    commit: task.commit,
+    commit: findOwnCommit(task),
     denied: (task.deniedCommands ?? []).map((command) => {
       return { command, display: visibleCommand(command), cause: whyUngrantable(task, command) ?? null };
     }),

@@ -9,6 +9,7 @@ import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import { findOwnCommit } from '#consensus/tasks/task/division.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
 import { withVersion } from '#consensus/tasks/task/version.ts';
@@ -182,7 +183,7 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
     ...present({ phase: task.phase ?? undefined, interrupted: task.interrupted, archived: task.archived }),
     ...details,
     ...present({ revertedBy: task.revertedBy }),
-    ...present({ role: task.role, commit: task.commit ?? undefined, diffstat: task.diffstat ?? undefined }),
+    ...present({ role: task.role, commit: findOwnCommit(task) ?? undefined, diffstat: task.diffstat ?? undefined }),
     ...present({ summary: summary ? shortened(summary, MAX_SUMMARY_CHARS) : undefined, evidence: evidenceRow(task) }),
     choices: undefined,
     ...review,

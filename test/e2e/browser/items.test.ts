@@ -5,7 +5,7 @@ import { useBrowser } from './browser.ts';
 
 const open = useBrowser();
 
-test('the row of an item opens the diff of its commits', async () => {
+test('the row of an item opens the diff of its commit, which has its repair', async () => {
   const { project, repository, run } = backlogOf();
   project.write('strict', '');
   await run();
@@ -18,5 +18,5 @@ test('the row of an item opens the diff of its commits', async () => {
   await dialog.getByRole('button', { name: 'Show 7 hidden lines' }).click();
   await dialog.getByText('item-1 new').waitFor();
   const changed = await dialog.locator('.line[data-kind] code').allTextContents();
-  expect(changed).toEqual(['test 2', 'item-2 old', 'item-2 new', 'x']);
+  expect(changed).toEqual(['x', 'test 2', 'item-2 old', 'item-2 new']);
 });

@@ -10,6 +10,7 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import { hasEnded, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
+import { findOwnCommit } from '#consensus/tasks/task/division.ts';
 import { isNothing } from '#consensus/tasks/task/usage.ts';
 import { finalStateText } from '#runs/host/report.ts';
 import type { RunPreview } from '#runs/prepare/plan.ts';
@@ -114,7 +115,7 @@ function resultAndGoal(run: RunJson): string {
   if (goal === undefined || state === 'running' || (goal.status === 'off' && goal.items === undefined)) return result;
   const standing = goalStanding(goal);
   const verdict =
-    goal.items === undefined || !standing.mayLand
+    goal.items === undefined || !(standing.mayLand || goal.isUndone)
       ? `goal ${standing.is}`
       : `${countItems(goal.items)}${goal.items.some(isClaimed) ? ' (claimed)' : ''}`;
   return `${verdict}${result === '-' ? '' : `, ${result}`}`;
@@ -150,7 +151,10 @@ export function historyLines(
   const steps: readonly Step[] =
     repairOf !== undefined && hasEnded(run.state)
       ? [['show the pull request', `runs show ${repairOf}`]]
-      : nextSteps(run, { command: options.command, hasWork: tasks.some(({ merged }) => merged) });
+      : nextSteps(run, {
+          command: options.command,
+          hasWork: tasks.some(({ merged }) => merged) && !isResultEmpty(run),
+        });
   const facts = factsOf(run, tasks, options.now).flatMap(([name, value]) =>
     value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
   );
@@ -233,7 +237,7 @@ function summaryCell({ isPrompt, output, result, role, state, summary, usage }: 
 function taskColumns({ branch, sharing, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {
   const git: readonly Column<TaskHistoryJson>[] = [
     { title: 'VERIFY', value: ({ verify }) => verify ?? '-' },
-    { title: 'COMMIT', value: ({ commit }) => commit?.slice(0, 8) ?? '-' },
+    { title: 'COMMIT', value: (task) => findOwnCommit(task)?.slice(0, 8) ?? '-' },
     { title: 'CHANGES', value: ({ diffstat }) => (diffstat === null ? '-' : diffstatText(diffstat)) },
   ];
   return [

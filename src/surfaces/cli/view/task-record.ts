@@ -2,6 +2,7 @@ import { otherMachine } from '#base/shell/machine-name.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
 import { type ShownOutcome, shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
+import { findOwnCommit, type MergedPart } from '#consensus/tasks/task/division.ts';
 import type { Note } from '#consensus/tasks/task/note.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
@@ -143,16 +144,19 @@ function mergeFacts({
 }: TaskDetail): readonly (readonly [string, string])[] {
   if (worktree === null || branch === null) return [];
   const proof = verified ? ', verified' : '';
+  const last = findOwnCommit({ commit, merged, parts })?.slice(0, 12) ?? 'none';
   if (state === 'completed')
     return merged && commit !== null
       ? [
-          ['commit', `${commit.slice(0, 12)} (merged${proof}${revertedBy ? ', then reverted' : ''})`],
-          ...(parts ?? []).map(
-            (part, at) => [`part ${at + 1}`, [part.commit.slice(0, 12), ...part.items].join(' ')] as const,
-          ),
+          ['commit', `${last} (merged${proof}${revertedBy ? ', then reverted' : ''})`],
+          ...(parts ?? []).map((part, at) => [`part ${at + 1}`, partText(part)] as const),
         ]
       : [];
   return [['branch', `${branch} (${merged ? 'merged' : 'not merged'}${proof})`]];
+}
+
+function partText({ commit, isRemoved, items }: MergedPart): string {
+  return [commit.slice(0, 12), ...items, ...(isRemoved ? ['(not in the history)'] : [])].join(' ');
 }
 
 /** Facts of a task that a model works on. */

@@ -5,7 +5,7 @@ import { syncFolder, withFile } from '#base/shell/files.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { MergedPart } from '#consensus/tasks/task/division.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import {
   type AbortOptions,
@@ -32,19 +32,17 @@ export interface LookedAtTask {
   readonly id: string;
   /** The commit of the task's latest ended attempt. */
   readonly commit: string | null;
-  /** Limits a diff to this one of the commits that the task has in the result. */
-  readonly part?: string | undefined;
+  /** The commits of a merged task. A diff has those that are in the history, or if none is, the removed ones. */
+  readonly parts?: readonly MergedPart[] | undefined;
   /** The machine of the task's latest attempt. */
   readonly machine?: string;
   readonly worktree: { readonly run: string; readonly base?: string; readonly remote?: string } | null;
 }
 
 /** `task` limited to `commit` if that is one of its parts, and otherwise whole. */
-export function atCommit<T extends Pick<TaskJson, 'parts'>>(
-  task: T,
-  commit: string | null,
-): T & Pick<LookedAtTask, 'part'> {
-  return { ...task, part: task.parts?.find((part) => part.commit === commit)?.commit };
+export function atCommit<T extends Pick<LookedAtTask, 'parts'>>(task: T, commit: string | null): T {
+  const part = task.parts?.find((one) => one.commit === commit);
+  return part === undefined ? task : { ...task, parts: [part] };
 }
 
 /** Where the work of a task in a worktree can be seen. */
@@ -179,17 +177,31 @@ async function diffOf(
   const { args, signal } = options;
   const place = await placeOf(task, repository);
   if (place === undefined) return undefined;
-  const worktree = task.part === undefined ? await currentWorktree(place, task) : undefined;
+  const worktree = task.parts === undefined ? await currentWorktree(place, task) : undefined;
   if (worktree !== undefined) {
     const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
     return patchIn(worktree, await startOf(place, task, tip), options);
   }
-  const logged = task.part ?? task.commit;
-  if (logged === null || (await commitOf(place, logged)) === undefined) return undefined;
-  const commit = task.part === undefined ? logged : await findChangesOfPart(place, logged);
-  const base = (task.part && (await commitOf(place, `${commit}^`))) ?? (await startOf(place, task, commit));
-  const { stdout } = await gitAt(place, [...args, base, commit], { settings: SETTINGS, signal });
-  return { base, text: stdout };
+  const ranges = await listRanges(place, task);
+  let text = '';
+  for (const range of ranges) text += (await gitAt(place, [...args, ...range], { settings: SETTINGS, signal })).stdout;
+  return ranges[0] && { base: ranges[0][0], text };
+}
+
+/** The start and the end of each run of consecutive commits of a task. Empty if this machine lacks one. */
+async function listRanges(place: RunPlace, task: LookedAtTask): Promise<readonly (readonly [string, string])[]> {
+  const { commit, parts = [] } = task;
+  if (task.parts === undefined)
+    return commit !== null && (await commitOf(place, commit)) ? [[await startOf(place, task, commit), commit]] : [];
+  const kept = parts.filter(({ isRemoved }) => !isRemoved);
+  const ranges: (readonly [string, string])[] = [];
+  for (const id of new Set((kept.length > 0 ? kept : parts).map((part) => part.commit))) {
+    const end = (await commitOf(place, id)) && (await findChangesOfPart(place, id));
+    const start = end && (await commitOf(place, `${end}^`));
+    if (!end || !start) return [];
+    ranges.push([ranges.at(-1)?.[1] === start ? (ranges.pop()?.[0] ?? start) : start, end]);
+  }
+  return ranges;
 }
 
 /** The difference between `base` and the files of a worktree, including new files. */

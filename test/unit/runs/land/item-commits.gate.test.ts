@@ -71,14 +71,14 @@ async function landedBacklog() {
   return run;
 }
 
-test('the commits of each item follow a restack, and are shown and reverted together with its repair', async () => {
+test('the commits of each item follow a restack, and are shown and reverted with the repair that is folded into it', async () => {
   const run = await landedBacklog();
   const { git } = run;
   expect(git('log', '--reverse', '--format=%s', `${run.base}..main`).split('\n')).toEqual([
     'user',
-    ...['item-1', 'item-2', 'item-3+item-4', 'the rest', 'item-2'].map((name) => `fix: do ${name}`),
+    ...['item-1', 'item-2', 'item-3+item-4', 'the rest'].map((name) => `fix: do ${name}`),
   ]);
-  expect(git('log', '--format=raw', 'main~5..main').match(/^gpgsig/gm)).toHaveLength(5);
+  expect(git('log', '--format=raw', 'main~4..main').match(/^gpgsig/gm)).toHaveLength(4);
   expect(run.swarm.calls.filter((id) => id === 'fixes')).toHaveLength(2);
 
   const hosting = await run.hosting(() => ({ failed: 'git makes these reverts' }));
@@ -94,16 +94,17 @@ test('the commits of each item follow a restack, and are shown and reverted toge
       .match(/(?<=Closes #)\d/g)
       .sort()
       .join('');
-  const commits = ['main~3', 'main'].map((name) => git('rev-parse', '--short=8', name)).join(', ');
-  expect(await report()).toContain(`[done] item-2: Wish 2 (${commits})`);
-  expect(await description()).toContain(`Wish 2 Closes #2\n  - ${commits}\n`);
+  const [commit, shared] = ['main~2', 'main~1'].map((name) => git('rev-parse', '--short=8', name));
+  expect(await report()).toContain(`[done] item-2: Wish 2 (${commit})`);
+  expect(await report()).toMatch(new RegExp(`share a commit\\n.*fixes: ${shared} has work on item-3, item-4`));
+  expect(await description()).toContain(`Wish 2 Closes #2\n  - ${commit}\n`);
 
   const warnings: string[] = [];
   const project = new Project({ ...hosting.context, warn: (text) => warnings.push(text) });
   const changed = async (name: string) =>
     (await readNamedPatch(project, name, { destination: 'other' })).text.match(/(?<=^\+\+\+ b\/).*/gm);
-  expect(await changed('item-2')).toEqual(['item-2.test', 'list', 'item-2.fix']);
-  expect(await changed('fixes')).toEqual(Object.keys(FIXES));
+  expect(await changed('item-2')).toEqual(['item-2.fix', 'item-2.test', 'list']);
+  expect(await changed('fixes')).toEqual([...Object.keys(FIXES), 'item-2.fix'].sort());
   expect([await changed('item-3'), warnings]).toEqual([['both'], [expect.stringContaining('include those of item-4')]]);
   await expect(changed('itme-2')).rejects.toThrow('items with commits: item-1, item-2');
 

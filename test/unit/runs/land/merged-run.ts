@@ -62,7 +62,7 @@ export interface Plan {
   readonly into?: string | null;
   readonly goal?: RunGoal;
   /** Further settings of every task. */
-  readonly worktree?: Pick<WorktreeSpec, 'history' | 'maxFileBytes' | 'setup'>;
+  readonly worktree?: Pick<WorktreeSpec, 'commitPerItem' | 'history' | 'maxFileBytes' | 'setup'>;
   /** The run was asked to follow its pull request. */
   readonly follow?: true;
   /** Of the workers in the settings. Default: one that takes prompts. */

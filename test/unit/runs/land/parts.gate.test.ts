@@ -158,7 +158,12 @@ describe('a part that cannot land', () => {
 
 test('a part that has reached the target just before a crash is not judged again', async () => {
   const backlog = await backlogRun();
-  await expect(backlog.host({ crashAfter: 'release-queue' })).rejects.toThrow('crashed');
+  const { swarm } = backlog.run;
+  swarm.beforeCommand = ({ kind }) => {
+    if (kind === 'land-run') throw new Error('crashed');
+  };
+  await expect(backlog.host()).rejects.toThrow('crashed');
+  swarm.beforeCommand = () => undefined;
   expect([backlog.files(), (await backlog.run.store.run()).landedPart]).toEqual(['a.txt', undefined]);
   await backlog.resume('approve');
   expect([backlog.run.history(), backlog.judged]).toEqual([
