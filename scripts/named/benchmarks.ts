@@ -5,6 +5,11 @@ export const BENCHMARKS: NamedCommands = {
   accounting: { about: 'recording who wrote each file', command: tsx('bench/accounting.ts'), skipsBuild: true },
   agents: { about: 'reading large and hostile agent files', command: tsx('bench/agents.ts') },
   board: { about: 'the board with 2,000 tasks and 20 agents', command: tsx('bench/board.ts') },
+  commits: {
+    about: 'how well the commits of a result stand apart',
+    command: tsx('bench/commits.ts'),
+    skipsBuild: true,
+  },
   compare: { about: 'this checkout against another one', command: tsx('bench/compare.ts') },
   crdt: { about: 'concurrent operations on shared documents', command: tsx('bench/crdt.ts') },
   growth: { about: 'speed by voters, entry size, open tasks and log length', command: tsx('bench/growth.ts') },
