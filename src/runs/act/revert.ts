@@ -133,8 +133,9 @@ function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined)
   return `${cause}, but its run has stopped; resume it with "raft-manager runs resume ${run.id}"`;
 }
 
-function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string | null {
+function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string {
   if (run?.branch !== resultBranch(worktree.run)) return `to merge the result: ${resultMergeCommand(worktree)}`;
   if (run.result?.pullRequest != null) return `${requestName(run.result.pullRequest)}: ${run.result.pullRequest}`;
-  return hasEnded(run.state) ? `to land the result with the revert: ${landCommand(run.id)}` : null;
+  if (!hasEnded(run.state)) return `the revert is delivered with its run; see: raft-manager runs show ${run.id}`;
+  return `to land the result with the revert: ${landCommand(run.id)}`;
 }
