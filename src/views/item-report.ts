@@ -143,7 +143,7 @@ export function listSharedCommitRows(items: readonly ItemJson[], tasks: readonly
       const ids = sharing.flatMap(({ id, of }) => (sharing.some((other) => other.id === of) ? [] : id));
       if (ids.length < 2) return [];
       const [names, reason] = [listText(ids, MAX_NAMED_ITEMS), readUndividedReason(task.notes)];
-      const isUndivided = reason !== undefined && listMergedCommits(task).length === 1;
+      const isUndivided = reason !== undefined && (task.parts?.filter(({ isRemoved }) => !isRemoved).length ?? 1) === 1;
       const text = isUndivided
         ? `${names} could not be divided: ${reason}`
         : `${commit.slice(0, 8)} has work on ${names}`;

@@ -143,7 +143,7 @@ async function hasWork(worktrees: RunWorktrees, branch: string, { bases, head, t
   const commits = tasks.flatMap(({ commit }) => commit ?? []);
   const names = tasks.map(({ id }) => qualifiedId(worktrees.run, id));
   if (await hasCommits(worktrees, branch, commits)) return true;
-  if (await hasTaskCommits(worktrees, { bases, target: tip }, names)) return true;
+  if (await hasTaskCommits(worktrees, { bases, head, target: tip }, names)) return true;
   return head !== undefined && hasLandedIn(worktrees, head, tip);
 }
 

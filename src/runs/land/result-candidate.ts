@@ -78,7 +78,7 @@ async function update(result: HeldResult, move: Move): Promise<ResultUpdate> {
 async function withLackedBase(result: HeldResult, move: Move, base: LackedBase): Promise<BuildOutcome> {
   const { place, worktrees } = result;
   const fate = await fateOfBase(place, base.division, worktrees.withBase);
-  if (fate === 'omitted') return withoutBase(result, move.onto, base);
+  if (fate === 'omitted') return withoutBase(result, move, base);
   if (fate === 'included') {
     // A restack would rewrite the user's commits.
     const updated = await update(result, { ...move, history: 'merge' });
@@ -87,11 +87,11 @@ async function withLackedBase(result: HeldResult, move: Move, base: LackedBase):
   return refuseBase(result, base, { kind: 'history-changed' });
 }
 
-async function withoutBase(result: HeldResult, onto: string, base: LackedBase): Promise<BuildOutcome> {
+async function withoutBase(result: HeldResult, { head, onto }: Move, base: LackedBase): Promise<BuildOutcome> {
   const { baseTips: bases, isEntangled, work } = base.division;
   const isOnlyTasks = !isEntangled && work.every((entry) => entry.tasks.length > 0);
   const tasks = work.flatMap((entry) => entry.tasks);
-  if (isOnlyTasks && (await hasTaskCommits(result.place, { bases, target: onto }, tasks))) return CONTAINED;
+  if (isOnlyTasks && (await hasTaskCommits(result.place, { bases, head, target: onto }, tasks))) return CONTAINED;
   const copy = await transplant(result.place, base.division, onto);
   if (copy.kind === 'updated') return { ...copy, omitted: base };
   return refuseBase(result, base, copy.kind === 'conflict' ? copy : { kind: 'entangled' });

@@ -144,7 +144,7 @@ function mergeFacts({
 }: TaskDetail): readonly (readonly [string, string])[] {
   if (worktree === null || branch === null) return [];
   const proof = verified ? ', verified' : '';
-  const last = findOwnCommit({ commit, merged, parts })?.slice(0, 12) ?? 'none';
+  const last = findOwnCommit({ commit, merged, parts })?.slice(0, 12) ?? 'none in the history';
   if (state === 'completed')
     return merged && commit !== null
       ? [

@@ -37,13 +37,13 @@ export class Divider {
   /** Begins to divide a change whose content has been screened. Returns false if the task needs no division. */
   async start(change: Range): Promise<boolean> {
     await this.stop();
-    const { signal, spec, task, worktree } = this.#attempt;
+    const { lease, signal, spec, task, worktree } = this.#attempt;
     if (!spec.commitPerItem || task.prompt === undefined || task.source === LANDING_SOURCE) return false;
     const claims = readClaims((await readRecord(worktree.record))?.items ?? []) ?? [];
     const unfinished = claims.flatMap(({ id, is }) => (is === 'partial' || is === 'open' ? id : []));
     // Only the division tells whether the change still has work on an unfinished item.
     const worked = listWorkedItems({ ...task, claims: claims.filter(({ id }) => !unfinished.includes(id)) });
-    const items = spec.takesOut ? (task.amendable ?? []).flatMap((commit) => commit.items) : worked;
+    const items = spec.takesOut ? ((await lease.task()).amendable ?? []).flatMap((commit) => commit.items) : worked;
     // Only the division tells which items a repair is for. A removal repairs the commits that its items share with others.
     const isRepair = (task.replannedFor ?? spec.takesOut) !== undefined;
     if (items.length < (isRepair ? 1 : 2)) return false;

@@ -24,7 +24,7 @@ export const DIVISION_SCHEMA = objectSchema(
           items: { type: 'array', items: STRING },
           lines: STRING,
           drafts: { type: 'array', items: objectSchema({ line: { type: 'integer' }, text: STRING }) },
-          amended: STRING,
+          amended: { ...STRING, description: 'Only if the request shows an earlier commit.' },
         },
         ['message', 'items', 'lines'],
       ),

@@ -59,6 +59,14 @@ export function partTrailer({ count, number }: PartPosition, items: readonly str
   return lines.join('\n');
 }
 
+/** `message` in which the lines of `partTrailer` name `items` instead. */
+export function withPartItems(message: string, items: readonly string[]): string {
+  return message.replace(
+    /(?:^Raft-Part: (.*)\n)+/m,
+    (_, last: string) => `${partTrailer(parsePosition(last), items)}\n`,
+  );
+}
+
 function parsePosition(value: string): PartPosition {
   const [, number, count] = /^([1-9]\d{0,2})\/([1-9]\d{0,2})\b/.exec(value) ?? [];
   return number === undefined ? WHOLE : { number: Number(number), count: Number(count) };
@@ -136,7 +144,10 @@ export async function findCommitBelow(
 ): Promise<string | undefined> {
   const [last] = await readLog(place, ['--max-count=1', commit]);
   if (last === undefined || !isCommitOf(last, place.run, taskId)) return undefined;
-  return last.part.number === 1 ? last.parents[0] : commitOf(place, `${commit}~${last.part.number}`);
+  if (last.part.number === 1) return last.parents[0];
+  // A fold may have dropped some of the earlier parts.
+  const log = await readLog(place, ['--first-parent', `--max-count=${last.part.number}`, commit]);
+  return log.findLast((entry) => isCommitOf(entry, place.run, taskId))?.parents[0];
 }
 
 /** The commits of the task `RUN/TASK` that `revisions` select, newest first. */
@@ -151,16 +162,28 @@ export async function listCommitsOf(
 
 /**
  * Whether `target` has all commits of each of these tasks (`RUN/TASK`), as after the user's rebase, amend or cherry-pick. The
- * history of `bases` does not count, because an earlier run may have had the same id.
+ * history of `bases` does not count, because an earlier run may have had the same id. If the `head` of their result is given, only the
+ * commits that it has are needed, since a fold may have dropped others.
  */
 export async function hasTaskCommits(
   place: Repository,
-  { bases, target }: { readonly bases: readonly string[]; readonly target: string },
+  {
+    bases,
+    head,
+    target,
+  }: { readonly bases: readonly string[]; readonly head?: string | undefined; readonly target: string },
   tasks: readonly string[],
 ): Promise<boolean> {
   if (tasks.length === 0) return false;
-  const log = await readLog(place, ['--ignore-missing', '--grep=^Raft-Task: ', target, '--not', ...bases]);
-  const found = new Set(log.flatMap(({ part, tasks: own }) => own.map((task) => `${task} ${part.number}`)));
+  const read = (tip: string): Promise<readonly LogEntry[]> =>
+    readLog(place, ['--ignore-missing', '--grep=^Raft-Task: ', tip, '--not', ...bases]);
+  const marksOf = (entries: readonly LogEntry[]): readonly string[] =>
+    entries.flatMap(({ part, tasks: own }) =>
+      own.flatMap((task) => (tasks.includes(task) ? `${task} ${part.number}` : [])),
+    );
+  const log = await read(target);
+  const [found, needed] = [new Set(marksOf(log)), head === undefined ? [] : marksOf(await read(head))];
+  if (needed.length > 0) return needed.every((mark) => found.has(mark));
   const counts = new Map(log.flatMap(({ part, tasks: own }) => own.map((task) => [task, part.count] as const)));
   const numbersOf = (task: string) => Array.from({ length: counts.get(task) ?? 1 }, (_, at) => at + 1);
   return tasks.every((task) => numbersOf(task).every((number) => found.has(`${task} ${number}`)));

@@ -12,7 +12,7 @@ import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { type Change, changesBetween, editTree, type Version } from '../../git/versions.ts';
 import { amendedMessage } from '../commit/commit-message.ts';
 import { openCheckout } from '../open/merge-checkout.ts';
-import { type LogEntry, readLog, withRewrittenIds } from '../record/task-commits.ts';
+import { type LogEntry, readLog, withPartItems, withRewrittenIds } from '../record/task-commits.ts';
 import { isUpdate } from './base-commits.ts';
 import { applyFold, type Step, sinkMerge } from './fold-steps.ts';
 
@@ -142,9 +142,10 @@ async function writeSteps(
 /** The message of `first`, or the latest that one of the commits `from` has given it for its items. */
 function chooseMessage(first: Commit, from: readonly string[], work: readonly WorkCommit[]): string {
   const [owner, ...later] = from.map((id) => work.find(({ commit }) => commit === id));
-  // A repair that stays apart has not the whole change.
-  if (owner === undefined || owner.amended !== undefined) return first.message;
+  if (owner === undefined || later.length === 0) return first.message;
   const isForOwner = (items: readonly string[]): boolean => items.some((id) => owner.items.includes(id));
   const amended = later.findLast((one) => one?.amended !== undefined && isForOwner(one.items))?.amended;
-  return amended === undefined ? first.message : amendedMessage(amended, first.message);
+  // Repairs that have joined each other, but not their item, have not the whole change.
+  const isKept = amended === undefined || owner.amended !== undefined;
+  return withPartItems(isKept ? first.message : amendedMessage(amended, first.message), owner.items);
 }

@@ -100,6 +100,16 @@ test('a part that has landed is not rewritten with the rest', async () => {
   ]);
 });
 
+test('a commit from which a coder has removed an item has a message for the items that stay', async () => {
+  const night = await foldedNight({ tasks: { a: ['i1', 'i2'] }, unmet: ['i2'], isShared: true });
+  const printed = await night.host();
+  expect([night.history(), night.run.files()], printed).toEqual([
+    ['feat: add i1, +i1 added'],
+    ['base.txt', 'i1', 'notes'],
+  ]);
+  expect(night.run.git('log', '-1', '--format=%B', 'main')).not.toContain('i2');
+});
+
 test('a host that dies when the fold is in the log is followed by one that lands it', async () => {
   const night = await foldedNight(MIXED);
   const beforeClose = () => night.settle();
@@ -136,6 +146,18 @@ test('`land` folds a run that has ended without a target', async () => {
   night.run.finish();
   await night.run.land({ into: 'main' });
   expect(night.history()).toEqual(FOLDED);
+});
+
+test('`land` knows a folded history that the user has rebased and amended', async () => {
+  const night = await foldedNight({ ...MIXED, into: null });
+  const { git } = night.run;
+  await night.settle();
+  night.run.finish();
+  await night.run.land({ into: 'main' });
+  git('mv', 'i4', 'renamed');
+  git('commit', '--quiet', '--amend', '--no-edit');
+  const amended = git('rev-parse', 'main');
+  expect([(await night.run.land()).lines, git('rev-parse', 'main')]).toEqual([['already merged into main'], amended]);
 });
 
 test('commits that a branch of the user has are not rewritten, and the user is told', async () => {

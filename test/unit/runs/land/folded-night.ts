@@ -1,4 +1,6 @@
 /** A `MergedRun` of a backlog with `history: items`. Its scripted agents add neighbouring lines, repair them, and give up. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { dueCheck, listDueRemovals } from '#consensus/tasks/goal/due-steps.ts';
 import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
@@ -14,6 +16,8 @@ export interface NightPlan extends Pick<Plan, 'before' | 'into' | 'worktree'> {
   readonly repaired?: readonly string[];
   /** Items that stay unmet. */
   readonly unmet?: readonly string[];
+  /** Whether the items of a task share its commit, so that a coder has to take one out. */
+  readonly isShared?: true;
   /** Tasks that wait for the approval of a large file, which they add instead of notes. */
   readonly held?: readonly string[];
 }
@@ -40,7 +44,10 @@ export async function foldedNight(plan: NightPlan): Promise<FoldedNight> {
           ? { large: `${items[0]} `.repeat(500) }
           : { notes: [read(cwd, 'notes'), ...items.map((item) => `${item} added\n`)].join('') }),
       });
-    await run.work({ id, prompt: id, worktree: run.worktree() }, coder('feat: add', items, edit));
+    await run.work(
+      { id, prompt: id, worktree: run.worktree() },
+      plan.isShared ? sharing(items, edit) : coder('feat: add', items, edit),
+    );
   }
   return new FoldedNight(run, plan);
 }
@@ -59,6 +66,23 @@ function coder(verb: string, items: readonly string[], edit: (cwd: string) => vo
       ...(prompt.includes(`earlier commit of ${id}`) && { amended: `feat: add a sound ${id}` }),
     }));
     return { structured: { commits } };
+  };
+}
+
+/** A coder whose division is one commit for all `items`. */
+function sharing(items: readonly string[], edit: (cwd: string) => void): Script {
+  return ({ consultation, cwd, prompt }) => {
+    if (consultation === undefined) {
+      edit(cwd);
+      return 'DONE';
+    }
+    const message = `feat: add ${items.join(' and ')}`;
+    const lines = prompt.match(/^\d+(?= [-+*])/gm).join();
+    return {
+      structured: {
+        commits: [{ message, items, lines, ...(/earlier commit of/.test(prompt) && { amended: message }) }],
+      },
+    };
   };
 }
 
@@ -93,7 +117,12 @@ export class FoldedNight {
         const model = { id: unusedId('take-out', tasks), worktree: run.worktree() };
         const findReverted = async (merged) => merged.map(({ commit }) => commit).reverse();
         const spec = await planRemoval(model, { findReverted, items, others: record.goal.items, store: run.store });
-        await run.work(spec, () => ({ outcome: 'failed', reason: 'git makes this revert' }));
+        const kept = record.goal.items.flatMap(({ id }) => (spec.worktree.takesOut.includes(id) ? [] : id));
+        const remove = (cwd: string) => {
+          for (const { id } of items) rmSync(join(cwd, id));
+          write(cwd, { notes: ['notes\n', ...kept.map((id) => `${id} added\n`)].join('') });
+        };
+        await run.work(spec, this.#plan.isShared ? sharing(kept, remove) : () => ({ outcome: 'failed' }));
       } else if (dueCheck(record, tasks, await run.store.level()) === undefined) return;
       else await this.#judge(unusedId('check', tasks), narrowGoal(record.plannedGoal, tasks).criteria);
     }
