@@ -58,7 +58,7 @@ const rows = await withDisposablePlace(request, async (place) => {
   await merger.close().finally(() => checkout.release());
   return found;
 });
-await rm(root, { recursive: true });
+await rm(root, { recursive: true, force: true });
 
 console.table({
   commits: rows.length,
