@@ -13,7 +13,7 @@ import { hasEnded, pullRequestOf, type RunJson } from '#consensus/tasks/run/run.
 import { FOLD_LEVEL } from '#consensus/tasks/task/division.ts';
 import { namesText } from '#views/evidence-text.ts';
 import type { LogEntry } from '#work/worktree/record/task-commits.ts';
-import { foldCommits, listUndelivered } from '#work/worktree/result/fold.ts';
+import { type FoldOrder, foldCommits, listUndelivered } from '#work/worktree/result/fold.ts';
 import { keepRemovedCommits } from '#work/worktree/result/removed-commits.ts';
 import { mergedSpecs, type RunStore } from '../read/run-store.ts';
 import type { HeldResult } from './held-result.ts';
@@ -66,11 +66,11 @@ interface Subject {
 }
 
 /** The commits that may be rewritten, and their folds. Undefined if they are as they should be. */
-async function planFold(result: HeldResult, { backlog, head, remote, run }: Subject) {
+async function planFold(result: HeldResult, { backlog, head, remote, run }: Subject): Promise<FoldOrder | undefined> {
   const commits = new Map(listUnlandedCommits(backlog).map((one) => [one.commit, one]));
   const delivered = [run.base ?? [], run.proposal?.commit ?? []].flat();
   const { all, free } = await listUndelivered(result.place, { delivered, head, own: new Set(commits.keys()), remote });
-  const plan = (chain: readonly LogEntry[]) => {
+  const plan = (chain: readonly LogEntry[]): FoldOrder => {
     const work = chain.flatMap(({ id }) => commits.get(id) ?? []);
     // A task that has also merged a commit of the user stays where it is.
     const movable = work.filter(({ commit }) => chain.some(({ id, parents }) => id === commit && parents.length === 1));

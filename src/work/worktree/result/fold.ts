@@ -47,7 +47,7 @@ export async function listUndelivered(
 }
 
 /** The commits to fold, oldest first, with what the log has about them. */
-interface FoldOrder {
+export interface FoldOrder {
   readonly chain: readonly LogEntry[];
   readonly work: readonly WorkCommit[];
   readonly folds: readonly Fold[];
