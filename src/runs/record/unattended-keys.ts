@@ -7,6 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CRITERIA } from '#base/limits/tasks.ts';
 import { ACP_LEVEL, goalAt, hasCoverage, namesAcpAgent } from '#consensus/tasks/commands/level.ts';
+import { EVIDENCE_LEVEL } from '#consensus/tasks/findings/finding.ts';
 import { areasOf } from '#consensus/tasks/goal/areas.ts';
 import { AREA_LEVEL, COVERAGE_LEVEL, hasItems, type RunGoal, SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { ITEM_LEVEL } from '#consensus/tasks/goal/item.ts';
@@ -122,6 +123,12 @@ export async function supportedGoal(
       from: SKIP_LEVEL,
       isUsed: goal.unfinished !== undefined,
       effect: 'an unfinished item keeps the others from landing',
+    },
+    {
+      key: 'uncheckedCi',
+      from: EVIDENCE_LEVEL,
+      isUsed: goal.uncheckedCi !== undefined,
+      effect: 'the report does not say what verify leaves out',
     },
   ].filter(({ isUsed }) => isUsed);
   if (used.length === 0) return goal;

@@ -1,10 +1,16 @@
 /** The type checks of `codec.ts` for the types of `evidence.ts`, `cause.ts` and `goal.ts`. */
 
-import { FINDING_KINDS, FINDING_STATES, type FindingReport, SEVERITIES } from '../findings/finding.ts';
+import {
+  FINDING_KINDS,
+  FINDING_STATES,
+  type FindingReport,
+  type FindingSubject,
+  SEVERITIES,
+} from '../findings/finding.ts';
 import type * as goal from '../goal/goal.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
-import type { ItemClaim, ItemOutcome, PlannedItem } from '../goal/item.ts';
-import { ITEM_OUTCOMES } from '../goal/item.ts';
+import type { ItemClaim, ItemOutcome, ItemProof, PlannedItem } from '../goal/item.ts';
+import { ITEM_OUTCOMES, PROOF_OUTCOMES } from '../goal/item.ts';
 import type { FindingSeverity } from '../goal/severity.ts';
 import { CAUSE_KINDS, type FailureCause, LIMIT_KINDS, type SharedLimit } from '../task/cause.ts';
 import type * as evidence from '../task/evidence.ts';
@@ -34,7 +40,15 @@ export const runGoal = record<goal.RunGoal>(
     criteria: list(record<goal.PlannedCriterion>({ id: text, text }, { coveredBy: texts, area: text, item })),
     assumptions: texts,
   },
-  { text, specification: text, title: text, tester: agentChoice, planner: agentChoice, unfinished: oneOf('skip') },
+  {
+    text,
+    specification: text,
+    title: text,
+    tester: agentChoice,
+    planner: agentChoice,
+    unfinished: oneOf('skip'),
+    uncheckedCi: text,
+  },
 );
 
 export const taskRole = record<goal.TaskRole>(
@@ -55,6 +69,10 @@ const findings = list(
       evidence: text,
       isChangeRequest: (value) => value === true,
       isFromRepair: (value) => value === true,
+      about: record<FindingSubject>(
+        {},
+        { items: texts, isSecurity: (value) => value === true, isGap: (value) => value === true, quote: text },
+      ),
     },
   ),
 );
@@ -76,6 +94,7 @@ const check = record<goal.GoalCheck>(
     defects: list(record<goal.Defect>({ summary: text, evidence: text }, { concerns: texts })),
     confirmedConcerns: list(texts),
     severities: list(record<FindingSeverity>({ finding: text, severity: oneOf(...SEVERITIES) })),
+    proofs: list(record<ItemProof>({ item: text, outcome: oneOf(...PROOF_OUTCOMES), names: texts })),
   },
 );
 

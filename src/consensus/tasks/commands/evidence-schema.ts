@@ -23,7 +23,7 @@ import {
 import { clip } from '#base/values/text.ts';
 import { FINDING_KINDS, FINDING_STATES, SEVERITIES } from '../findings/finding.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
-import { ITEM_OUTCOMES } from '../goal/item.ts';
+import { ITEM_OUTCOMES, PROOF_OUTCOMES } from '../goal/item.ts';
 import { normalisePattern } from '../machine/glob.ts';
 import { CAUSE_KINDS, LIMIT_KINDS } from '../task/cause.ts';
 import {
@@ -89,6 +89,7 @@ export const runGoal = z.strictObject({
   tester: agentChoice.exactOptional(),
   planner: agentChoice.exactOptional(),
   unfinished: z.literal('skip').exactOptional(),
+  uncheckedCi: line.exactOptional(),
 });
 
 const findingReport = z
@@ -103,6 +104,14 @@ const findingReport = z
     evidence: statement.exactOptional(),
     isChangeRequest: z.literal(true).exactOptional(),
     isFromRepair: z.literal(true).exactOptional(),
+    about: z
+      .strictObject({
+        items: z.array(name).max(MAX_ITEMS).exactOptional(),
+        isSecurity: z.literal(true).exactOptional(),
+        isGap: z.literal(true).exactOptional(),
+        quote: line.exactOptional(),
+      })
+      .exactOptional(),
   })
   .refine(({ id, summary }) => (id === undefined) !== (summary === undefined), 'expected either an id or a summary');
 
@@ -128,6 +137,10 @@ const check = z.strictObject({
   ).exactOptional(),
   confirmedConcerns: z.array(z.array(name)).exactOptional(),
   severities: z.array(z.strictObject({ finding: statement, severity: z.enum(SEVERITIES) })).exactOptional(),
+  proofs: z
+    .array(z.strictObject({ item: name, outcome: z.enum(PROOF_OUTCOMES), names: firstOf(line) }))
+    .max(MAX_ITEMS)
+    .exactOptional(),
 });
 
 export const pattern = z

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { FINDING_LEVEL } from '../findings/finding.ts';
+import { EVIDENCE_LEVEL, FINDING_LEVEL, findingsAt } from '../findings/finding.ts';
 import { areasOf } from '../goal/areas.ts';
 import {
   type AgentChoice,
@@ -133,6 +133,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
   if (usesFolds(command)) return FOLD_LEVEL;
+  if (usesEvidence(command)) return EVIDENCE_LEVEL;
   return LEVELS[command.kind] === TARGET_LEVEL ? TARGET_LEVEL : releasedLevelOf(command);
 }
 
@@ -144,6 +145,19 @@ function usesFolds(command: TaskCommand): boolean {
     ...(('work' in command && command.work?.parts) || []),
   ];
   return parts.some((part) => 'amended' in part || 'drafts' in part || 'isRemoved' in part);
+}
+
+function usesEvidence(command: TaskCommand): boolean {
+  if (command.kind === 'start-run') return command.plan.goal?.uncheckedCi !== undefined;
+  const { author, finished, result, review } = Object(command);
+  const answers: readonly (Partial<AgentResult> | undefined)[] = [
+    command,
+    review,
+    result,
+    author?.result,
+    finished?.result,
+  ];
+  return answers.some((one) => one?.check?.proofs !== undefined || one?.findings?.some((report) => 'about' in report));
 }
 
 function releasedLevelOf(command: TaskCommand): number {
@@ -247,8 +261,10 @@ export function hasCoverage(goal: RunGoal | undefined): boolean {
 
 /** The goal as all members at `level` understand it. */
 export function goalAt(level: number, given: RunGoal): RunGoal {
-  if (level >= SKIP_LEVEL) return given;
-  const { unfinished: _unfinished, ...whole } = given;
+  if (level >= EVIDENCE_LEVEL) return given;
+  const { uncheckedCi: _ci, ...released } = given;
+  if (level >= SKIP_LEVEL) return released;
+  const { unfinished: _unfinished, ...whole } = released;
   if (level >= ITEM_LEVEL) return whole;
   const goal = { ...whole, criteria: whole.criteria.map(({ item: _item, ...criterion }) => criterion) };
   if (level >= AREA_LEVEL) return goal;
@@ -359,7 +375,9 @@ function withoutResultField<T extends Report>(report: T, field: keyof AgentResul
 }
 
 /** The result as all members at `level` understand it. */
-export function resultAt<T extends Report>(level: number, said: T): T {
+export function resultAt<T extends Report>(level: number, given: T): T {
+  const { findings } = given.result ?? {};
+  const said = findings ? { ...given, result: { ...given.result, findings: findingsAt(level, findings) } } : given;
   if (level >= ITEM_LEVEL) return said;
   const whole = withoutResultField(said, 'items');
   if (level >= FINDING_LEVEL) return whole;

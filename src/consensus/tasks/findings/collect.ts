@@ -1,9 +1,8 @@
 /** Derives the findings of a run or a task from the reports in the log. Prompts and views read nothing else. */
 import { present } from '#base/values/present.ts';
-import { listWords } from '../goal/item.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
-import { type Finding, isOpenFinding, type LoggedReport } from './finding.ts';
+import { type Finding, isOpenFinding, type LoggedReport, listFindingItems } from './finding.ts';
 import { FindingSet } from './finding-set.ts';
 import { readOldReports } from './old-logs.ts';
 
@@ -49,8 +48,9 @@ function collectInRun(tasks: readonly ReportingTask[], level: number | undefined
   );
   const originals = new Set(findings.map(({ state }) => state.of));
   const isOfRevertedItem = matchRevertedItems(tasks);
-  return findings.filter(({ id, kind, raisedBy, state, summary }) => {
-    if (kind !== 'older-fault' && isOfRevertedItem(summary)) return false;
+  return findings.filter((finding) => {
+    const { id, kind, raisedBy, state } = finding;
+    if (kind !== 'older-fault' && isOfRevertedItem(finding)) return false;
     if (kind === 'behavior-change' && byId.get(raisedBy.task)?.revertedBy !== undefined) return false;
     const task = byId.get(state.task);
     if (state.role === 'tester' || originals.has(id) || kind === 'older-fault') return true;
@@ -58,13 +58,13 @@ function collectInRun(tasks: readonly ReportingTask[], level: number | undefined
   });
 }
 
-/** Returns whether a text names items of these tasks, and only reverted ones. */
-function matchRevertedItems(tasks: readonly ReportingTask[]): (text: string) => boolean {
+/** Returns whether a finding is about items of these tasks, and only reverted ones. */
+function matchRevertedItems(tasks: readonly ReportingTask[]): (finding: Finding) => boolean {
   const reverted = tasks.flatMap(({ revertedItems = [] }) => revertedItems.map(({ id }) => id));
   if (reverted.length === 0) return () => false;
   const all = [...reverted, ...tasks.flatMap(({ parts = [] }) => parts.flatMap(({ items }) => items))];
-  return (text) => {
-    const named = listWords(text).filter((word) => all.includes(word));
+  return (finding) => {
+    const named = listFindingItems(finding, all);
     return named.length > 0 && named.every((id) => reverted.includes(id));
   };
 }

@@ -5,6 +5,7 @@ import {
   deservesRepair,
   type Finding,
   type FindingReport,
+  type FindingSubject,
   isFaultOfWork,
   ONE_REPAIR_LEVEL,
   type Witness,
@@ -85,11 +86,14 @@ function isOverruled({ is }: FindingReport, { commit, task }: Witness, known: Fi
 }
 
 function updated(known: Finding, report: FindingReport, witness: Witness): Finding {
-  const { evidence, is, isChangeRequest, isFromRepair, kind, severity } = report;
+  const { about, evidence, is, isChangeRequest, isFromRepair, kind, severity } = report;
   const isBack = is === 'reproduced' && known.state.is === 'repaired' && known.state.role === 'tester';
+  // A report that gives a kind also says whether the finding is a gap.
+  const { isGap: _isGap, ...subject } = known.about ?? {};
   return {
     ...known,
     ...present({ kind, severity, evidence, isChangeRequest, isFromRepair: isBack || isFromRepair }),
+    ...((about ?? known.about) && { about: { ...(kind === undefined ? known.about : subject), ...about } }),
     state: { is, ...witness },
   };
 }
@@ -103,7 +107,13 @@ function merged(original: Finding, duplicate: Finding): Finding {
     ...present({ evidence, isChangeRequest, isFromRepair }),
     ...original,
     severity: worst.severity,
+    ...(duplicate.about && { about: joinSubjects(original.about ?? {}, duplicate.about) }),
     ...(isWorseKind && { kind }),
     ...(state.is === 'reproduced' && original.state.is !== 'reproduced' && { state }),
   };
+}
+
+function joinSubjects(original: FindingSubject, duplicate: FindingSubject): FindingSubject {
+  const items = [...new Set([...(original.items ?? []), ...(duplicate.items ?? [])])];
+  return { ...duplicate, ...original, ...(items.length > 0 && { items }) };
 }

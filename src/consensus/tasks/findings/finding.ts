@@ -1,5 +1,6 @@
 /** The record of a problem or a change of behavior that an agent has noticed. */
 import type { TaskId } from '#base/values/ids.ts';
+import { listWords } from '../goal/item.ts';
 import { bareId } from '../task/task-id.ts';
 
 /** First level at which the log keeps what agents say about findings, and gives each finding its id. */
@@ -8,13 +9,16 @@ export const FINDING_LEVEL = 11;
 /** First level at which a `low` finding decides nothing, and a result that meets its criteria gets only one repair. */
 export const ONE_REPAIR_LEVEL = 12;
 
+/** First level at which a finding has `about`, a check has `proofs`, and a goal has `uncheckedCi`. */
+export const EVIDENCE_LEVEL = 14;
+
 export const FINDING_KINDS = ['regression', 'defect', 'older-fault', 'behavior-change', 'unclassified'] as const;
 
 /**
  * - `regression`: it worked in the run's base, and the work has broken it.
  * - `defect`: the requested work is wrong.
  * - `older-fault`: the base has it too, and the goal does not ask for that use.
- * - `behavior-change`: a change that the goal asks for or needs, and that can affect existing users.
+ * - `behavior-change`: a change that the goal asks for, and that can affect existing users.
  * - `unclassified`: no agent has given a kind.
  */
 export type FindingKind = (typeof FINDING_KINDS)[number];
@@ -57,6 +61,18 @@ export interface FindingState extends Witness {
   readonly of?: string;
 }
 
+/** What a finding concerns. */
+export interface FindingSubject {
+  /** The ids of its items. Absent outside a backlog. */
+  readonly items?: readonly string[];
+  /** Present if it is a risk to security, which includes input that makes the code slow. It is never minor. */
+  readonly isSecurity?: true;
+  /** Present for a defect that is a rarer form of the requested use. It leaves its items done, but not fully. */
+  readonly isGap?: true;
+  /** The words of the goal that ask for a behavior change. */
+  readonly quote?: string;
+}
+
 /** A problem or a change of behavior, with all that agents have said about it. */
 export interface Finding {
   /** The task that has raised it and a number, such as `parser#2`. */
@@ -71,6 +87,8 @@ export interface Finding {
   readonly isChangeRequest?: true;
   /** Present if a repair that a goal check asked for has caused it, or has brought it back. */
   readonly isFromRepair?: true;
+  /** From `EVIDENCE_LEVEL`. A report replaces only the fields of it that it has. */
+  readonly about?: FindingSubject;
   readonly raisedBy: Witness;
   readonly state: FindingState;
 }
@@ -78,7 +96,7 @@ export interface Finding {
 /** What one answer of an agent says about one finding. It changes only the fields that it has. */
 export interface FindingReport
   extends Pick<FindingState, 'is' | 'of'>,
-    Partial<Pick<Finding, 'evidence' | 'isChangeRequest' | 'isFromRepair' | 'kind' | 'summary'>> {
+    Partial<Pick<Finding, 'about' | 'evidence' | 'isChangeRequest' | 'isFromRepair' | 'kind' | 'summary'>> {
   /** Absent for a new finding, which has a `summary` instead. */
   readonly id?: string;
   readonly severity?: Severity;
@@ -126,14 +144,33 @@ export function withFindingIds(
   });
 }
 
+/** Those of the items `ids` that a finding is about. Its summary is searched only if the log has not stored them. */
+export function listFindingItems(
+  { about, summary = '' }: Pick<FindingReport, 'about' | 'summary'>,
+  ids: readonly string[],
+): readonly string[] {
+  const named = new Set(about?.items ?? listWords(summary));
+  return ids.filter((id) => named.has(id));
+}
+
+/** The reports as all members at `level` understand them. */
+export function findingsAt(level: number, reports: readonly FindingReport[]): readonly FindingReport[] {
+  return level >= EVIDENCE_LEVEL ? reports : reports.map(({ about: _about, ...report }) => report);
+}
+
+/** Whether a finding is a rarer form of the requested use, which still fails. */
+export function isGap({ about, kind }: Finding): boolean {
+  return kind === 'defect' && about?.isGap === true;
+}
+
 /** Whether the work may still have the finding. */
 export function isOpenFinding({ state }: Finding): boolean {
   return state.is === 'suspected' || state.is === 'reproduced';
 }
 
-/** Whether the finding is only reported, whatever its kind: it is a remote corner, and no one has required its repair. */
-export function isNegligible({ isChangeRequest, severity }: Finding): boolean {
-  return severity === 'low' && isChangeRequest !== true;
+/** Whether the finding is only reported, whatever its kind: it is a remote corner and no risk, and no one has required its repair. */
+export function isNegligible({ about, isChangeRequest, severity }: Finding): boolean {
+  return severity === 'low' && isChangeRequest !== true && about?.isSecurity !== true;
 }
 
 /** Whether the finding is worth a round of repairs when it occurs. */

@@ -4,7 +4,15 @@ import { present } from '#base/values/present.ts';
 import type { Change } from '../machine/change.ts';
 import type { AgentResult, Review } from '../task/evidence.ts';
 import type { TaskRecord } from '../task/task.ts';
-import { FINDING_LEVEL, type FindingReport, formatFindingId, type LoggedReport, type Witness } from './finding.ts';
+import {
+  EVIDENCE_LEVEL,
+  FINDING_LEVEL,
+  type FindingReport,
+  formatFindingId,
+  type LoggedReport,
+  listFindingItems,
+  type Witness,
+} from './finding.ts';
 import { readOldReports } from './old-logs.ts';
 import { reportOfConcern, reportsOfReview } from './reports.ts';
 
@@ -24,7 +32,9 @@ export function withFindings({ index, state }: Change, record: TaskRecord, state
   if (state.level < FINDING_LEVEL || (reports.length === 0 && role !== 'tester')) return record;
   const logged = [...loggedReports(record)];
   const ids = new Map(logged.flatMap(({ id, summary }) => (summary === undefined ? [] : [[summary, id] as const])));
-  for (const report of reports) {
+  const criteria = state.level < EVIDENCE_LEVEL ? [] : (state.runs.get(record.runId ?? '')?.plan.goal?.criteria ?? []);
+  const items = criteria.flatMap(({ id, item }) => (item ? id : []));
+  for (const report of reports.map((one) => withItems(one, items))) {
     const { summary = '' } = report;
     const known = report.id ?? ids.get(summary);
     const id = known ?? formatFindingId(record.id, ids.size + 1);
@@ -33,6 +43,17 @@ export function withFindings({ index, state }: Change, record: TaskRecord, state
     if (known === undefined || !isRepeated(entry, logged)) logged.push(entry);
   }
   return { ...record, findingReports: logged.slice(0, MAX_FINDING_REPORTS) };
+}
+
+/** The report with those of the run's items `ids` that its agent has given, or else that the summary of a new finding names. */
+function withItems(report: FindingReport, ids: readonly string[]): FindingReport {
+  const { items: given = [], ...about } = report.about ?? {};
+  const known = ids.filter((id) => given.includes(id));
+  const isSearched = known.length === 0 && report.summary !== undefined;
+  const items = isSearched ? listFindingItems({ ...report, about }, ids) : known;
+  // An answer that names no item leaves those of its finding as they are.
+  if (ids.length === 0 || (known.length === 0 && !isSearched)) return report.about ? { ...report, about } : report;
+  return { ...report, about: { ...about, items } };
 }
 
 /** The reports so far. A task that began below `FINDING_LEVEL` keeps the findings and ids that it had. */
@@ -45,9 +66,11 @@ function loggedReports(record: TaskRecord): readonly LoggedReport[] {
 /** Whether a report on a known finding says nothing new. A coder's result repeats its concerns, also answered ones. */
 function isRepeated(report: LoggedReport, logged: readonly LoggedReport[]): boolean {
   const previous = logged.findLast(({ id }) => id === report.id);
+  const isSameSubject = JSON.stringify(report.about) === JSON.stringify(previous?.about);
   const fields = ['commit', 'evidence', 'is', 'isFromRepair', 'kind', 'of', 'role', 'severity'] as const;
   return (
-    report.role === 'coder' || (!report.duplicates && fields.every((field) => report[field] === previous?.[field]))
+    report.role === 'coder' ||
+    (!report.duplicates && isSameSubject && fields.every((field) => report[field] === previous?.[field]))
   );
 }
 
@@ -60,10 +83,18 @@ export function withResultFindings(
   const { check, concerns = [], findings } = result ?? {};
   return record.spec.role?.name === 'tester' && findings !== undefined
     ? withFindings(change, record, { role: 'tester', commit: check?.commit, reports: findings })
-    : withFindings(change, record, { role: 'coder', commit, reports: concerns.map(reportOfConcern) });
+    : withFindings(change, record, {
+        role: 'coder',
+        commit,
+        reports: concerns.map((text) => reportOfConcern(text, change.state.level)),
+      });
 }
 
 /** The record with the answers, concerns and comments of a review that it does not have yet. */
 export function withReviewFindings(change: Change, record: TaskRecord, review: Omit<Review, 'index'>): TaskRecord {
-  return withFindings(change, record, { role: 'reviewer', commit: review.commit, reports: reportsOfReview(review) });
+  return withFindings(change, record, {
+    role: 'reviewer',
+    commit: review.commit,
+    reports: reportsOfReview(review, change.state.level),
+  });
 }

@@ -4,7 +4,7 @@ import type { GoalCheck } from '../goal/goal.ts';
 import { findingName, severityOf } from '../goal/severity.ts';
 import type { AgentResult, Evidence, Review } from '../task/evidence.ts';
 import type { TaskJson } from '../task/task.ts';
-import { type FindingReport, formatFindingId, type LoggedReport, withFindingIds } from './finding.ts';
+import { FINDING_LEVEL, type FindingReport, formatFindingId, type LoggedReport, withFindingIds } from './finding.ts';
 import { reportOfComment, reportOfConcern } from './reports.ts';
 
 interface OldTask extends Pick<TaskJson, 'commit' | 'id' | 'submittedIndex'> {
@@ -37,10 +37,10 @@ function reportsOfWork({ commit, evidence, id: task, result }: OldTask): readonl
     [result, ...reviews.filter((_, at) => !isReplaced(at))].flatMap((one) => one?.concerns ?? []),
   );
   return [
-    ...(result?.concerns ?? []).flatMap((text) => logged(reportOfConcern(text))),
+    ...(result?.concerns ?? []).flatMap((text) => logged(reportOfConcern(text, FINDING_LEVEL))),
     ...reviews.flatMap((review, at) =>
       (review.concerns ?? []).flatMap((text) =>
-        logged(reportOfConcern(text), review, current.has(text) ? undefined : reviews[at + 1]),
+        logged(reportOfConcern(text, FINDING_LEVEL), review, current.has(text) ? undefined : reviews[at + 1]),
       ),
     ),
     ...reviews.flatMap((review, at) => {

@@ -1,18 +1,20 @@
 /** Reads the concerns and comments of coders and reviewers as reports of findings. */
 import { present } from '#base/values/present.ts';
 import type { Review, ReviewComment } from '../task/evidence.ts';
-import { FINDING_KINDS, type FindingReport, SEVERITIES } from './finding.ts';
+import { EVIDENCE_LEVEL, FINDING_KINDS, type FindingReport, SEVERITIES } from './finding.ts';
 
-/** The optional start of a concern, such as `[regression, high] `. */
-const LABEL = /^\[([a-z -]{1,20})(?:, ?([a-z]{1,10}))?\]:? *(?=\S)/i;
+/** The optional start of a concern, such as `[regression, high] ` or, from `EVIDENCE_LEVEL`, `[defect, low, security] `. */
+const LABEL = /^\[([a-z -]{1,20})(?:, ?([a-z]{1,10}))?(, ?security)?\]:? *(?=\S)/i;
 
-/** A concern as a new finding. A label with an unknown kind remains part of the summary. */
-export function reportOfConcern(text: string): FindingReport {
-  const [label = '', kindName = '', severityName = ''] = LABEL.exec(text) ?? [];
+/** A concern as a new finding. A label that the log's `level` does not know remains part of the summary. */
+export function reportOfConcern(text: string, level: number): FindingReport {
+  const [label = '', kindName = '', severityName = '', security] = LABEL.exec(text) ?? [];
   const kind = FINDING_KINDS.find((one) => one === kindName.toLowerCase().replace(' ', '-'));
-  if (kind === undefined) return { is: 'suspected', summary: text };
+  if (kind === undefined || (security !== undefined && level < EVIDENCE_LEVEL))
+    return { is: 'suspected', summary: text };
   const severity = SEVERITIES.find((one) => one === severityName.toLowerCase());
-  return { is: 'suspected', summary: text.slice(label.length), kind, ...present({ severity }) };
+  const about = security === undefined ? undefined : ({ isSecurity: true } as const);
+  return { is: 'suspected', summary: text.slice(label.length), kind, ...present({ severity, about }) };
 }
 
 /** A required change as a report. The summary of a new finding lacks the line, which the next revision may move. */
@@ -22,10 +24,9 @@ export function reportOfComment({ file, finding, text }: ReviewComment): Finding
 }
 
 /** The answers, concerns and comments of a review as reports. */
-export function reportsOfReview({
-  comments,
-  concerns = [],
-  findings = [],
-}: Omit<Review, 'index'>): readonly FindingReport[] {
-  return [...findings, ...concerns.map(reportOfConcern), ...comments.map(reportOfComment)];
+export function reportsOfReview(
+  { comments, concerns = [], findings = [] }: Omit<Review, 'index'>,
+  level: number,
+): readonly FindingReport[] {
+  return [...findings, ...concerns.map((text) => reportOfConcern(text, level)), ...comments.map(reportOfComment)];
 }

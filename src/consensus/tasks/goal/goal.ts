@@ -1,7 +1,7 @@
 /** What the log records about the goal of a run. It belongs to log level 7, unless it names a later level. */
 
 import type { IssueReading } from './issue-reading.ts';
-import type { ItemJson, ItemOutcome, PlannedItem } from './item.ts';
+import type { ItemJson, ItemOutcome, ItemProof, PlannedItem } from './item.ts';
 import type { FindingSeverity } from './severity.ts';
 
 /** First level at which a check has `defects` and `confirmedConcerns`. */
@@ -65,6 +65,8 @@ export interface RunGoal {
   readonly planner?: AgentChoice;
   /** Present if the finished items of a backlog land without the others. From `SKIP_LEVEL`. */
   readonly unfinished?: 'skip';
+  /** One line on what the project's CI checks and a detected `verify` does not. From `EVIDENCE_LEVEL`. */
+  readonly uncheckedCi?: string;
 }
 
 export const ROLES = ['tester', 'planner'] as const;
@@ -122,6 +124,8 @@ export interface GoalCheck {
   readonly confirmedConcerns?: readonly (readonly string[])[];
   /** The severities of the problems above. Absent if the tester gave none, and below `SEVERITY_LEVEL`. */
   readonly severities?: readonly FindingSeverity[];
+  /** What the tests of the items prove. raft-manager adds it to the report of a round's first tester. From `EVIDENCE_LEVEL`. */
+  readonly proofs?: readonly ItemProof[];
 }
 
 /** A task as the planner of a running run may write it. Ids are bare. The id of an existing task replaces its work. */
@@ -159,9 +163,11 @@ export interface GoalJson {
   readonly issues?: IssueReading;
   /** Present if its finished items land without the others. */
   readonly unfinished?: 'skip';
+  /** What the project's CI checks and `verify` does not. Absent if that is nothing, or unknown. */
+  readonly uncheckedCi?: string;
   readonly assumptions: readonly string[];
   /** The latest check that gave verdicts, with the bare id of one of its testers; null if none has. That of an abandoned repair does not count. */
-  readonly check: (Omit<GoalCheck, 'criteria'> & { readonly task: string }) | null;
+  readonly check: (Omit<GoalCheck, 'criteria' | 'proofs'> & { readonly task: string }) | null;
   /** How often unmet criteria went to the planner. */
   readonly rounds: number;
   /** The user; null unless the status is `accepted`. */

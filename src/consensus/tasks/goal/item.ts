@@ -40,6 +40,26 @@ export interface ItemCommit {
   readonly task: string;
 }
 
+export const PROOF_OUTCOMES = ['fail-without', 'pass-without', 'not-run', 'absent', 'inconclusive'] as const;
+
+/** Whether the tests in the commits of an item show that its change is needed. */
+export interface TestProof {
+  /**
+   * - `fail-without`: one of them fails on the source of the base.
+   * - `pass-without`: those that run pass there too.
+   * - `not-run`: `verify` skips them all, or does not collect them.
+   * - `absent`: the commits change no test.
+   */
+  readonly outcome: (typeof PROOF_OUTCOMES)[number];
+  /** With `fail-without`, the first tests that fail. Otherwise the first that have not run. */
+  readonly names: readonly string[];
+}
+
+/** A proof in the report of a tester. */
+export interface ItemProof extends TestProof {
+  readonly item: string;
+}
+
 /** An item of a run, and what has become of it. */
 export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<PlannedItem, 'source'> {
   readonly id: string;
@@ -53,6 +73,8 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly state: Exclude<ItemOutcome['is'], 'partial'> | 'pending' | 'reverted' | 'unmet';
   /** What the tester ran and saw. Absent if no tester has judged the item, so that its state is only a claim. */
   readonly evidence?: string;
+  /** Present if it is done, and its tests were tried on the base during a check. */
+  readonly tests?: TestProof;
   /** The bare ids of the tasks that were to do it, and of those that were to repair it while it was unmet. */
   readonly tasks: readonly string[];
   /** Its commits in the result, oldest first. One that another item has too is shared. Absent if there are none. */

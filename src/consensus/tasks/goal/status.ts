@@ -60,7 +60,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     title: goal.title ?? null,
     status,
     criteria,
-    ...present({ items, isUndone, unfinished: goal.unfinished }),
+    ...present({ items, isUndone, unfinished: goal.unfinished, uncheckedCi: goal.uncheckedCi }),
     assumptions: goal.assumptions,
     check: round && check ? { task: bareId(representativeOf(round).id), ...withoutVerdicts(check) } : null,
     rounds: roundsIn(tasks),
@@ -93,7 +93,7 @@ function describeBacklog(
   if (!hasItems(goal)) return { criteria: verdicts, isJudged: true };
   const all = tasks.map(toJson);
   const startedAt = Math.min(...round.map(({ last }) => last?.fence ?? 0));
-  const items = collectItems(goal, all, check && { criteria: check.criteria, startedAt });
+  const items = withProofs(collectItems(goal, all, check && { criteria: check.criteria, startedAt }), all);
   const exempt = listExemptCriteria(goal, { items, tasks: all });
   const criteria = verdicts.map((one) => (exempt.has(one.id) ? exemptVerdict(one, { all, items }) : one));
   // With `unfinished: skip`, an answer that waits is skipped like any other task.
@@ -108,6 +108,16 @@ function describeBacklog(
   };
 }
 
+/** The items with the latest proof of each that is done. One that has landed keeps that of an earlier check. */
+function withProofs(items: readonly ItemJson[], all: readonly TaskJson[]): readonly ItemJson[] {
+  const proofs = all.flatMap(({ abandoned, result }) => (!abandoned && result?.check?.proofs) || []);
+  const latest = new Map(proofs.map(({ item, ...proof }) => [item, proof]));
+  return items.map((item) => {
+    const tests = item.state === 'done' && item.evidence !== undefined ? latest.get(item.id) : undefined;
+    return tests === undefined ? item : { ...item, tests };
+  });
+}
+
 /** A criterion that the check leaves out, with the verdict that its item has kept. */
 function exemptVerdict(
   { id, text }: Criterion,
@@ -118,7 +128,11 @@ function exemptVerdict(
   return { ...(kept ?? { id, text, status: 'unchecked', evidence: '' }), isExempt: true };
 }
 
-function withoutVerdicts({ criteria: _criteria, ...check }: GoalCheck): Omit<GoalCheck, 'criteria'> {
+function withoutVerdicts({
+  criteria: _criteria,
+  proofs: _proofs,
+  ...check
+}: GoalCheck): Omit<GoalCheck, 'criteria' | 'proofs'> {
   return check;
 }
 

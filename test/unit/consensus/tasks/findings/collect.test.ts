@@ -8,6 +8,7 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
 
 const RELEASED = { summary: 'Lost', evidence: 'try Lost', status: 'defect' };
+const QUOTE = '**C1** … holds';
 const said = (state, id = 'check#1') => ({ answers: [{ id, state }] });
 
 test.each([
@@ -15,8 +16,13 @@ test.each([
   { text: '[Older fault]: Slow.', read: { kind: 'older-fault', summary: 'Slow.' } },
   { text: '[parser, low] Slow.', read: { summary: '[parser, low] Slow.' } },
   { text: '[defect, low]', read: { summary: '[defect, low]' } },
-])('the label of the concern $text', ({ read, text }) => {
-  expect(reportOfConcern(text)).toEqual({ is: 'suspected', ...read });
+  {
+    text: '[defect, low, security] Open.',
+    read: { kind: 'defect', severity: 'low', summary: 'Open.', about: { isSecurity: true } },
+  },
+  { text: '[defect, low, security] Open.', level: 13, read: { summary: '[defect, low, security] Open.' } },
+])('the label of the concern $text', ({ level = 14, read, text }) => {
+  expect(reportOfConcern(text, level)).toEqual({ is: 'suspected', ...read });
 });
 
 test('a concern stays one record from its author to its repair, and its duplicate is not repaired again', () => {
@@ -92,7 +98,11 @@ test.each([
   { kind: 'defect', severity: 'high', evidence: '' },
   { kind: 'defect', severity: 'low' },
   { kind: 'older-fault', severity: 'high' },
-  { kind: 'behavior-change', severity: 'high' },
+  { kind: 'regression', severity: 'low', security: true, planner: 'queued' },
+  { kind: 'older-fault', severity: 'low', security: true },
+  { kind: 'gap', severity: 'low' },
+  { kind: 'behavior-change', severity: 'high', quote: QUOTE },
+  { kind: 'behavior-change', severity: 'high', planner: 'queued' },
 ])('whether a $severity $kind goes to the planner: $planner', ({ planner, ...finding }) => {
   const log = new CheckedLog();
   log.answer({ findings: [found('It', finding)] });
@@ -133,7 +143,7 @@ test.each([
 
 test('a revert takes the changes of behavior with it, but not an older fault or what a tester has reproduced', () => {
   const log = new CheckedLog({ concerns: ['[behavior-change] New.', '[older-fault] Old.', 'Slow.', 'Racy.'] });
-  log.answer({ answers: ['a#1', 'a#3'].map((id) => ({ id, state: 'reproduced' })) });
+  log.answer({ answers: ['a#1', 'a#3'].map((id) => ({ id, state: 'reproduced', quote: QUOTE })) });
   const [work, check] = [...log.machine.tasks.values()].map(toJson);
   expect(collectFindings([{ ...work, revertedBy: 'r/undo' }, check]).map(({ id }) => id)).toEqual(['a#2', 'a#3']);
 });
