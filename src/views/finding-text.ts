@@ -1,11 +1,12 @@
 /** How all surfaces word, group and order findings. */
 
 import { counted } from '#base/values/text.ts';
-import { bySeverity, type Finding, isOpenFinding, type Witness } from '#consensus/tasks/findings/finding.ts';
+import { bySeverity, type Finding, isGap, isOpenFinding, type Witness } from '#consensus/tasks/findings/finding.ts';
 
-const KIND_NOUNS: Readonly<Record<Finding['kind'], string>> = {
+const KIND_NOUNS: Readonly<Record<Finding['kind'] | 'gap', string>> = {
   regression: 'regression',
   defect: 'defect',
+  gap: 'gap',
   unclassified: 'unclassified finding',
   'behavior-change': 'behavior change',
   'older-fault': 'older fault',
@@ -19,9 +20,9 @@ export type FindingGroup =
   | 'minor'
   | Exclude<Finding['state']['is'], 'reproduced' | 'suspected'>;
 
-export function findingGroup({ kind, severity, state }: Finding): FindingGroup {
+export function findingGroup({ about, kind, severity, state }: Finding): FindingGroup {
   if (state.is !== 'suspected' && state.is !== 'reproduced') return state.is;
-  if (kind === 'older-fault') return severity === 'high' ? 'serious' : 'minor';
+  if (kind === 'older-fault') return severity === 'high' || about?.isSecurity ? 'serious' : 'minor';
   return kind === 'behavior-change' ? 'behavior' : 'defects';
 }
 
@@ -35,14 +36,23 @@ export function byImportance(findings: readonly Finding[]): readonly Finding[] {
 
 /** Whether even the shortest report lists the finding. */
 export function isUrgentFinding(finding: Finding): boolean {
-  return isOpenFinding(finding) && (finding.kind === 'regression' || finding.severity === 'high');
+  const { about, kind, severity } = finding;
+  return (
+    isOpenFinding(finding) && (kind === 'regression' || severity === 'high' || about?.isSecurity || isGap(finding))
+  );
 }
 
 /** The kind and severity of a finding, such as `suspected regression, high`. */
-export function findingRating({ kind, severity, state }: Finding): string {
+export function findingRating(finding: Finding): string {
+  const [kind, { about, severity, state }] = [shownKind(finding), finding];
   const doubt = state.is === 'suspected' ? 'suspected' : '';
   const noun = kind === 'unclassified' && doubt !== '' ? '' : kind.replace('-', ' ');
-  return `${doubt} ${noun}`.trim() + (severity === 'unrated' ? '' : `, ${severity}`);
+  const marks = [...(severity === 'unrated' ? [] : [severity]), ...(about?.isSecurity ? ['security'] : [])];
+  return [`${doubt} ${noun}`.trim(), ...marks].join(', ');
+}
+
+function shownKind(finding: Finding): keyof typeof KIND_NOUNS {
+  return isGap(finding) ? 'gap' : finding.kind;
 }
 
 /** Who has established the state of a finding on which commit, and who has raised it if that was another agent. */
@@ -68,7 +78,7 @@ export function witnessName({ role, task }: Witness): string {
 /** The number of findings of each kind, such as `1 regression and 2 defects`. Empty if there are none. */
 export function countKinds(findings: readonly Finding[]): string {
   return Object.entries(KIND_NOUNS)
-    .map(([kind, noun]) => [findings.filter((one) => one.kind === kind).length, noun] as const)
+    .map(([kind, noun]) => [findings.filter((one) => shownKind(one) === kind).length, noun] as const)
     .flatMap(([count, noun]) => (count === 0 ? [] : counted(count, noun)))
     .join(', ')
     .replace(/, (?!.*,)/, ' and ');

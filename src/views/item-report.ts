@@ -3,14 +3,15 @@
 import { present } from '#base/values/present.ts';
 import { listText, oneLine } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
+import { isGap, isOpenFinding, listFindingItems } from '#consensus/tasks/findings/finding.ts';
 import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
-import { isLeftOut, listWords, needsNoWork, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { isLeftOut, needsNoWork, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { listMergedCommits, readUndividedReason } from '#consensus/tasks/task/division.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { findingRating } from './finding-text.ts';
+import { proofText } from './proof-text.ts';
 import { isTakenOut } from './removed-work.ts';
 import type { ReportedTask, ReportRow } from './report-row.ts';
 import type { ItemWait } from './waiting-items.ts';
@@ -66,9 +67,16 @@ interface RowContext {
 export function listItemRows(items: readonly ItemJson[], context: RowContext): readonly ReportRow[] {
   const { findings = [], runId, waits } = context;
   const named = findings.filter(isOpenFinding).map((finding) => {
-    const words = new Set(listWords(finding.summary));
+    const own = listFindingItems(
+      finding,
+      items.map(({ id }) => id),
+    );
     const ofTask = items.filter(({ run, tasks }) => run === undefined && tasks.includes(finding.raisedBy.task));
-    return { finding, about: (item: ItemJson) => words.has(item.id) || (ofTask.length === 1 && ofTask[0] === item) };
+    return {
+      finding,
+      about: (item: ItemJson) =>
+        own.includes(item.id) || (own.length === 0 && ofTask.length === 1 && ofTask[0] === item),
+    };
   });
   const stepOf = (item: ItemJson | undefined) => item && waits?.get(item)?.step;
   const steps = items.map(stepOf);
@@ -86,17 +94,19 @@ export function listItemRows(items: readonly ItemJson[], context: RowContext): r
       ...shared,
       ...nextStepOf(item, runId),
     ];
+    const hasGap = item.state === 'done' && own.some(isGap);
     return {
       ...toRow(item, context),
+      ...(hasGap && { outcome: { state: item.state, text: `${outcomeText(item, context)}, with a gap` } }),
       ...(notes.length > 0 && { notes }),
-      ...(titled.includes(item) && { isUrgent: true }),
+      ...((hasGap || titled.includes(item)) && { isUrgent: true }),
     };
   });
 }
 
 function toRow(item: ItemJson, context: RowContext): ReportRow {
   const { commits, evidence, id, reason, run = context.runId, state, title } = item;
-  const details = new Set(state === 'open' ? [reason] : [reason, evidence]);
+  const details = new Set(state === 'open' ? [reason] : [reason, evidence, item.tests && proofText(item.tests)]);
   const needsUser = takesFollowUp(item) || context.waits?.get(item) !== undefined;
   return {
     label: id,

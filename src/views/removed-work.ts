@@ -1,9 +1,9 @@
 /** Leaves the work that a backlog has taken out, or has not merged, out of its report. */
 
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
+import { type Finding, listFindingItems } from '#consensus/tasks/findings/finding.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { type ItemJson, isLeftOut, listWords } from '#consensus/tasks/goal/item.ts';
+import { type ItemJson, isLeftOut } from '#consensus/tasks/goal/item.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { ReportedTask } from './report-row.ts';
 
@@ -29,15 +29,19 @@ export function withoutRemovedWork<Task extends ReportedTask>(
 export function listResultFindings(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): readonly Finding[] {
   const findings = collectFindings(tasks);
   if (goal?.unfinished === undefined) return findings;
-  const kept = withoutRemovedWork(goal, tasks);
+  const [kept, { items = [] }] = [withoutRemovedWork(goal, tasks), goal];
   const find = (name: string | undefined) => tasks.findLast(({ id }) => bareId(id) === name);
-  return findings.filter(({ kind, raisedBy, state, summary }) => {
+  return findings.filter((finding) => {
+    const { kind, raisedBy, state } = finding;
     const [author, witness] = [find(raisedBy.task), find(state.task)];
     if (kind === 'older-fault' || author === undefined || witness === undefined) return true;
     if (kind === 'behavior-change' && !author.role && !(author.merged && kept.includes(author))) return false;
     if (!witness.takesOut && !kept.includes(witness)) return false;
-    const words = listWords(summary);
-    const named = goal.items?.filter(({ id }) => words.includes(id)) ?? [];
+    const ids = listFindingItems(
+      finding,
+      items.map(({ id }) => id),
+    );
+    const named = items.filter(({ id }) => ids.includes(id));
     // What an agent has seen since the removal is in the result, whichever item it names.
     const isGone = (item: ItemJson) =>
       isTakenOut(item) && witness.submittedIndex < (find(item.takenOutBy)?.submittedIndex ?? 0);

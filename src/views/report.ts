@@ -21,6 +21,7 @@ import { describeReading } from './fixed-issues.ts';
 import { messagedTasks, plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
 import { formatCommits, listItemRows, listSharedCommitRows } from './item-report.ts';
+import { listUnprovenLines } from './proof-text.ts';
 import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
 import { markOf, type ReportedTask, type ReportRow } from './report-row.ts';
 import { isCheckedEarlier } from './run-result.ts';
@@ -92,7 +93,12 @@ export function reportParts(
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
     `${count} ${count === 1 ? 'criterion' : 'criteria'} ${words}`;
-  const gaps = [...uncheckedWork(kept), ...notices.filter(namesChangedFiles)].map((text) => ({
+  const gaps = [
+    ...uncheckedWork(kept),
+    ...listUnprovenLines(items),
+    ...(goal?.uncheckedCi ? [goal.uncheckedCi] : []),
+    ...notices.filter(namesChangedFiles),
+  ].map((text) => ({
     text,
     isUrgent: true,
   }));
@@ -214,11 +220,18 @@ export function describeCriterion({ area, id, item, text }: PlannedCriterion): R
 }
 
 function findingRow(finding: Finding): ReportRow {
-  const { evidence, id, summary } = finding;
+  const { about, evidence, id, summary } = finding;
+  const unnamed = about?.items?.filter((item) => !summary.includes(item)) ?? [];
   const details = { ...(evidence && { evidence }), provenance: findingProvenance(finding) };
   const rating =
     findingRating(finding) + (finding.isFromRepair && isOpenFinding(finding) ? ', caused by a repair' : '');
-  return { label: id, text: summary, rating, ...details, isUrgent: isUrgentFinding(finding) };
+  return {
+    label: id,
+    text: unnamed.length === 0 ? summary : `${unnamed.join(', ')}: ${summary}`,
+    rating,
+    ...details,
+    isUrgent: isUrgentFinding(finding),
+  };
 }
 
 function criterionRow({ id, outcome, ...verdict }: GoalJson['criteria'][number]): ReportRow {

@@ -1,0 +1,34 @@
+/** What the surfaces say about the tests of items. */
+
+import { asData, listText } from '#base/values/text.ts';
+import type { ItemJson, TestProof } from '#consensus/tasks/goal/item.ts';
+
+/** The most tests or items that one line names. */
+const MAX_NAMED = 5;
+
+const SENTENCES: Readonly<Record<TestProof['outcome'], string>> = {
+  'fail-without': 'tests fail without the change',
+  'pass-without': 'tests pass without the change',
+  'not-run': 'tests did not run',
+  absent: 'no test was added or changed',
+  inconclusive: 'inconclusive whether tests fail without the change',
+};
+
+/** One line on the tests of an item. */
+export function proofText({ names, outcome }: TestProof): string {
+  const sentence = SENTENCES[outcome].replace(/^./, (first) => first.toUpperCase());
+  if (names.length === 0) return `${sentence}.`;
+  const isAboutNames = outcome === 'fail-without' || outcome === 'not-run';
+  return `${sentence}${isAboutNames ? '' : '; did not run'}: ${listText(
+    names.map((name) => asData(name)),
+    MAX_NAMED,
+  )}`;
+}
+
+/** One line for each way in which the tests of done items have not proved them. */
+export function listUnprovenLines(items: readonly ItemJson[]): readonly string[] {
+  return Object.entries(SENTENCES).flatMap(([outcome, sentence]) => {
+    const ids = items.flatMap(({ id, state, tests }) => (state === 'done' && tests?.outcome === outcome ? id : []));
+    return outcome === 'fail-without' || ids.length === 0 ? [] : `${listText(ids, MAX_NAMED)}: ${sentence}`;
+  });
+}
