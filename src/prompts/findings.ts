@@ -1,6 +1,6 @@
 /** How findings are explained and listed to a model. */
 import { shortened } from '#base/values/text.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
+import { type Finding, isGap } from '#consensus/tasks/findings/finding.ts';
 import { asBlock } from './blocks.ts';
 
 /** The longest list of findings in a message: about 16,000 tokens. */
@@ -11,17 +11,21 @@ const MIN_ITEM_CHARS = 120;
 
 /** Defines the kinds and severities. */
 const FINDING_TERMS =
-  'The kind is "regression" (it works in the run\'s base), "defect" (the requested work is wrong), "older-fault" (it fails in the base too, and the goal does not ask for that use) or "behavior-change" (it can affect existing users, and the goal asks for it or cannot be had without it). The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner).';
+  'The kind is "regression" (it works in the run\'s base), "defect" (the requested work is wrong), "older-fault" (it fails in the base too, and is no form of the use that the goal asks for) or "behavior-change" (it can affect existing users, and the goal asks for exactly that). The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner).';
 
 /** Tells a coder or reviewer how to classify a concern. */
-export const CONCERN_LABEL = `Begin each concern with its kind and severity, as in "[older-fault, low] ". ${FINDING_TERMS}`;
+export const CONCERN_LABEL = `Begin each concern with its kind and severity, as in "[older-fault, low] ", or "[defect, high, security] " for a risk. ${FINDING_TERMS}`;
 
 /** Describes the texts of a new finding. The agents of a repair run its evidence. */
 export const FINDING_TEXTS =
   'a "summary" of at most 100 characters that the user understands by itself, as "evidence" a short command that shows it in any checkout and that you have run exactly as you give it, with what you saw and expected';
 
+/** Describes what a finding or an answer says about its subject. */
+export const FINDING_SUBJECT =
+  'A further kind is "gap": a rarer form of the requested use fails, whether or not the base has that fault too. Give a finding or an answer "items" with the ids of the goal\'s items that it concerns, and "security": true if it is a risk that input from outside can exploit, such as a slowdown. A behavior change needs a "quote" with the exact words of the goal that ask for it. If there are none, or something now fails that they do not ask to fail, it is a regression, even if the requested change has caused it.';
+
 /** Explains the field `findings` to an agent that can run the code. */
-export const FINDINGS_FIELD = `- "findings": what you have found that is not listed above, one entry for each cause. Each has ${FINDING_TEXTS}, a "kind" and a "severity". ${FINDING_TERMS}`;
+export const FINDINGS_FIELD = `- "findings": what you have found that is not listed above, one entry for each cause. Each has ${FINDING_TEXTS}, a "kind" and a "severity". ${FINDING_TERMS} ${FINDING_SUBJECT}`;
 
 /** Explains the field `answers` to an agent that can run the code. */
 export const ANSWERS_FIELD =
@@ -35,16 +39,20 @@ export function findingsBlock(label: string, findings: readonly Finding[]): stri
   return asBlock(label, items.map((item) => (isLong ? shortened(item, share) : item)).join('\n'));
 }
 
-function findingText({ evidence, id, isFromRepair, kind, severity, state, summary }: Finding): string {
+function findingText(finding: Finding): string {
+  const { about, evidence, id, isFromRepair, kind, severity, state, summary } = finding;
   const facts = [
-    kind !== 'unclassified' && kind,
+    kind !== 'unclassified' && (isGap(finding) ? 'gap' : kind),
     severity !== 'unrated' && severity,
+    about?.isSecurity && 'security',
+    ...(about?.items ?? []),
     isFromRepair && 'caused by a repair',
     state.is !== 'suspected' && state.is.replaceAll('-', ' '),
   ].filter(Boolean);
   const lines = [
     `- ${id}: ${summary}${facts.length === 0 ? '' : ` (${facts.join(', ')})`}`,
     evidence && `Evidence: ${evidence}`,
+    kind === 'behavior-change' && about?.quote && `Quote: ${about.quote}`,
   ];
   return lines.filter(Boolean).join('\n').replaceAll('\n', '\n  ');
 }

@@ -17,8 +17,8 @@ const OPEN_ITEM =
 const OUTCOME_FIELDS =
   '"of" is the id of the item that a duplicate repeats. "reason" says why in a sentence or two. For an open item, the user reads nothing else: write the whole question, what was tried, and your recommendation if you have one.';
 
-/** How a finding gets into the row of its item. */
-const FINDING_LABEL = 'Name the id of its item in the text of each finding or concern about one.';
+/** How a concern gets into the row of its item. */
+const FINDING_LABEL = 'Name the id of its item in the text of each concern about one.';
 
 /** Tells the planner how to give items to tasks. A task for each would repeat the reading and the checks too often. */
 const GROUPING =
@@ -66,7 +66,7 @@ export function testerItemParagraphs(items: readonly ItemJson[], tasks: readonly
 - "duplicate", with "met": it asks for the same as another item
 - "open", with "unmet": you agree that it needs the user, and the result has none of its changes. It is then neither repaired nor an unbuilt part, and the other items land. ${OPEN_ITEM}
 - "partial", with "unmet": it fails, is half done or was left out without need, or it needs the user but was built on a guess. It is sent for repair, so say in the evidence whether to finish it or to take it out
-${OUTCOME_FIELDS} Leave "of" and "reason" out to keep those of a claim that you confirm. ${FINDING_LABEL}`,
+${OUTCOME_FIELDS} Leave "of" and "reason" out to keep those of a claim that you confirm.`,
   ];
 }
 

@@ -5,7 +5,7 @@ import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import type { AuthorWork } from '#consensus/tasks/task/second-pass-record.ts';
 import { asBlock } from './blocks.ts';
-import { FINDING_TEXTS, findingsBlock } from './findings.ts';
+import { FINDING_SUBJECT, FINDING_TEXTS, findingsBlock } from './findings.ts';
 import { claimParagraphs } from './items.ts';
 
 const MAX_LISTED_PATHS = 30;
@@ -52,8 +52,8 @@ searches it after you.
    an older fault, also if the task has brought it back by restoring the base's code. One that the start has and the base
    has not is a regression of another task.
 6. **Leave a diff that a maintainer would merge.** Remove dead code, edits that the task does not need, copies of the
-   project's helpers or fields, and one caller's special case in shared code. Restyle nothing. Only what the goal asks for, or
-   cannot be had without, is a behavior change; any other use that stops working is a regression. If a behavior change can
+   project's helpers or fields, and one caller's special case in shared code. Restyle nothing. Only what words of the goal
+   ask for is a behavior change; any other use that stops working is a regression. If a behavior change can
    trip up existing users, report it, and note it where the project tells its users such things. If another task owns that
    file, put the note beside the text that it concerns, so that the edits merge.
 
@@ -74,6 +74,7 @@ export function passResultRules({ isStructured }: { readonly isStructured?: bool
   return [
     `Answer each of the author-findings ${where('answers', 'ANSWER: <JSON object>')}, with ${ANSWER}.`,
     `Report each further problem or behavior change that you have shown, repaired or not, ${where('findings', 'FINDING: <JSON object>')}, with ${FINDING}.`,
+    FINDING_SUBJECT,
     'Answers and findings count when you first report the task as done, so give all of them then, also after a question.',
     `Say which parts or uses of the change you have not searched, if any, ${where('notSearched', 'NOT SEARCHED: <text>')}.`,
   ];

@@ -31,6 +31,7 @@ import { withoutNulls } from '../../executors/results/finding-answer.ts';
 import { outcomeSchema, toItemOutcome } from '../../executors/results/item-answer.ts';
 import { type CompletedAttempt, type FailedAttempt, parked } from '../outcome.ts';
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
+import { asRegressions, type IsUnasked } from './asked-changes.ts';
 import type { RoleQuestion } from './port.ts';
 import { type FindingContext, findingFieldsSchema, OFFERED_FIELDS, readFindings } from './tester-findings.ts';
 import type { ItemVerdict } from './tester-items.ts';
@@ -63,6 +64,8 @@ interface Asked extends FindingContext, Pick<GoalCheck, 'commit' | 'tree'> {
   readonly items?: readonly ItemJson[];
   /** Whether an unanswered defect is an error. Otherwise it keeps its state. */
   readonly needsAllAnswers: boolean;
+  /** Absent if the tester need not quote the goal for a behavior change. */
+  readonly isUnasked?: IsUnasked | undefined;
 }
 
 /**
@@ -73,7 +76,7 @@ export function readCheck(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
   asked: Asked,
 ): ReturnType<RoleQuestion['read']> {
-  const { commit, criteria, id, task, tree } = asked;
+  const { commit, criteria, id, tree } = asked;
   const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
   if (value === undefined && isTruncated(output)) return { errors: [NO_VERDICT_IN_END] };
   if (value === undefined || more.length > 0)
@@ -93,9 +96,10 @@ export function readCheck(
         : read;
     return { id: criterion.id, text: criterion.text, ...said };
   };
-  const { isReleasedFormat, reports, unbuilt } = readFindings(data, asked);
-  const findings = new FindingSet(asked.findings);
-  for (const report of withFindingIds(UNLOGGED, reports)) findings.apply(report, { task, role: 'tester', commit });
+  const { isReleasedFormat, reports: given, unbuilt } = readFindings(data, asked);
+  const unasked = withReports(given, asked).all.filter((one) => asked.isUnasked?.(one));
+  const reports = asRegressions(given, unasked);
+  const findings = withReports(reports, asked);
   const judged = [...criteria.map(verdictOn), ...unbuiltVerdicts(unbuilt)];
   const check = { commit, tree, criteria: judged, ...toReleasedLists(findings, reports) };
   const outcome = outcomeOf(check, { findings: findings.all, reports });
@@ -103,8 +107,25 @@ export function readCheck(
   const unanswered = findings.all.filter(
     (one) => isTriedAgain(one) && (one.state.role !== 'tester' || one.state.commit !== commit),
   );
-  if (unanswered.length === 0 || isReleasedFormat || !asked.needsAllAnswers) return outcome;
-  return { errors: [`try these defects, and add them to "answers": ${asData(unanswered.map((one) => one.id))}`] };
+  const omissions = [
+    ...(unanswered.length === 0
+      ? []
+      : [`try these defects, and add them to "answers": ${asData(unanswered.map((one) => one.id))}`]),
+    ...(unasked.length === 0
+      ? []
+      : [`${UNQUOTED} ${asData(unasked.map((one) => (one.id.startsWith(UNLOGGED) ? one.summary : one.id)))}`]),
+  ];
+  return omissions.length === 0 || isReleasedFormat || !asked.needsAllAnswers ? outcome : { errors: omissions };
+}
+
+const UNQUOTED =
+  'give each of these behavior changes a "quote" with the exact words of the goal that ask for it, or else the kind "regression":';
+
+/** The findings of a tester after its `reports`. */
+function withReports(reports: readonly FindingReport[], { commit, findings: known, task }: Asked): FindingSet {
+  const findings = new FindingSet(known);
+  for (const report of withFindingIds(UNLOGGED, reports)) findings.apply(report, { task, role: 'tester', commit });
+  return findings;
 }
 
 /** The one verdict on the criterion `id`, or what the tester must correct. */

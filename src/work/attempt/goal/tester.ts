@@ -2,15 +2,17 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData } from '#base/values/text.ts';
+import { EVIDENCE_LEVEL } from '#consensus/tasks/findings/finding.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { verdictFormat } from '#prompts/passages.ts';
-import { testerMessage, testerRules } from '#prompts/tester.ts';
+import { testerMessage, testerRules, type UnrunTest } from '#prompts/tester.ts';
 import type { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
+import { matchUnasked } from './asked-changes.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { checkSchema, readCheck } from './tester-answer.ts';
 import { testerShare } from './tester-share.ts';
@@ -26,6 +28,8 @@ interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> 
   readonly sandbox: SandboxPolicy | undefined;
   /** The paths that are as in the base, although the commit has changed them. */
   readonly restored: readonly string[];
+  /** The new tests that `verify` may not have run. */
+  readonly unrunTests?: readonly UnrunTest[] | undefined;
 }
 
 /** The advice after a change of instructions. The tester reads it in a correction, and the user in the last verdict. */
@@ -40,10 +44,13 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
   const { agent, commands, id, sandbox } = setting;
   const share = testerShare(setting);
   const isModel = !isPlainProgram(agent.executor.name) && agent.executor.name !== 'program';
+  const tasks = setting.tasks();
+  // A program was written before quotes, and the log needs its level to store them.
+  const isUnasked = isModel && setting.level >= EVIDENCE_LEVEL ? matchUnasked(setting.goal, tasks) : undefined;
   let answers = 0;
   return {
     rules: testerRules(sandbox),
-    message: testerMessage({ ...setting, ...share, isModel, tasks: setting.tasks() }),
+    message: testerMessage({ ...setting, ...share, isModel, isUnasked, tasks }),
     schema: checkSchema(setting.goal),
     textFormat: verdictFormat(id),
     variables: { RAFT_REVIEW_ID: id },
@@ -63,7 +70,7 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
       answers += 1;
       const needsAllAnswers = isModel && hasExecuted && answers === 1;
       const task = bareId(setting.record.id);
-      return readCheck(answer, { ...setting, ...share, isModel, needsAllAnswers, task, whyUnproven });
+      return readCheck(answer, { ...setting, ...share, isModel, isUnasked, needsAllAnswers, task, whyUnproven });
     },
   };
 }

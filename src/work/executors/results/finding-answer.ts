@@ -1,6 +1,6 @@
 /** The fields of an answer in which an agent raises findings (`findings`) and answers known ones by id (`answers`). */
 import * as z from 'zod';
-import { MAX_NEW_FINDINGS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { MAX_ITEMS, MAX_LINE_CHARS, MAX_NEW_FINDINGS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { keptItems, shortened } from '#base/values/text.ts';
 import {
@@ -8,18 +8,21 @@ import {
   FINDING_KINDS,
   type Finding,
   type FindingReport,
+  type FindingSubject,
   SEVERITIES,
 } from '#consensus/tasks/findings/finding.ts';
 
-/** The kinds that an agent can give. */
-export const ANSWER_KINDS = z.enum(FINDING_KINDS).exclude(['unclassified']).options;
+/** The kinds that an agent can give. A gap is stored as a defect. */
+export const ANSWER_KINDS = [...z.enum(FINDING_KINDS).exclude(['unclassified']).options, 'gap'] as const;
 
 const text = z.string().trim();
 const kind = z.enum(ANSWER_KINDS);
 const severity = z.enum(SEVERITIES);
 
+const subject = z.object({ items: z.array(text), security: z.boolean(), quote: text }).partial();
+
 /** An item of `findings`. */
-export const newFindingSchema = z.object({ summary: text, evidence: text, kind, severity });
+export const newFindingSchema = z.object({ summary: text, evidence: text, kind, severity, ...subject.shape });
 
 /** An item of `answers`. Parse it after `withoutNulls`. */
 export const findingAnswerSchema = z.object({
@@ -29,15 +32,17 @@ export const findingAnswerSchema = z.object({
   evidence: text.optional(),
   kind: kind.optional(),
   severity: severity.optional(),
+  ...subject.shape,
 });
 
 /** An answer. Only that of a tester has `fromRepair`. */
 type FindingAnswer = z.output<typeof findingAnswerSchema> & { readonly fromRepair?: boolean | undefined };
 
 /** A report as an agent has written it, before its texts are limited. */
-export type DraftReport = Pick<FindingReport, 'is'> & {
-  readonly [Key in keyof FindingReport]?: FindingReport[Key] | undefined;
-};
+export type DraftReport = Pick<FindingReport, 'is'> &
+  z.output<typeof subject> & { readonly kind?: Finding['kind'] | 'gap' | undefined } & {
+    readonly [Key in Exclude<keyof FindingReport, 'about' | 'kind'>]?: FindingReport[Key] | undefined;
+  };
 
 /** An object without its null fields, which a model writes for those that it leaves out. Other values are unchanged. */
 export function withoutNulls(value: unknown): unknown {
@@ -49,8 +54,8 @@ export function withoutNulls(value: unknown): unknown {
 export function reportNewFindings(drafts: readonly DraftReport[]): readonly FindingReport[] {
   const reports = bySeverity(drafts.filter(({ evidence, summary }) => summary || evidence)).map((draft) => {
     const { evidence, is, summary } = draft;
-    const isShown =
-      is !== 'reproduced' || (draft.kind !== 'defect' && draft.kind !== 'regression') || (summary && evidence);
+    const isFault = ['defect', 'gap', 'regression'].includes(draft.kind ?? '');
+    const isShown = is !== 'reproduced' || !isFault || (summary && evidence);
     return toReport({
       ...draft,
       summary: summary || evidence,
@@ -76,19 +81,12 @@ export function reportAnswers(answers: readonly FindingAnswer[], given: readonly
   return ANSWER_ORDER.flatMap((is) =>
     valid
       .filter(({ state }) => state === is)
-      .map(({ evidence, fromRepair, id, kind: corrected, of, severity: rated }) => {
+      .map(({ evidence, fromRepair, id, of, ...corrections }) => {
         if (is === 'duplicate') return toReport({ id, is, of });
         // The command that has shown a finding stays, so that a later tester can try it again.
         const isNew = is === 'reproduced' || given.find((one) => one.id === id)?.evidence === undefined;
         const isFromRepair = (is === 'reproduced' && fromRepair) || undefined;
-        return toReport({
-          id,
-          is,
-          isFromRepair,
-          kind: corrected,
-          severity: rated,
-          evidence: isNew ? evidence : undefined,
-        });
+        return toReport({ ...corrections, id, is, isFromRepair, evidence: isNew ? evidence : undefined });
       }),
   );
 }
@@ -96,12 +94,30 @@ export function reportAnswers(answers: readonly FindingAnswer[], given: readonly
 /** A draft as the log takes it: without empty or foreign fields, and with limited texts. */
 export function toReport(draft: DraftReport): FindingReport {
   const { duplicates, evidence, id, is, isChangeRequest, isFromRepair, of, summary } = draft;
+  const rating =
+    draft.kind === 'gap'
+      ? ({ kind: 'defect', severity: draft.severity ?? 'low' } as const)
+      : { kind: draft.kind, severity: draft.severity };
   return {
     is,
-    ...present({ id, of, kind: draft.kind, severity: draft.severity, isChangeRequest, isFromRepair }),
+    ...present({ id, of, ...rating, isChangeRequest, isFromRepair, about: toSubject(draft) }),
     ...present({ summary: toStatement(summary), evidence: toStatement(evidence) }),
     ...(duplicates?.length && { duplicates }),
   };
+}
+
+/** The longest id of an item that the log takes. */
+const MAX_ID_CHARS = 128;
+
+function toSubject(draft: DraftReport): FindingSubject | undefined {
+  const items = draft.items?.filter((id) => id.length <= MAX_ID_CHARS && /^[\w.-]+$/.test(id)).slice(0, MAX_ITEMS);
+  const about = present({
+    items: items?.length ? items : undefined,
+    isSecurity: draft.security || undefined,
+    isGap: draft.kind === 'gap' || undefined,
+    quote: toStatement(draft.quote && shortened(draft.quote, MAX_LINE_CHARS)),
+  });
+  return Object.keys(about).length === 0 ? undefined : about;
 }
 
 /** An agent's text as the log takes it: limited, and without the lone surrogates that JSON allows. Undefined if it is empty. */

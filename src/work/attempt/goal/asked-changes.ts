@@ -1,0 +1,53 @@
+/** Holds a tester to the rule that a change of behavior is a regression unless the user has asked for it. */
+
+import { type Finding, type FindingReport, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { isItemAnswer } from '#consensus/tasks/goal/item.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
+
+/** Whether a finding is an open behavior change without a quote of the user's words. */
+export type IsUnasked = (finding: Finding) => boolean;
+
+/** Returns the test for a run. The user's words are the goal, its criteria, their messages, and the prompts of their own tasks. */
+export function matchUnasked(goal: RunGoal, tasks: readonly TaskRecord[]): IsUnasked {
+  const hasText = (goal.specification ?? goal.text) !== undefined;
+  // A planner has written the other prompts.
+  const prompts = tasks.flatMap(({ replannedFor, spec }) =>
+    replannedFor === undefined && (!hasText || spec.continues !== undefined || isItemAnswer(spec))
+      ? (spec.prompt ?? [])
+      : [],
+  );
+  const said = [
+    goal.specification,
+    goal.text,
+    ...[...goal.criteria, ...tasks.flatMap(messagesTo)].map(({ text }) => text),
+    ...prompts,
+  ];
+  const words = lettersOf(said.join(' '));
+  return (finding) => {
+    if (finding.kind !== 'behavior-change' || !isOpenFinding(finding)) return false;
+    const parts = (finding.about?.quote ?? '')
+      .split(/\.\.\.|…/)
+      .map(lettersOf)
+      .filter(Boolean);
+    return parts.length === 0 || !parts.every((part) => words.includes(part));
+  };
+}
+
+/** A text without its layout and markup, which a model seldom copies exactly. */
+function lettersOf(text: string): string {
+  return text.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, '');
+}
+
+/** `reports` in which those about the findings `unasked` say that these are regressions. */
+export function asRegressions(
+  reports: readonly FindingReport[],
+  unasked: readonly Finding[],
+): readonly FindingReport[] {
+  const isUnasked = ({ id, summary }: FindingReport): boolean =>
+    unasked.some((one) => one.id === id || one.summary === summary);
+  return reports.map((report) =>
+    report.is === 'reproduced' && isUnasked(report) ? { ...report, kind: 'regression' } : report,
+  );
+}
