@@ -44,6 +44,7 @@ import type { AttemptOptions } from './attempt-options.ts';
 import { type AttemptSandbox, hasOwnLoopback, openSandbox } from './attempt-sandbox.ts';
 import { whyNotConfined } from './strict-attempt.ts';
 import { recoveryOf } from './supervise.ts';
+import { openTesterProof, type TesterProof } from './tester-proof.ts';
 import { prepareInTurn } from './tester-turns.ts';
 
 /** How often the agent may answer: once, and then with two corrections. */
@@ -97,16 +98,21 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
     const subject = [commit, goal, role, task.worktree, task.env, tasks().flatMap(messagesTo)];
     call = await ResumableCall.open(checkout.worktree, { agent, owner: bareId(record.id), subject });
     const isIsolated = await hasOwnLoopback({ ...options, ...agent }, record.spec);
+    const proof = await openTesterProof(checkout.worktree, { ...attempt, commit, goal, tasks });
     const failed = await prepareInTurn(checkout, { ...attempt, call, commit, isIsolated, tasks });
     if (failed !== undefined) return failed;
     sandbox = await openSandbox({ ...options, ...agent, temporary: checkout.temporary }, record.spec, path);
     const commands = new CommandWatch(call.inherited?.commands);
     const conversation = { ...attempt, agent, call, checkout, commands, commit, sandbox: sandbox?.policy };
-    const question = await questionOf(conversation, { checkout: path, goal, record, tasks });
-    return await ask(conversation, {
-      ...question,
-      message: withRunAttachments(question.message, record, machine.runs),
+    const question = await questionOf(conversation, {
+      checkout: path,
+      goal,
+      record,
+      tasks,
+      unrunTests: proof.unrunTests,
     });
+    const message = withRunAttachments(question.message, record, machine.runs);
+    return await proof.beside(() => ask(conversation, { ...question, message }));
   } catch (error) {
     if (!(error instanceof ConversationLost)) throw error;
     await call?.forget();
@@ -118,7 +124,7 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
 
 async function questionOf(
   { agent, call, checkout, commands, commit, host, lease, options, record, role, sandbox, task }: Conversation,
-  setting: RoleSetting,
+  setting: RoleSetting & Pick<TesterProof, 'unrunTests'>,
 ): Promise<RoleQuestion> {
   if (role.name === 'planner') {
     const offer = offerOf(await assignableAgents(record.spec, options));

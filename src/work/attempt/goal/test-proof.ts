@@ -1,0 +1,103 @@
+/** Runs the tests of a backlog's result on the source of its base, beside the tester. */
+
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import type { ItemJson, ItemProof } from '#consensus/tasks/goal/item.ts';
+import { isPerTask } from '#consensus/tasks/queue/check-key.ts';
+import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
+import type { UnrunTest } from '#prompts/tester.ts';
+import { commitTree } from '../../checks/earlier-tests/earlier-tree.ts';
+import { readItemTests, writeBaseWithTests } from '../../checks/proof/item-tests.ts';
+import { findUnrunTests, type ItemTests, judgeProofs } from '../../checks/proof/judge-proof.ts';
+import type { TestResults } from '../../checks/test-results/results.ts';
+import type { Worktree } from '../../git/place.ts';
+import type { MergeWorkspace } from '../../merge-queue/port.ts';
+import { findAddition, WHOLE } from '../../worktree/record/task-commits.ts';
+
+interface ProofOrder {
+  /** The tester's checkout, in which only git objects are written. */
+  readonly checkout: Worktree;
+  readonly head: string;
+  /** The items that the round judges. */
+  readonly items: readonly ItemJson[];
+  /** Whether `verify` may run. Only the first tester of a round does that; the others use what their machine knows. */
+  readonly isFirst: boolean;
+  readonly signal: AbortSignal;
+  readonly task: CheckedTask;
+  readonly workspace: MergeWorkspace;
+  onOutput(text: string): void;
+}
+
+/** What the result's run of `verify` says about the tests of the items. */
+export interface ProofTrial {
+  readonly unrunTests: readonly UnrunTest[];
+  /** Runs `verify` on the base's source, unless that could show nothing. A failure to do so is inconclusive. */
+  prove(signal: AbortSignal): Promise<readonly ItemProof[]>;
+}
+
+/** Reads the tests of the items, and runs `verify` on the result only if this machine has not kept that run. */
+export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
+  const { checkout, head, items, task } = order;
+  const { base, history } = task.worktree;
+  const backlog = new Map<string, ItemTests>();
+  for (const { commits: own = [], id } of items.filter(({ commits }) => commits !== undefined)) {
+    const commits: string[] = [];
+    for (const { commit, task: taskId } of own)
+      commits.push(
+        (history === 'merge' && (await findAddition(checkout.place, { commit, history, part: WHOLE, taskId }))?.id) ||
+          commit,
+      );
+    backlog.set(id, await readItemTests(checkout, { commits, head }));
+  }
+  // Such commands may select other tests than they did for the tasks.
+  const mayRun =
+    task.worktree.verify !== undefined &&
+    !isPerTask(task) &&
+    [...backlog.values()].some(({ files }) => files.length > 0);
+  const result = mayRun ? await obtainResults(head, order) : undefined;
+  const unrun =
+    result && findUnrunTests(backlog, { result, base: await obtainResults(base, { ...order, isFirst: false }) });
+  const unrunTests = [...backlog].flatMap(([item, { tests }]) =>
+    tests.flatMap((test) =>
+      test.isNew && (unrun?.certain.has(test) || unrun?.possible.has(test))
+        ? { item, path: test.path, name: test.name }
+        : [],
+    ),
+  );
+  const prove: ProofTrial['prove'] = async (signal) => {
+    const tree = result && (await writeBaseWithTests(checkout, { base, head }).catch(ifSwarmError));
+    const without = tree
+      ? await obtainResults(await commitTree(checkout, tree, head), { ...order, signal })
+      : undefined;
+    return [...judgeProofs(backlog, { result, unrun, without })].map(([item, { names, outcome }]) => ({
+      item,
+      outcome,
+      names: names.slice(0, MAX_EVIDENCE_ITEMS).map((name) => clip(name, MAX_LINE_CHARS)),
+    }));
+  };
+  return { unrunTests, prove };
+}
+
+/** The results of `verify` on the files of `commit`. Undefined if no known runner reports any, or the commands cannot run. */
+async function obtainResults(
+  commit: string,
+  { isFirst, onOutput, signal, task, workspace }: ProofOrder,
+): Promise<TestResults | undefined> {
+  const known = (await workspace.tests.read({ commit, task })).at(-1);
+  if (known !== undefined || !isFirst) return known?.tests;
+  const run = async (): Promise<TestResults | undefined> => {
+    const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [] }, signal });
+    const { kind, tests } = await candidate.verify({ onOutput, signal }).finally(() => candidate.release());
+    // With a subject, the merge queue does not take it for a run of its own.
+    await workspace.tests.add(
+      { commit, task },
+      { hasPassed: kind === 'passed', subject: 'proof', ...present({ tests }) },
+    );
+    return tests;
+  };
+  const results = await run().catch(ifSwarmError);
+  signal.throwIfAborted();
+  return results;
+}

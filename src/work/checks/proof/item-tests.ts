@@ -1,0 +1,78 @@
+/** Reads from git which tests the commits of an item have added or changed, and builds the base with the tests of the result. */
+
+import { Objects } from '../../git/objects.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { type Change, changesBetween, editTree, isFile, modeOf, objectOf, type Version } from '../../git/versions.ts';
+import { readTexts } from '../earlier-tests/earlier-tree.ts';
+import { withEarlierModules } from '../earlier-tests/rust-modules.ts';
+import { isTestFile } from '../earlier-tests/test-files.ts';
+import { mayHaveTests, type TestCase, testsIn } from '../weakened/test-cases.ts';
+import type { ChangedTest, ItemTests } from './judge-proof.ts';
+
+/** The tests that `commits` have added or changed since their first parents, as far as the commit `head` still has them. */
+export async function readItemTests(
+  checkout: Worktree,
+  { commits, head }: { readonly commits: readonly string[]; readonly head: string },
+): Promise<ItemTests> {
+  const changes: (readonly [string, Change])[] = [];
+  for (const commit of commits) changes.push(...(await changesBetween(checkout, `${commit}^`, commit)));
+  const final = new Map((await new Objects(checkout.place, undefined).tree(head)).map(({ id, path }) => [path, id]));
+  const kept = changes.filter(([path, { to }]) => mayHoldTests(path) && to !== undefined && final.has(path));
+  const sources = kept.filter(([path]) => mayHaveTests(path));
+  const ids = sources.flatMap(([path, { from, to }]) => [objectOf(from), objectOf(to), final.get(path)]);
+  const texts = await readTexts(
+    checkout,
+    ids.flatMap((id) => id ?? []),
+  );
+  const tests = new Map<string, ChangedTest>();
+  for (const [path, { from, to }] of sources) {
+    const declared = (id: string | undefined) => testsIn(path, texts.get(id)).filter(({ kind }) => kind === 'test');
+    const before = declared(objectOf(from));
+    const [names, unchanged] = [new Set(before.map(({ name }) => name)), new Set(before.map(contentOf))];
+    const changed = new Set(
+      declared(objectOf(to)).flatMap((test) => (unchanged.has(contentOf(test)) ? [] : test.name)),
+    );
+    for (const { name, skips } of declared(final.get(path)).filter((test) => changed.has(test.name))) {
+      const key = `${path}\0${name}`;
+      const isDoubtful = from === undefined || skips.length > 0;
+      if (!tests.has(key)) tests.set(key, { path, name, isNew: !names.has(name), isDoubtful });
+    }
+  }
+  const files = [
+    ...kept.flatMap(([path]) => (isTestFile(path) ? path : [])),
+    ...[...tests.values()].map(({ path }) => path),
+  ];
+  return { files: [...new Set(files)], tests: [...tests.values()] };
+}
+
+/** Rust keeps tests inside the source. */
+function mayHoldTests(path: string): boolean {
+  return isTestFile(path) || path.endsWith('.rs');
+}
+
+/** A test without the closing brackets of its suite, which move when another test is added after it. */
+function contentOf({ body, name }: TestCase): string {
+  let end = body.length;
+  while (end > 0 && ' ;)]}'.includes(body.charAt(end - 1))) end -= 1;
+  return `${name}\0${body.slice(0, end)}`;
+}
+
+/** Writes the tree that has the tests of the commit `head`, and all other files as in `base`. */
+export async function writeBaseWithTests(
+  checkout: Worktree,
+  { base, head }: Readonly<Record<'base' | 'head', string>>,
+): Promise<string> {
+  const sources = [...(await changesBetween(checkout, base, head))].filter(([path]) => !isTestFile(path));
+  const entries = new Map<string, Version>(sources.map(([path, { from }]) => [path, from]));
+  const rust = sources.filter(([path, { from, to }]) => path.endsWith('.rs') && isFile(from) && isFile(to));
+  const ids = rust.flatMap(([, { from, to }]) => [from, to].flatMap((version) => objectOf(version) ?? []));
+  const texts = await readTexts(checkout, ids);
+  for (const [path, { from, to }] of rust) {
+    const [source, tests] = [texts.get(objectOf(from)), texts.get(objectOf(to))];
+    const input = source === undefined || tests === undefined ? undefined : withEarlierModules(tests, source);
+    if (input === undefined) continue;
+    const { stdout } = await gitIn(checkout, ['hash-object', '-w', '--no-filters', '--stdin'], { input });
+    entries.set(path, `${modeOf(from)} ${stdout.trim()}`);
+  }
+  return editTree(checkout, head, entries);
+}

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { readItemTests, writeBaseWithTests } from '#work/checks/proof/item-tests.ts';
+import { checkoutOf, commitOn } from '../../../../support/worktree/queue.ts';
+import { startedRun } from '../../../../support/worktree/repository.ts';
+
+const suite = (...tests: readonly string[]) =>
+  `describe('cart', () => {\n${tests.map((one) => `  it${one};\n`).join('')}});\n`;
+const crate = (code: string, tests: string) => `${code}\n#[cfg(test)]\nmod tests {\n${tests}}\n`;
+const [OLD, NEW] = ['old', 'new'].map((name) => `    #[test]\n    fn ${name}() {}\n`);
+
+test('the tests of an item are those that it has added or changed, also inside Rust, and the base gets them all', async () => {
+  const repository = await startedRun({
+    'a.test.js': suite("('edited', a)", "('last', b)"),
+    'lib.rs': crate('fn old();', OLD),
+    'gone.js': '',
+  });
+  const base = repository.git('rev-parse', 'HEAD');
+  const own = commitOn(repository, base, {
+    ...{
+      'a.test.js': suite("('edited', c)", "('last', b)", "('added', d)", "('dropped', e)"),
+      'lib.rs': crate('fn new();', OLD + NEW),
+    },
+    ...{ 'test/data.json': '{}', 'new.js': '', 'gone.js': null },
+  });
+  const head = commitOn(repository, own, {
+    'a.test.js': suite("('edited', c)", "('last', b)", "('added', d)", "('later', f)"),
+  });
+  const checkout = await checkoutOf(repository.place);
+  const { files, tests } = await readItemTests(checkout, { commits: [own], head });
+  expect([files, tests.map(({ isNew, name }) => `${name} ${isNew}`)]).toEqual([
+    ['a.test.js', 'test/data.json', 'lib.rs'],
+    ['edited false', 'added true', 'new true'],
+  ]);
+  const tree = await writeBaseWithTests(checkout, { base, head });
+  expect(repository.git('diff', '--name-only', base, tree).split('\n')).toEqual([
+    'a.test.js',
+    'lib.rs',
+    'test/data.json',
+  ]);
+  expect(repository.git('show', `${tree}:lib.rs`)).toBe(crate('fn old();', OLD + NEW).trim());
+});
