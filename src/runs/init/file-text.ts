@@ -29,6 +29,16 @@ export function projectFileText({ choices, keys, notes }: ProjectSettings): stri
   return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join('\n')}\n`)).join('\n');
 }
 
+/** The file `text` with other commands for the keys of `choices`. */
+export function withCommands(text: string, choices: readonly DetectedSetting[]): string {
+  const document = editableYaml(text);
+  for (const { value, what } of choices) {
+    if (value === null) document.delete(what);
+    else document.set(what, textNode(value));
+  }
+  return yamlText(document);
+}
+
 function commandLines({ reason, source, value, what }: DetectedSetting): readonly string[] {
   const purpose = what === 'setup' ? '# Prepares each new worktree.' : '# Must pass before work is merged.';
   const label = value === null ? 'No command was found' : 'Source';

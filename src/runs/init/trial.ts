@@ -1,17 +1,26 @@
 /** Tries the commands of a project file, as a run checks its base. */
 
+import { readFileSync } from 'node:fs';
 import { invariant, SwarmError } from '#base/errors/errors.ts';
+import { writeFileSync } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
 import { inWorktrees } from '#definitions/task-file/task-file.ts';
-import { checkRepository } from '#work/worktree/checkout/check.ts';
+import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
+import { detectCommands } from '../config/detect/commands.ts';
 import { warnOfSharedModules } from '../config/maven-modules.ts';
-import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
+import { allowProjectFile, type ProjectFile, readProjectFile } from '../config/project-file.ts';
 import { trialTaskFile } from '../config/trial-task.ts';
+import { searchOtherCommands } from '../planning/other-commands.ts';
 import type { RunContext } from '../record/context.ts';
 import { type CheckTrialOptions, type TrialFailure, tryChecks } from '../result/try-checks.ts';
+import { withCommands } from './file-text.ts';
 
-export type TrialResult = { readonly kind: 'passed' } | ({ readonly kind: 'failed' } & Omit<TrialFailure, 'phase'>);
+/** `replaced`: the detected commands that have passed in place of the usual ones, and that the file now has. */
+export type TrialResult =
+  | { readonly kind: 'passed'; readonly replaced?: readonly DetectedSetting[] }
+  | ({ readonly kind: 'failed' } & Omit<TrialFailure, 'phase'>);
 
 /** The outcome for a file that has nothing to try. */
 export const NO_VERIFY: TrialResult = {
@@ -22,6 +31,8 @@ export const NO_VERIFY: TrialResult = {
 interface TrialOptions extends CheckTrialOptions {
   /** The parent directory of the checkout. */
   readonly worktrees?: string | undefined;
+  /** The commands that a new file was given. If detected ones fail, others are tried. */
+  readonly choices?: readonly DetectedSetting[];
 }
 
 /**
@@ -33,9 +44,39 @@ interface TrialOptions extends CheckTrialOptions {
 export async function tryAndAllow(file: ProjectFile, options: TrialOptions, context: RunContext): Promise<TrialResult> {
   if (file.keys.verify === undefined) return NO_VERIFY;
   const failure = await tryCommands(file, { ...options, areShown: true }, context);
-  if (failure !== undefined) return { kind: 'failed', reason: failure.reason, ...present({ output: failure.output }) };
-  await allowProjectFile(file, context.environment);
-  return { kind: 'passed' };
+  const other = failure && (await replaceCommands(file, { ...options, failure }, context));
+  if (failure !== undefined && other === undefined)
+    return { kind: 'failed', reason: failure.reason, ...present({ output: failure.output }) };
+  await allowProjectFile(other?.file ?? file, context.environment);
+  return { kind: 'passed', ...present({ replaced: other?.replaced }) };
+}
+
+/** Writes other detected commands to `file` if they pass, unless it has changed meanwhile. */
+async function replaceCommands(
+  file: ProjectFile,
+  { choices = [], failure, ...options }: TrialOptions & { readonly failure: TrialFailure },
+  context: RunContext,
+): Promise<{ readonly file: ProjectFile; readonly replaced: readonly DetectedSetting[] } | undefined> {
+  if (choices.length === 0) return undefined;
+  const [{ environment }, repository] = [context, await findRepository(context.cwd)];
+  const keysOf = (some: readonly DetectedSetting[]) =>
+    Object.fromEntries(some.map(({ value, what }) => [what, value ?? undefined]));
+  const search = searchOtherCommands(failure, {
+    environment,
+    detect: (variants) => detectCommands(repository, environment, variants),
+    isReplaceable: ({ value, what }) =>
+      what !== 'client' &&
+      (file.keys[what] ?? null) === value &&
+      choices.some((one) => one.what === what && one.source === undefined),
+    findFailure: (some) => tryCommands({ ...file, keys: present({ ...file.keys, ...keysOf(some) }) }, options, context),
+  });
+  for await (const { choices: replaced, passed } of search) {
+    if (!passed || (await readProjectFile(file.path))?.sha256 !== file.sha256) continue;
+    writeFileSync(file.path, withCommands(readFileSync(file.path, 'utf8'), replaced));
+    const written = await readProjectFile(file.path);
+    return written && { file: written, replaced };
+  }
+  return undefined;
 }
 
 type Commands = Pick<ProjectFile, 'keys'> & Partial<Pick<ProjectFile, 'path'>>;

@@ -1,4 +1,4 @@
-/** Tries the checks of a plan on its base before the run starts, and other detected commands if they fail. */
+/** Tries the checks of a plan on its base before the run starts: other detected commands if they fail, and then the checks of CI. */
 
 import { join } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
@@ -12,13 +12,13 @@ import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { haveChecksPassed, leavePass } from '#work/merge-queue/passes.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
-import { findPython, prefixOf } from '#work/worktree/isolation/python.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
-import type { Variant } from '../config/detect/ecosystem.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
 import { type CheckTrialOptions, type TrialFailure, tryChecks, withSomeVerify } from '../result/try-checks.ts';
+import { addCiChecks } from './ci-trial.ts';
+import { searchOtherCommands } from './other-commands.ts';
 
 /** The longest time for which the start of a run waits for the trial. */
 export const MAX_TRIAL_WAIT_MS: Millis = 5 * 60_000;
@@ -26,8 +26,8 @@ export const MAX_TRIAL_WAIT_MS: Millis = 5 * 60_000;
 /** What the trial has shown. With `usable`, the commands have passed, now or earlier, or there is nothing to try. */
 export type BaseVerdict =
   | { readonly kind: 'usable' }
-  /** Only other commands pass. `choices` has those that differ, and `failure` is that of the plan's. */
-  | { readonly kind: 'replaced'; readonly choices: readonly DetectedSetting[]; readonly failure: TrialFailure }
+  /** `choices` has the commands that differ. `failure` is that of the plan's; without it, `verify` has only gained checks of CI. */
+  | { readonly kind: 'replaced'; readonly choices: readonly DetectedSetting[]; readonly failure?: TrialFailure }
   /** `unfinished` has the other commands that were still running when the wait ended. */
   | { readonly kind: 'failed'; readonly failure: TrialFailure; readonly unfinished?: readonly DetectedSetting[] }
   | { readonly kind: 'unfinished' };
@@ -63,7 +63,9 @@ export function startBaseTrial(
   let verdict: BaseVerdict = { kind: 'unfinished' };
   const search = async (): Promise<void> => {
     const subject = { ...worktrees, base, choices, task };
-    for await (verdict of verdictsOn(subject, { onPhase, signal: stop.signal }, context));
+    const options = { onPhase, signal: stop.signal };
+    for await (verdict of verdictsOn(subject, options, context));
+    verdict = await withCiChecks(verdict, { ...subject, ...options }, context);
   };
   // A bug is thrown by `finish`, so that it cannot end a planner that has been paid for.
   const ended = Promise.allSettled([search().catch((error: unknown) => stop.signal.aborted || ifSwarmError(error))]);
@@ -78,7 +80,7 @@ export function startBaseTrial(
   };
 }
 
-/** Yields the verdict so far whenever it changes. Each variant that is tried keeps those before it. */
+/** Yields the verdict so far whenever it changes. */
 async function* verdictsOn(
   subject: Subject,
   options: CheckTrialOptions,
@@ -88,46 +90,49 @@ async function* verdictsOn(
   if (failure === undefined) return yield { kind: 'usable' };
   yield { kind: 'failed', failure };
   options.onPhase(`${failure.phase} has failed`);
+  const { environment } = context;
   const directory = join(subject.repository, subject.task.worktree.directory ?? '');
-  const detect = (variants: readonly Variant[]) =>
-    detectCommands(directory, context.environment, variants, subject.base);
-  const usual = await detect([]);
-  const seen = new Set<Variant>();
-  let latest = { failure, variants: [] as readonly Variant[], choices: [] as readonly DetectedSetting[] };
-  for (;;) {
-    const variant = variantsFor(latest.failure, context).find((one) => !seen.has(one));
-    if (variant === undefined) return yield { kind: 'failed', failure };
-    seen.add(variant);
-    const variants = [...latest.variants, variant];
-    const choices = (await detect(variants)).filter((choice) => !includesCommand(usual, choice));
-    const isNew = choices.some((choice) => !includesCommand(latest.choices, choice));
-    if (!isNew || !choices.every(({ what }) => isDetected(what, subject, usual))) continue;
+  const search = searchOtherCommands(failure, {
+    environment,
+    detect: (variants) => detectCommands(directory, environment, variants, subject.base),
+    isReplaceable: ({ value, what }) => findDetected(what, subject)?.value === value,
+    findFailure: (choices) => findFailure({ ...subject, task: withChoices(subject.task, choices) }, options, context),
+  });
+  for await (const { choices, passed } of search) {
+    if (passed) return yield { kind: 'replaced', choices, failure };
     yield { kind: 'failed', failure, unfinished: choices };
-    const next = await findFailure({ ...subject, task: withChoices(subject.task, choices) }, options, context);
-    if (next === undefined) return yield { kind: 'replaced', choices, failure };
-    latest = { failure: next, variants, choices };
   }
+  yield { kind: 'failed', failure };
 }
 
-/** The variants that may help after a failure, the most likely first. */
-function variantsFor({ output = '', phase }: TrialFailure, { environment }: Context): readonly Variant[] {
-  const python = findPython(environment);
-  return [
-    ...(phase === 'setup' && /\bERESOLVE\b/.test(output) ? (['legacy-peers'] as const) : []),
-    ...(phase === 'verify' ? (['build-first'] as const) : []),
-    ...(python !== undefined && prefixOf(python) !== undefined ? (['active-python'] as const) : []),
-  ];
-}
-
-function includesCommand(choices: readonly DetectedSetting[], { value, what }: DetectedSetting): boolean {
-  return choices.some((one) => one.what === what && one.value === value);
-}
-
-/** Whether the task has the `usual` command, and the user has not chosen it with a flag or in a file. */
-function isDetected(what: DetectedSetting['what'], { choices, task }: Subject, usual: readonly DetectedSetting[]) {
+/** The choice of a command, if the task has it and the user has not made it with a flag or in a file. */
+function findDetected(what: DetectedSetting['what'], { choices, task }: Subject): DetectedSetting | undefined {
   const choice = choices.find((one) => one.what === what);
-  if (choice === undefined || choice.what === 'client' || choice.source !== undefined) return false;
-  return includesCommand(usual, choice) && (task.worktree[choice.what] ?? null) === choice.value;
+  if (choice === undefined || choice.what === 'client' || choice.source !== undefined) return undefined;
+  return (task.worktree[choice.what] ?? null) === choice.value ? choice : undefined;
+}
+
+/** Adds to a `verify` that passes those checks of CI that pass too, and change no file. */
+async function withCiChecks(
+  verdict: BaseVerdict,
+  trial: Subject & CheckTrialOptions,
+  context: Context,
+): Promise<BaseVerdict> {
+  const detected = findDetected('verify', trial);
+  if (detected?.ci === undefined || (verdict.kind !== 'usable' && verdict.kind !== 'replaced')) return verdict;
+  const replaced = verdict.kind === 'replaced' ? verdict.choices : [];
+  const others = replaced.filter(({ what }) => what !== 'verify');
+  const tests = replaced.find(({ what }) => what === 'verify') ?? detected;
+  const verify = await addCiChecks(tests, async (value) => {
+    const subject = { ...trial, task: withChoices(trial.task, [...others, { ...tests, value }]) };
+    // The first trial has named the files that the tests write.
+    const outcome = await tryAndLeavePass(subject, trial, { ...context, warn: () => undefined });
+    const problem = outcome.kind === 'failed' ? outcome.failure.reason : outcome.notice && 'it changes tracked files';
+    if (problem === undefined) return 'passes';
+    trial.onPhase(problem);
+    return outcome.kind === 'failed' ? 'fails' : 'changes';
+  });
+  return verify === undefined ? verdict : { ...verdict, kind: 'replaced', choices: [...others, verify] };
 }
 
 function withChoices(task: Subject['task'], choices: readonly DetectedSetting[]): Subject['task'] {
@@ -135,19 +140,33 @@ function withChoices(task: Subject['task'], choices: readonly DetectedSetting[])
   return { ...task, worktree: present({ ...task.worktree, ...commands }) as WorktreeSpec };
 }
 
-/** Tries the checks unless they have passed before, and leaves a pass to the merge queue. */
+type Outcome = Awaited<ReturnType<typeof tryChecks>>;
+
+/** Tries the checks unless they have passed before. */
 async function findFailure(
   subject: Subject,
   options: CheckTrialOptions,
   context: Context,
 ): Promise<TrialFailure | undefined> {
-  const { base: commit, task: spec } = subject;
-  const taskId = qualifiedId(spec.worktree.run, spec.id);
-  const task: CheckedTask = { ...spec, taskId, attempts: 1, worktree: withSomeVerify(spec.worktree) };
-  if (haveChecksPassed(subject, task)) return undefined;
+  if (haveChecksPassed(subject, checkedTaskOf(subject))) return undefined;
+  const outcome = await tryAndLeavePass(subject, options, context);
+  return outcome.kind === 'failed' ? outcome.failure : undefined;
+}
+
+/** Tries the checks, and leaves a pass to the merge queue. */
+async function tryAndLeavePass(subject: Subject, options: CheckTrialOptions, context: Context): Promise<Outcome> {
   const outcome = await tryChecks(subject, options, context);
-  if (outcome.kind === 'failed') return outcome.failure;
+  if (outcome.kind === 'failed') return outcome;
   options.onPhase('passed');
-  await leavePass(subject, { commit, task }, outcome);
-  return undefined;
+  await leavePass(subject, { commit: subject.base, task: checkedTaskOf(subject) }, outcome);
+  return outcome;
+}
+
+function checkedTaskOf({ task }: Subject): CheckedTask {
+  return {
+    ...task,
+    taskId: qualifiedId(task.worktree.run, task.id),
+    attempts: 1,
+    worktree: withSomeVerify(task.worktree),
+  };
 }

@@ -53,7 +53,7 @@ import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
 import { executorOf } from '../config/executor-choice.ts';
-import { loadProjectFile } from '../config/project-file.ts';
+import { loadProjectFile, locateProjectFile } from '../config/project-file.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
@@ -245,7 +245,11 @@ async function newDraft(
 ): Promise<PlanDraft> {
   const { environment, projectKeys, runOptions: { agentFile, worker } = {}, sandbox = projectKeys.sandbox } = planning;
   const detected = await detectCommands(join(repository, directory ?? ''), environment, [], planning.fetched);
-  const defaults = detected.map((found) => projectChoice(found.what, projectKeys) ?? found);
+  // Whoever has a project file has chosen the checks.
+  const hasFile = locateProjectFile(planning) !== undefined;
+  const defaults = detected.map(
+    ({ ci, ...found }) => projectChoice(found.what, projectKeys) ?? { ...found, ...(!hasFile && present({ ci })) },
+  );
   const commands = withRequestedCommands(defaults, planning);
   for (const { leftOut, value } of commands) {
     if (leftOut === undefined || value === null) continue;

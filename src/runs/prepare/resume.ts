@@ -32,7 +32,7 @@ import { ignoredEdits } from './file-options.ts';
 import { withFollow } from './follow-options.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 import { rereadTaskFile } from './reread.ts';
-import { lostCheckWarnings, withGoal, withTester } from './resumed-goal.ts';
+import { keepUncheckedCi, lostCheckWarnings, withGoal, withTester } from './resumed-goal.ts';
 import { checkResumable, checkSubmitted, isLeftToLand, lacksOwnHost, storedRun } from './stored-run.ts';
 
 /** A run by name, or the latest stopped run of a task file. Default: the latest stopped run. */
@@ -278,7 +278,7 @@ async function withEdits(
   const ofFile = { defaults: read.defaults, keepAwake: read.keepAwake, ...present({ fileSha256: read.origin.sha256 }) };
   for (const warning of lostCheckWarnings(run, read.runGoal)) warn(warning);
   return {
-    ...withGoal(run, read.runGoal),
+    ...withGoal(run, keepUncheckedCi(run, { goal: read.runGoal, tasks })),
     settings: { ...settings, ...ofFile, ...pushingAfter(read, settings, warn), outageLimitMs, merging },
     changed,
     onlyTimeoutChanged,

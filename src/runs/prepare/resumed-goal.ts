@@ -25,6 +25,15 @@ export function withGoal({ goal: _replaced, ...run }: PlannedRun, goal: RunGoal 
   );
 }
 
+/** The `edited` goal with the run's line on CI, which no task file has, unless `verify` was edited too. */
+export function keepUncheckedCi(
+  run: PlannedRun,
+  edited: Pick<PlannedRun, 'tasks'> & { readonly goal: RunGoal | undefined },
+): RunGoal | undefined {
+  const isSame = edited.tasks[0]?.worktree?.verify === run.tasks[0]?.worktree?.verify;
+  return edited.goal && { ...edited.goal, ...(isSame && present({ uncheckedCi: run.goal?.uncheckedCi })) };
+}
+
 /** Names the checks that the run loses if `edited` replaces its goal. */
 export function lostCheckWarnings({ file, goal }: PlannedRun, edited: RunGoal | undefined): readonly string[] {
   if (goal?.tester === undefined) return [];

@@ -12,4 +12,14 @@ export interface DetectedSetting {
    * part first. `reason` names it too. Absent if there is none.
    */
   readonly leftOut?: readonly string[];
+  /** What the project's CI runs besides a detected `verify`. Absent if that is nothing, or there is a project file. */
+  readonly ci?: CiChecks;
+}
+
+/** The commands of CI that a `verify` lacks. */
+export interface CiChecks {
+  /** Our commands for its usual checks, which `plan --run` adds if they pass. */
+  readonly checks: readonly string[];
+  /** The others, as the workflows have them. They are only shown. */
+  readonly others: readonly string[];
 }

@@ -4,10 +4,12 @@ import { join, posix, relative } from 'node:path';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { findProgram } from '#base/shell/parent-shell.ts';
 import { absolutePath } from '#base/shell/program.ts';
+import { present } from '#base/values/present.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { cargo } from './cargo.ts';
 import type { DetectedSetting } from './choice.ts';
+import { compareWithCi } from './ci-checks.ts';
 import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';
 import type { DetectedStep, Detection, Detections, Ecosystem, PackageRoot, Variant } from './ecosystem.ts';
 import { go } from './go.ts';
@@ -55,6 +57,10 @@ export async function detectCommands(
   if (projects.length + remarks.length === 0) remarks.push(`found none of ${MANIFESTS.join(', ')}`);
   const tested = projects.filter(hasTests);
   const leftOut = [...findUntestedParts(tree, start, tested), ...(await findOtherTests(tree, tested))];
+  const ci = await compareWithCi(tree, {
+    projects: tested.flatMap(({ language, verify }) => verify.steps.slice(-1).map((test) => ({ language, test }))),
+    format: (step) => commandLine([step], start) ?? '',
+  });
   return (['setup', 'verify'] as const).map((what) => {
     const findings = projects.map((project) => project[what]);
     const value = commandLine(
@@ -62,8 +68,9 @@ export async function detectCommands(
       start,
     );
     const reason = reasonOf(findings, what === 'verify' || value === null ? remarks : []);
-    if (what === 'setup' || leftOut.length === 0) return { what, value, reason };
-    return { what, value, reason: `${reason}; no test command for ${leftOut.join(', ')}`, leftOut };
+    if (what === 'setup') return { what, value, reason };
+    if (leftOut.length === 0) return { what, value, reason, ...present({ ci }) };
+    return { what, value, reason: `${reason}; no test command for ${leftOut.join(', ')}`, leftOut, ...present({ ci }) };
   });
 }
 

@@ -20,13 +20,13 @@ const NO_WATCH = /--no-watch|--watch[= ]false/;
  * runs once when it has no terminal.
  */
 const WATCHES_OUTSIDE_CI = /(?:^|\s)(?:react-scripts|craco|react-app-rewired)\s+test(?:\s|$)/;
-const SCRIPT_CALL = /(?:^|\s)(?:npm|pnpm|yarn)\s+(?:run(?:-script)?\s+)?([\w:.-]+)/;
+const SCRIPT_CALL = /(?:^|\s)(?:npm|pnpm|yarn)\s+(?:(?:run(?:-script)?|-s|--silent)\s+)*([\w:.-]+)/;
 
 export function testScriptOf(manifest: Table): TestScript {
   const scripts = tableAt(manifest, 'scripts') ?? {};
   let first: Exclude<TestScript, { kind: 'found' }> | undefined;
   for (const name of NAMES.filter((one) => typeof scripts[one] === 'string')) {
-    const commands = commandsOf(scripts, name);
+    const commands = commandsOf(manifest, name);
     if (commands.every((command) => IDLE_COMMAND.test(command))) {
       first ??= {
         kind: /\b(?:exit [1-9]|false$)/.test(commands.at(-1) ?? '') ? 'unusable' : 'missing',
@@ -44,12 +44,13 @@ export function testScriptOf(manifest: Table): TestScript {
 
 /** Whether a package has a script `build` that exits by itself. */
 export function hasBuildScript(manifest: Table): boolean {
-  const commands = commandsOf(tableAt(manifest, 'scripts') ?? {}, 'build');
+  const commands = commandsOf(manifest, 'build');
   return commands.length > 0 && !commands.some(watches);
 }
 
-/** The simple commands of a script, and of the scripts that it calls. Quoted text is left out. */
-function commandsOf(scripts: Table, name: string): readonly string[] {
+/** The simple commands of a script and, unless only its `own` are wanted, of the scripts that it calls. Quoted text is left out. */
+export function commandsOf(manifest: Table, name: string, scope: 'all' | 'own' = 'all'): readonly string[] {
+  const scripts = tableAt(manifest, 'scripts') ?? {};
   const names = new Set([name]);
   const commands: string[] = [];
   for (const next of names) {
@@ -58,10 +59,23 @@ function commandsOf(scripts: Table, name: string): readonly string[] {
     for (const command of script.replace(/"[^"]*"|'[^']*'/g, '""').split(/[;&|\n]+/)) {
       commands.push(command.trim());
       const called = SCRIPT_CALL.exec(command)?.[1];
-      if (called !== undefined && !NO_WATCH.test(command)) names.add(called);
+      if (scope === 'all' && called !== undefined && !NO_WATCH.test(command)) names.add(called);
     }
   }
   return commands;
+}
+
+/** The scripts of a package that `command` runs: the one that it names, its `pre` and `post`, and those that these call. */
+export function scriptsCalledBy(manifest: Table, command: string): readonly string[] {
+  const scripts = tableAt(manifest, 'scripts') ?? {};
+  const namesIn = (text: string): readonly string[] => {
+    const name = SCRIPT_CALL.exec(text)?.[1];
+    return [`pre${name}`, `${name}`, `post${name}`].filter((one) => typeof scripts[one] === 'string');
+  };
+  const names = new Set(namesIn(command));
+  // Grows during the loop.
+  for (const name of names) for (const next of commandsOf(manifest, name, 'own').flatMap(namesIn)) names.add(next);
+  return [...names];
 }
 
 function watches(command: string): boolean {

@@ -8,6 +8,8 @@ import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
 import { matchesSegments, matchesStars } from '#base/values/wildcard.ts';
 import type { GitTree } from './tree.ts';
 
+export const DEPENDENCY_KEYS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'];
+
 /** Parses the `package.json` in `directory`. Undefined if the file is missing or is not a JSON object. */
 export async function readPackage(tree: GitTree, directory: string): Promise<Table | undefined> {
   return tableAt(parseJson(await tree.read(directory, 'package.json')));
@@ -27,6 +29,24 @@ export async function membersOf(tree: GitTree, root: string): Promise<readonly s
     .filter((names) => !names.includes('node_modules'))
     .filter((names) => included.some((glob) => matches(glob, names)) && !excluded.some((glob) => matches(glob, names)))
     .map((names) => posix.join(root, ...names));
+}
+
+/** The directories of `packages`, each after those that it depends on, except in a cycle. Undefined if none depends on another. */
+export function sortByDependencies(packages: ReadonlyMap<string, Table>): readonly string[] | undefined {
+  const directories = new Map([...packages].map(([directory, { name }]) => [name, directory]));
+  const needsOf = (directory: string): readonly string[] =>
+    DEPENDENCY_KEYS.flatMap((key) => Object.keys(tableAt(packages.get(directory), key) ?? {})).flatMap(
+      (name) => directories.get(name) ?? [],
+    );
+  const [seen, sorted] = [new Set<string>(), [] as string[]];
+  const visit = (directory: string): void => {
+    if (seen.has(directory)) return;
+    seen.add(directory);
+    needsOf(directory).forEach(visit);
+    sorted.push(directory);
+  };
+  [...packages.keys()].forEach(visit);
+  return sorted.some((directory) => needsOf(directory).length > 0) ? sorted : undefined;
 }
 
 /** The root of the workspace that has the package in `directory` as a member; otherwise `directory`. */

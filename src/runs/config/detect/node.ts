@@ -1,5 +1,6 @@
 /** Detects the commands of projects that use npm, pnpm or Yarn. */
 import { posix } from 'node:path';
+import { shellWord } from '#base/values/shell-word.ts';
 import { type Table, tableAt } from '#base/values/table.ts';
 import {
   type Detection,
@@ -13,7 +14,7 @@ import {
   type PackageRoot,
 } from './ecosystem.ts';
 import { hasBuildScript, type TestScript, testScriptOf } from './node-scripts.ts';
-import { membersOf, readPackage, workspaceRootOf } from './node-workspace.ts';
+import { DEPENDENCY_KEYS, membersOf, readPackage, sortByDependencies, workspaceRootOf } from './node-workspace.ts';
 
 export const node: Ecosystem = { language: 'JavaScript', manifests: ['package.json'], detect };
 
@@ -49,7 +50,6 @@ const INSTALL = {
   berry: { locked: 'yarn install --immutable', unlocked: 'yarn install --no-immutable' },
 } as const;
 
-const DEPENDENCY_KEYS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'];
 const INSTALL_SCRIPTS = ['preinstall', 'install', 'postinstall', 'prepare'];
 
 /** The most packages that a command lists one by one. More would make it unreadable. */
@@ -81,7 +81,7 @@ async function detect(site: PackageRoot): Promise<Detections> {
   const install = INSTALL[kind][isLocked ? 'locked' : 'unlocked'];
   const [command, reason] =
     kind === 'npm' && site.variants.includes('legacy-peers')
-      ? [`${install} --legacy-peer-deps`, `${evidence}, whose peer dependencies conflict`]
+      ? [`${install} --legacy-peer-deps`, `${evidence}, whose peer dependencies conflict or are missing`]
       : [install, evidence];
   const setup = isNeeded
     ? found(root === directory ? site.from : root, command, reason)
@@ -96,13 +96,20 @@ async function detect(site: PackageRoot): Promise<Detections> {
 }
 
 /** The command that runs the script `build` of the package, or else those of its workspace; undefined if there is none. */
-async function buildOf({ tree }: PackageRoot, { manager, manifest, members }: Package): Promise<string | undefined> {
+async function buildOf(
+  { from, tree }: PackageRoot,
+  { manager, manifest, members }: Package,
+): Promise<string | undefined> {
   if (hasBuildScript(manifest)) return `${manager.program} run build`;
   await tree.load(members.map((member) => `${member}/package.json`));
   const manifests = await Promise.all(members.map((member) => readPackage(tree, member)));
   if (!manifests.some((one) => one !== undefined && hasBuildScript(one))) return undefined;
   if (manager.kind === 'berry') return 'yarn workspaces foreach -A -t run build';
-  return manager.kind === 'pnpm' ? 'pnpm -r run build' : 'npm run build --workspaces --if-present';
+  if (manager.kind === 'pnpm') return 'pnpm -r run build';
+  // npm runs the scripts in the order in which it is given their packages.
+  const sorted = sortByDependencies(new Map(members.map((member, at) => [member, manifests[at] ?? {}])));
+  const selection = sorted?.map((member) => `-w ${shellWord(`./${posix.relative(from, member)}`)}`).join(' ');
+  return `npm run build ${selection ?? '--workspaces'} --if-present`;
 }
 
 async function managerOf({ tree, isInstalled }: PackageRoot, root: string): Promise<Manager> {

@@ -33,6 +33,8 @@ function rawLines(verdict: BaseVerdict, commit: string): readonly string[] {
     case 'unfinished':
       return [`the checks have not finished within ${WAIT}; the run tries them again while its agents work`];
     case 'replaced':
+      if (verdict.failure === undefined)
+        return [`using ${flagsOf(verdict.choices)}, which has checks of CI and passes on ${commit}`];
       return [
         `the detected ${verdict.failure.phase} fails on ${commit}; using ${flagsOf(verdict.choices)}, which passes`,
       ];

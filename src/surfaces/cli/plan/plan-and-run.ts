@@ -5,6 +5,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { readTaskText } from '#definitions/task-file/task-file.ts';
+import { describeUncheckedCi } from '#runs/config/detect/ci-checks.ts';
 import { type BaseTrial, type BaseVerdict, startBaseTrial } from '#runs/planning/base-trial.ts';
 import { deliveryWarnings } from '#runs/planning/delivery.ts';
 import type { GoalPlan, GoalRequest, PlanDraft } from '#runs/planning/goal-plan.ts';
@@ -102,7 +103,7 @@ async function askToRun(drafted: GoalPlan, file: PlanOutput): Promise<PlannedRun
       ask: (message) => askText({ input: process.stdin, output: process.stderr }, message),
     },
     {
-      check: () => check(plan, invocation),
+      check: async () => withCiOffer(await check(plan, invocation), plan),
       edit: () => editFile(flags.out, context.environment),
       revise: async (text) => {
         const before = await readTaskText(flags.out);
@@ -123,6 +124,13 @@ async function askToRun(drafted: GoalPlan, file: PlanOutput): Promise<PlannedRun
   }
   print([`nothing was started; ${savedLine(flags)}`], invocation);
   return undefined;
+}
+
+/** Names the commands that the trial will run besides those of the plan, so that the user confirms them too. */
+function withCiOffer(checked: RunnablePlan, plan: PlanDraft): RunnablePlan {
+  const checks = checked.choices.flatMap(({ ci }) => ci?.checks ?? []);
+  const offer = `verify also gets those of these that pass on ${triedCommitName(plan)}: ${plain(checks.join(', '))}`;
+  return checks.length === 0 ? checked : { ...checked, overview: [...checked.overview, offer] };
 }
 
 function tryBase(
@@ -186,5 +194,7 @@ async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise
     // Warnings are not wrapped, because they have commands to copy.
     ...[...new Set(warnings)].map((warning) => `warning: ${plain(warning)}`),
   ];
-  return { text, run, choices, overview, details: wrapLines(detailLines(plan), columns) };
+  const uncheckedCi = describeUncheckedCi(choices.find(({ what }) => what === 'verify')?.ci);
+  const noted = { ...run, ...(run.goal && { goal: { ...run.goal, ...present({ uncheckedCi }) } }) };
+  return { text, run: noted, choices, overview, details: wrapLines(detailLines(plan), columns) };
 }

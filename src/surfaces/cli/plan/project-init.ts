@@ -71,7 +71,10 @@ export async function initProject(
   printProse([...settingLines(usageSettings(draft)), ...draft.notes.map((note) => `note: ${note}`)]);
   if (draft.origin === 'existing') printProse([`continuing with ${shownPath(draft)}; to start again, delete it`]);
   const decide = process.stdin.isTTY && process.stderr.isTTY && !flags.yes ? askUser : decideUnattended;
-  return { ...draft, ...(await decide({ context, draft, flags })) };
+  const outcome = await decide({ context, draft, flags });
+  const replaced = (outcome.trial?.kind === 'passed' && outcome.trial.replaced) || [];
+  const choices = draft.choices.map((choice) => replaced.find(({ what }) => what === choice.what) ?? choice);
+  return { ...draft, choices, ...outcome };
 }
 
 export function outcomeLine({ path, state }: ProjectDraft & Outcome): string {
@@ -207,10 +210,17 @@ function shownPath({ path }: Pick<ProjectFile, 'path'>): string {
   return shortPath(path, process.cwd());
 }
 
-async function runTrial(file: ProjectFile, { context, flags: { worktrees } }: Invocation): Promise<TrialResult | null> {
+async function runTrial(
+  file: ProjectFile,
+  { context, draft: { choices }, flags: { worktrees } }: Invocation,
+): Promise<TrialResult | null> {
   print(['trying the commands in a clean checkout of HEAD ...']);
   const onPhase = (line: string): void => print([`  ${line}`]);
-  const trial = await unlessInterrupted((signal) => tryAndAllow(file, { onPhase, signal, worktrees }, context));
+  const trial = await unlessInterrupted((signal) =>
+    tryAndAllow(file, { choices, onPhase, signal, worktrees }, context),
+  );
+  const replaced = (trial?.kind === 'passed' && trial.replaced) || [];
+  print(replaced.map(({ value, what }) => `the detected ${what} fails, so the file now has: ${value ?? 'none'}`));
   if (trial?.kind === 'passed') print(['the commands passed']);
   if (trial?.kind === 'failed') {
     const lines = trial.output?.match(/.+/g)?.slice(-MAX_OUTPUT_LINES) ?? [];

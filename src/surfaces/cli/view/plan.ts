@@ -4,6 +4,7 @@ import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import type { DetectedSetting } from '#runs/config/detect/choice.ts';
+import { describeUncheckedCi } from '#runs/config/detect/ci-checks.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import { commandText } from '#views/evidence-text.ts';
@@ -44,7 +45,11 @@ function choiceLines(choices: readonly DetectedSetting[]): readonly string[] {
     return source === undefined ? `${commandText(value)}  (${reason})` : commandText(value);
   };
   const shown = choices.filter(({ source, value, what }) => source === undefined || value !== null || what !== 'setup');
-  return settingLines(shown.map((choice) => [choice.what, textOf(choice)]));
+  const unchecked = describeUncheckedCi(choices.find(({ what }) => what === 'verify')?.ci);
+  return settingLines([
+    ...shown.map((choice): Setting => [choice.what, textOf(choice)]),
+    ...(unchecked === undefined ? [] : [['CI', unchecked] as const]),
+  ]);
 }
 
 /** The title, criteria and assumptions, between empty lines. They are never truncated. */

@@ -25,18 +25,33 @@ export async function findWeakenedCi(comparison: Comparison): Promise<readonly W
 
 async function scriptsByDirectory(tree: Tree): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   const scripts = new Map<string, Set<string>>();
-  for (const path of [...(await tree.paths())].filter((one) => WORKFLOW.test(one))) {
-    const workflow = await parseSettings(path, (await tree.read(path)) ?? '');
-    const jobs = valueAt(workflow, ['jobs']);
-    for (const job of isObject(jobs) ? Object.values(jobs) : []) {
-      const defaults = [job, workflow].map((level) => valueAt(level, ['defaults', 'run']));
-      for (const step of [valueAt(job, ['steps'])].flat()) {
-        const [script] = stringsOf(valueAt(step, ['run']));
-        const [directory = '.'] = [step, ...defaults].flatMap((one) => stringsOf(valueAt(one, ['working-directory'])));
-        if (script === undefined) continue;
-        scripts.set(directory, (scripts.get(directory) ?? new Set()).add(script.replace(/\$\{\{[^}]*\}\}/g, 'VALUE')));
-      }
-    }
+  for (const path of [...(await tree.paths())].filter(isWorkflow)) {
+    for (const { directory, script } of listWorkflowSteps(await parseSettings(path, (await tree.read(path)) ?? '')))
+      if (script !== undefined) scripts.set(directory, (scripts.get(directory) ?? new Set()).add(script));
   }
   return scripts;
+}
+
+export function isWorkflow(path: string): boolean {
+  return WORKFLOW.test(path);
+}
+
+/** A step of a workflow, which runs a `script` or `uses` an action. Expressions in the script read `VALUE`. */
+interface WorkflowStep {
+  readonly directory: string;
+  readonly script: string | undefined;
+  readonly uses: string | undefined;
+}
+
+/** The steps of all jobs of a parsed workflow. */
+export function listWorkflowSteps(workflow: unknown): readonly WorkflowStep[] {
+  const jobs = valueAt(workflow, ['jobs']);
+  return (isObject(jobs) ? Object.values(jobs) : []).flatMap((job) => {
+    const defaults = [job, workflow].map((level) => valueAt(level, ['defaults', 'run']));
+    return [valueAt(job, ['steps'])].flat().map((step) => {
+      const [[script], [uses]] = [stringsOf(valueAt(step, ['run'])), stringsOf(valueAt(step, ['uses']))];
+      const [directory = '.'] = [step, ...defaults].flatMap((one) => stringsOf(valueAt(one, ['working-directory'])));
+      return { directory, script: script?.replace(/\$\{\{[^}]*\}\}/g, 'VALUE'), uses };
+    });
+  });
 }

@@ -108,3 +108,21 @@ test('every trial runs setup, although its inputs are unchanged', async () => {
   const trial = () => tryAndAllow(file, { signal, onPhase: () => undefined }, bench.context());
   expect([await trial(), await trial()]).toMatchObject([{ kind: 'passed' }, { kind: 'failed' }]);
 });
+
+test('a detected command that fails is replaced with one that passes, but one that the user gave is not', async () => {
+  const scripts = { build: 'touch built', test: 'test -e built' };
+  const bench = new PlanningBench({ 'package.json': JSON.stringify({ scripts }), '.gitignore': 'built\n' });
+  const outcomes: unknown[] = [];
+  for (const request of [{ verify: 'npm test' }, {}]) {
+    const draft = await draftProjectFile({ ...request, yes: true, signal }, bench.context());
+    const options = { choices: draft.choices, onPhase: () => undefined, signal };
+    const { kind } = await tryAndAllow(await readDraft(draft), options, bench.context());
+    const { keys, trust } = await readDraft(draft);
+    outcomes.push([kind, keys.verify, trust]);
+    discardDraft(draft);
+  }
+  expect(outcomes).toEqual([
+    ['failed', 'npm test', 'unknown'],
+    ['passed', 'npm run build && npm test', 'allowed'],
+  ]);
+});

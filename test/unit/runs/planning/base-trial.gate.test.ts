@@ -19,7 +19,7 @@ echo "npm $*" >> "$(dirname "$0")/../calls"
 case "$*" in
   ci) if [ -e peers ]; then echo "npm error code $(cat peers)"; exit 1; fi ;;
   test) sh test.sh ;;
-  'run build') sh build.sh ;;
+  run*) sh "$2.sh" ;;
 esac`;
 
 const NODE = {
@@ -30,6 +30,12 @@ const NODE = {
   'test.sh': 'true',
 };
 const NEEDS_BUILD = { 'test.sh': 'test -e dist' };
+const WITH_CI = {
+  'package.json': JSON.stringify({ scripts: { test: 'sh test.sh', lint: 'x', types: 'x' }, dependencies: { a: '1' } }),
+  '.github/workflows/ci.yml': 'on: push\njobs: { a: { steps: [{ run: npm run lint }, { run: npm run types }] } }',
+  'lint.sh': 'true',
+  'types.sh': 'true',
+};
 
 async function planned(files: Record<string, string>, request: GoalRequest = {}) {
   const bench = new PlanningBench({ ...NODE, ...files });
@@ -61,7 +67,38 @@ test.each([
     kind: 'replaced',
     commands: ['npm ci --legacy-peer-deps', 'npm run build && npm test'],
   },
-  { why: 'peers are ignored only after ERESOLVE', files: { peers: 'EUSAGE' }, calls: ['ci'], kind: 'failed' },
+  {
+    why: 'a lock file that lacks its peers is installed without them',
+    files: { peers: 'EUSAGE' },
+    calls: ['ci', 'ci --legacy-peer-deps', 'test'],
+    kind: 'replaced',
+    commands: ['npm ci --legacy-peer-deps'],
+  },
+  { why: 'peers are not ignored after another error', files: { peers: 'E404' }, calls: ['ci'], kind: 'failed' },
+  {
+    why: 'the checks of CI that pass are added',
+    files: WITH_CI,
+    calls: ['ci', 'test', 'ci', 'test', 'run lint', 'run types'],
+    kind: 'replaced',
+    commands: ['npm test && npm run lint && npm run types'],
+  },
+  ...Object.entries({ fails: 'false', 'changes a file': 'echo >>build.sh' }).map(([why, script]) => ({
+    why: `a check of CI that ${why} is not`,
+    files: { ...WITH_CI, 'types.sh': script },
+    calls: [
+      ...['ci', 'test', 'ci', 'test', 'run lint', 'run types'],
+      ...['ci', 'run lint', 'ci', 'run types', 'ci', 'test', 'run lint'],
+    ],
+    kind: 'replaced',
+    commands: ['npm test && npm run lint'],
+  })),
+  {
+    why: 'a flag gains no check of CI',
+    files: WITH_CI,
+    request: { verify: 'npm test' },
+    calls: ['ci', 'test'],
+    kind: 'usable',
+  },
   {
     why: 'a candidate that fails too is not taken',
     files: { 'test.sh': 'false' },

@@ -67,6 +67,20 @@ const CASES: readonly Case[] = [
     commands: ['pnpm install --frozen-lockfile', 'pnpm -r run build && pnpm -r run test'],
   },
   {
+    why: 'npm builds a library before the application that needs it',
+    files: {
+      ...WORKSPACE,
+      'package-lock.json': '{}',
+      'packages/a/package.json': pkg({ dependencies: { lib: '*' } }),
+      'packages/b/package.json': '{"name": "lib", "scripts": {"build": "tsc"}}',
+    },
+    variants: ['build-first'],
+    commands: [
+      'npm ci',
+      'npm run build -w ./packages/b -w ./packages/a --if-present && npm test --workspaces --if-present',
+    ],
+  },
+  {
     why: 'a build that would not exit',
     files: { ...NPM, 'package.json': pkg({ scripts: { test: 'jest', build: 'tsc --watch' } }) },
     variants: ['build-first'],
@@ -365,4 +379,87 @@ test('a manifest may be a symbolic link', async () => {
   symlinkSync('package.json', join(repository.top, 'package.json'));
   repository.commit({ 'build/rules.mk': 'test:\n' });
   expect((await detect(repository)).commands).toEqual([null, 'make test']);
+});
+
+const workflow = (steps: readonly (object | string)[], on: unknown = ['pull_request']) => ({
+  '.github/workflows/ci.yml': JSON.stringify({
+    on,
+    jobs: { a: { steps: steps.map((run) => (typeof run === 'string' ? { run } : run)) } },
+  }),
+});
+const withScripts = (scripts: object) => ({ ...NPM, 'package.json': pkg({ scripts: { test: 'jest', ...scripts } }) });
+
+test.each<{ why: string; files: Files; checks?: readonly string[]; others?: readonly string[] }>([
+  {
+    why: 'installs and tests',
+    files: { ...NPM, ...workflow([{ uses: 'actions/setup-node@v4' }, 'npm ci\nCI=1 npm test']) },
+  },
+  {
+    why: 'runs usual scripts, whose text is not taken',
+    files: {
+      ...withScripts({ lint: 'eslint .', typecheck: 'tsc' }),
+      ...workflow(['npm run -s lint -- $(evil) && npm run typecheck']),
+    },
+    checks: ['npm run lint', 'npm run typecheck'],
+  },
+  {
+    why: 'calls them through another script',
+    files: { ...withScripts({ all: 'npm run lint && npm test', lint: 'eslint .' }), ...workflow(['npm run all']) },
+    checks: ['npm run lint'],
+  },
+  {
+    why: 'lints as the tests do',
+    files: { ...withScripts({ pretest: 'npm run lint', lint: 'eslint .' }), ...workflow(['npm run lint']) },
+  },
+  {
+    why: 'has a linter that repairs files, and other tests',
+    files: {
+      ...withScripts({ lint: 'eslint --fix .', 'test:e2e': 'cypress run' }),
+      ...workflow(['npm run lint', 'npm run test:e2e', './check.sh']),
+    },
+    others: ['npm run lint', 'npm run test:e2e', './check.sh'],
+  },
+  {
+    why: 'lints only for a release',
+    files: { ...withScripts({ lint: 'eslint .' }), ...workflow(['npm run lint'], { push: { tags: ['v*'] } }) },
+  },
+  { why: 'is of another service', files: { ...NPM, '.gitlab-ci.yml': '' }, others: ['.gitlab-ci.yml'] },
+  {
+    why: 'is no valid YAML',
+    files: { ...NPM, '.github/workflows/ci.yml': 'on: push\n\tjobs: {' },
+    others: ['.github/workflows/ci.yml'],
+  },
+  {
+    why: 'only calls a workflow of another repository',
+    files: {
+      ...NPM,
+      '.github/workflows/ci.yml': 'on: push\njobs:\n  a:\n    uses: acme/ci/.github/workflows/node.yml@v1',
+    },
+    others: ['.github/workflows/ci.yml'],
+  },
+  {
+    why: 'checks Python',
+    files: {
+      'requirements.txt': 'pytest',
+      ...workflow(['pip install ruff', 'ruff check . && ruff format --diff', 'pytest', 'pyright']),
+    },
+    checks: ['.venv/bin/python -m ruff check --no-fix .', '.venv/bin/python -m ruff format --check .'],
+    others: ['pyright'],
+  },
+  {
+    why: 'checks Go, also with an action',
+    files: {
+      'go.mod': 'module x',
+      ...workflow(['go vet ./...', 'test -z "$(gofmt -l .)"', { uses: 'golangci/golangci-lint-action@v6' }]),
+    },
+    checks: ['go vet ./...', '! gofmt -d . | grep .', 'golangci-lint run'],
+  },
+  {
+    why: 'checks Rust',
+    files: { 'Cargo.toml': '', ...workflow(['cargo fmt -- --check', 'cargo clippy -- -D warnings', 'cargo test']) },
+    checks: ['cargo fmt --all --check', 'cargo clippy --all-targets -- -D warnings'],
+  },
+])('a CI that $why', async ({ checks = [], files, others = [] }) => {
+  const [, { ci = { checks: [], others: [] } }] = await choose(TestRepository.withFiles(files));
+  expect(ci).toEqual({ checks, others });
 });
