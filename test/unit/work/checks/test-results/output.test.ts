@@ -62,6 +62,16 @@ describe('recorded output', () => {
     expect(resultsOf(recorded(name))?.names?.failed).toContainEqual(expect.stringMatching(/rounds|broken/));
   });
 
+  test('the failures of mocha have the same names without the list of "spec", also before another runner', () => {
+    const whole = recorded('mocha-failed');
+    const dotted = `\n  ..!,\n\n${whole.slice(whole.indexOf('  2 passing'))}${recorded('pytest-verbose')}`;
+    expect(resultsOf(dotted)).toMatchObject({
+      counts: { passed: 5, failed: 1 },
+      names: { failed: resultsOf(whole)?.names?.failed, passed: resultsOf(recorded('pytest-verbose'))?.names?.passed },
+    });
+    expect(countsOf('\n  2 passing (1ms)\n  3 failing\n\n  1) cut off')).toBe('2 3 0');
+  });
+
   test.each(['vitest', 'jest', 'mocha-noise', 'pytest', 'unittest', 'cargo-quiet', 'turbo'])(
     '%s does not name every test',
     (name) => expect(resultsOf(recorded(name))?.isNamed).toBe(false),
