@@ -26,7 +26,7 @@ export async function readItemTests(
   );
   const tests = new Map<string, ChangedTest>();
   for (const [path, { from, to }] of sources) {
-    const declared = (id: string | undefined) => testsIn(path, texts.get(id)).filter(({ kind }) => kind === 'test');
+    const declared = (id: string | undefined) => listDeclaredTests(path, texts.get(id));
     const before = declared(objectOf(from));
     const [names, unchanged] = [new Set(before.map(({ name }) => name)), new Set(before.map(contentOf))];
     const changed = new Set(
@@ -43,6 +43,29 @@ export async function readItemTests(
     ...[...tests.values()].map(({ path }) => path),
   ];
   return { files: [...new Set(files)], tests: [...tests.values()] };
+}
+
+/** The tests of a file. A call within a test that looks like a declaration, such as of a helper `test`, is a part of that test. */
+function listDeclaredTests(path: string, source: string | undefined): readonly TestCase[] {
+  const lines = source?.split('\n') ?? [];
+  const indentOf = (line = ''): number => line.search(/\S/);
+  const tests: TestCase[] = [];
+  /** The index of the first line after the latest test that is no subtest. */
+  let end = 0;
+  for (const test of testsIn(path, source).filter(({ kind }) => kind === 'test')) {
+    const [outer, declaration] = [tests.at(-1), lines[test.line - 1]];
+    const isNested = test.line <= end;
+    if (outer !== undefined && isNested && !/^\s*(?:await )?t\./.test(declaration ?? '')) {
+      tests[tests.length - 1] = { ...outer, body: `${outer.body} ${test.name} ${test.body}` };
+      continue;
+    }
+    tests.push(test);
+    if (isNested) continue;
+    end = test.line;
+    while (end < lines.length && (indentOf(lines[end]) === -1 || indentOf(lines[end]) > indentOf(declaration)))
+      end += 1;
+  }
+  return tests;
 }
 
 /** Rust keeps tests inside the source. */

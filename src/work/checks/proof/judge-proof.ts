@@ -51,6 +51,7 @@ export function judgeProofs(backlog: Backlog, { result, unrun, without }: Runs):
   const [index, own] = [without && new RunIndex(without), result && new RunIndex(result)];
   const owners = countOwners(backlog);
   const isComplete = without !== undefined && result !== undefined && totalOf(without.counts) >= totalOf(result.counts);
+  const isExplained = index?.failsOnlyIn([...backlog.values()].flatMap(({ tests }) => tests)) === true;
   const judge = ({ files, tests }: ItemTests): TestProof => {
     const missing = tests.filter((test) => unrun?.certain.has(test));
     const as = (outcome: TestProof['outcome']): TestProof => ({ outcome, names: missing.map(({ name }) => name) });
@@ -71,7 +72,11 @@ export function judgeProofs(backlog: Backlog, { result, unrun, without }: Runs):
     if (names.length > 0) return { outcome: 'fail-without', names };
     if (failing.length + unloaded.length > 0 || ran.some((test) => unrun?.possible.has(test)))
       return as('inconclusive');
-    return as(haveAllPassed({ files, tests }, { ran, index, isComplete, without }) ? 'pass-without' : 'inconclusive');
+    return as(
+      haveAllPassed({ files, tests }, { ran, index, isComplete, isExplained, without })
+        ? 'pass-without'
+        : 'inconclusive',
+    );
   };
   return new Map([...backlog].map(([id, item]) => [id, judge(item)]));
 }
@@ -81,17 +86,22 @@ interface BaseRun {
   readonly index: RunIndex;
   /** Whether it has as many tests as the result. A runner may stop at its first failure, or leave out a file that does not load. */
   readonly isComplete: boolean;
+  /** Whether each named failure is a changed test of some item. Another may be the item's, under a title that was not recognised. */
+  readonly isExplained: boolean;
   /** The tests of the item that run on the result. */
   readonly ran: readonly ChangedTest[];
 }
 
 /** Whether the tests of an item, of which none is named as failed, are known to have passed on the base's source. */
-function haveAllPassed({ files, tests }: ItemTests, { index, isComplete, ran, without }: BaseRun): boolean {
+function haveAllPassed(
+  { files, tests }: ItemTests,
+  { index, isComplete, isExplained, ran, without }: BaseRun,
+): boolean {
   const { counts, names } = without;
   if (isComplete && counts.failed === 0) return true;
   // Any test may read a changed fixture.
   if (!files.every((path) => tests.some((test) => test.path === path))) return false;
-  const hasAllNames = isComplete && (names?.failed.length ?? 0) >= counts.failed;
+  const hasAllNames = isComplete && isExplained && (names?.failed.length ?? 0) >= counts.failed;
   return ran.every((test) => index.statusesOf(test).has('passed') || (hasAllNames && hasLiteralTitle(test)));
 }
 

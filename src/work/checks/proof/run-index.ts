@@ -12,6 +12,7 @@ export interface DeclaredTest {
 }
 
 interface Entry {
+  readonly name: string;
   readonly status: TestStatus;
   /** The name of its file, if the runner gives that. */
   readonly file: string | undefined;
@@ -30,7 +31,7 @@ export class RunIndex {
     for (const [status, list] of Object.entries(names ?? {}) as [TestStatus, readonly string[]][]) {
       for (const name of list) {
         const parts = name.split(SEPARATOR).flatMap((part) => part.split('::'));
-        const entry = { status, file: fileOf(parts) };
+        const entry = { name, status, file: fileOf(parts) };
         for (const key of keysOf(name, parts)) {
           if (!this.#entries.has(key)) this.#entries.set(key, []);
           this.#entries.get(key)?.push(entry);
@@ -40,7 +41,17 @@ export class RunIndex {
   }
 
   /** The statuses of the cases of a test. Empty if the run does not name it. */
-  statusesOf({ name, path }: DeclaredTest): ReadonlySet<TestStatus> {
+  statusesOf(test: DeclaredTest): ReadonlySet<TestStatus> {
+    return new Set(this.#casesOf(test).map(({ status }) => status));
+  }
+
+  /** Whether every named failure is a case of one of `tests`. */
+  failsOnlyIn(tests: readonly DeclaredTest[]): boolean {
+    const names = new Set(tests.flatMap((test) => this.#casesOf(test).map(({ name }) => name)));
+    return this.#failed.every((name) => names.has(name));
+  }
+
+  #casesOf({ name, path }: DeclaredTest): readonly Entry[] {
     const title = name.replace(/\\(.)/g, '$1');
     const pattern = title.replace(PLACEHOLDER, '*');
     // Go writes the spaces of a subtest as underscores.
@@ -50,9 +61,7 @@ export class RunIndex {
         ? exact
         : [...this.#entries.keys()].filter((key) => matchesStars(pattern, key));
     const entries = keys.flatMap((key) => this.#entries.get(key) ?? []);
-    return new Set(
-      entries.flatMap(({ file, status }) => ((file ?? posix.basename(path)) === posix.basename(path) ? status : [])),
-    );
+    return entries.filter(({ file }) => (file ?? posix.basename(path)) === posix.basename(path));
   }
 
   /** Whether the runner reports the file `path` as failed, or the module or Go package that it is. It then has not loaded. */

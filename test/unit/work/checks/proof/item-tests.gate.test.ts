@@ -39,3 +39,16 @@ test('the tests of an item are those that it has added or changed, also inside R
   ]);
   expect(repository.git('show', `${tree}:lib.rs`)).toBe(crate('fn old();', OLD + NEW).trim());
 });
+
+test('a helper that is called "test" is a part of the test that calls it, and a subtest is not', async () => {
+  const file = (value: number) =>
+    [
+      ...["it('outer', () => {", `  test({ name: 'isPort', valid: ${value} });`, '});'],
+      ...['for (const one of all) {', `  it('looped', () => ${value});`, '}'],
+      ...["test('parent', async (t) => {", `  await t.test('child', () => ${value});`, '});'],
+    ].join('\n');
+  const repository = await startedRun({ 'a.test.js': file(1) });
+  const head = commitOn(repository, repository.git('rev-parse', 'HEAD'), { 'a.test.js': file(2) });
+  const { tests } = await readItemTests(await checkoutOf(repository.place), { commits: [head], head });
+  expect(tests.map(({ name }) => name)).toEqual(['outer', 'looped', 'child']);
+});

@@ -29,6 +29,16 @@ test.each([
     without: { failed: ['cart > adds'], passed: ['cart > sorts'] },
     outcomes: 'fail-without pass-without',
   },
+  {
+    why: 'a runner names only failures, and all are those of another item',
+    ...{ items: [[A], [B]], result: { unnamed: 2 }, without: { failed: ['cart > adds'], unnamed: 1 } },
+    outcomes: 'fail-without pass-without',
+  },
+  {
+    why: 'a runner names only failures, and one is of no item',
+    ...{ items: [[A]], result: { unnamed: 2 }, without: { failed: ['cart > other title'], unnamed: 1 } },
+    outcomes: 'inconclusive',
+  },
   { why: 'an item has no tests', items: [[]], result: BOTH, without: BOTH, outcomes: 'absent' },
   {
     why: 'one is skipped, and one is not collected',
