@@ -12,6 +12,7 @@ import { commitTree } from '../../checks/earlier-tests/earlier-tree.ts';
 import { readItemTests, writeBaseWithTests } from '../../checks/proof/item-tests.ts';
 import { findUnrunTests, type ItemTests, judgeProofs } from '../../checks/proof/judge-proof.ts';
 import type { TestResults } from '../../checks/test-results/results.ts';
+import { Objects } from '../../git/objects.ts';
 import type { Worktree } from '../../git/place.ts';
 import type { MergeWorkspace } from '../../merge-queue/port.ts';
 import { findAddition, WHOLE } from '../../worktree/record/task-commits.ts';
@@ -41,6 +42,7 @@ export interface ProofTrial {
 export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
   const { checkout, head, items, task } = order;
   const { base, history } = task.worktree;
+  const objects = new Objects(checkout.place, undefined);
   const backlog = new Map<string, ItemTests>();
   for (const { commits: own = [], id } of items.filter(({ commits }) => commits !== undefined)) {
     const commits: string[] = [];
@@ -49,7 +51,7 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
         (history === 'merge' && (await findAddition(checkout.place, { commit, history, part: WHOLE, taskId }))?.id) ||
           commit,
       );
-    backlog.set(id, await readItemTests(checkout, { commits, head }));
+    backlog.set(id, await readItemTests(checkout, { commits, head, objects }));
   }
   // Such commands may select other tests than they did for the tasks.
   const mayRun =

@@ -1,6 +1,6 @@
 /** Reads from git which tests the commits of an item have added or changed, and builds the base with the tests of the result. */
 
-import { Objects } from '../../git/objects.ts';
+import type { Objects } from '../../git/objects.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { type Change, changesBetween, editTree, isFile, modeOf, objectOf, type Version } from '../../git/versions.ts';
 import { readTexts } from '../earlier-tests/earlier-tree.ts';
@@ -9,14 +9,18 @@ import { isTestFile } from '../earlier-tests/test-files.ts';
 import { mayHaveTests, type TestCase, testsIn } from '../weakened/test-cases.ts';
 import type { ChangedTest, ItemTests } from './judge-proof.ts';
 
+interface ItemCommits {
+  readonly commits: readonly string[];
+  readonly head: string;
+  /** The reader of trees. The items of a backlog share one, so that the files of `head` are listed once. */
+  readonly objects: Objects;
+}
+
 /** The tests that `commits` have added or changed since their first parents, as far as the commit `head` still has them. */
-export async function readItemTests(
-  checkout: Worktree,
-  { commits, head }: { readonly commits: readonly string[]; readonly head: string },
-): Promise<ItemTests> {
+export async function readItemTests(checkout: Worktree, { commits, head, objects }: ItemCommits): Promise<ItemTests> {
   const changes: (readonly [string, Change])[] = [];
   for (const commit of commits) changes.push(...(await changesBetween(checkout, `${commit}^`, commit)));
-  const final = new Map((await new Objects(checkout.place, undefined).tree(head)).map(({ id, path }) => [path, id]));
+  const final = new Map((await objects.tree(head)).map(({ id, path }) => [path, id]));
   const kept = changes.filter(([path, { to }]) => mayHoldTests(path) && to !== undefined && final.has(path));
   const sources = kept.filter(([path]) => mayHaveTests(path));
   const ids = sources.flatMap(([path, { from, to }]) => [objectOf(from), objectOf(to), final.get(path)]);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { readItemTests, writeBaseWithTests } from '#work/checks/proof/item-tests.ts';
+import { Objects } from '#work/git/objects.ts';
 import { checkoutOf, commitOn } from '../../../../support/worktree/queue.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';
 
@@ -26,7 +27,11 @@ test('the tests of an item are those that it has added or changed, also inside R
     'a.test.js': suite("('edited', c)", "('last', b)", "('added', d)", "('later', f)"),
   });
   const checkout = await checkoutOf(repository.place);
-  const { files, tests } = await readItemTests(checkout, { commits: [own], head });
+  const { files, tests } = await readItemTests(checkout, {
+    commits: [own],
+    head,
+    objects: new Objects(repository.place, undefined),
+  });
   expect([files, tests.map(({ isNew, name }) => `${name} ${isNew}`)]).toEqual([
     ['a.test.js', 'test/data.json', 'lib.rs'],
     ['edited false', 'added true', 'new true'],
@@ -49,6 +54,10 @@ test('a helper that is called "test" is a part of the test that calls it, and a 
     ].join('\n');
   const repository = await startedRun({ 'a.test.js': file(1) });
   const head = commitOn(repository, repository.git('rev-parse', 'HEAD'), { 'a.test.js': file(2) });
-  const { tests } = await readItemTests(await checkoutOf(repository.place), { commits: [head], head });
+  const { tests } = await readItemTests(await checkoutOf(repository.place), {
+    commits: [head],
+    head,
+    objects: new Objects(repository.place, undefined),
+  });
   expect(tests.map(({ name }) => name)).toEqual(['outer', 'looped', 'child']);
 });
