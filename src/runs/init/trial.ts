@@ -7,7 +7,7 @@ import { present } from '#base/values/present.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
 import { inWorktrees } from '#definitions/task-file/task-file.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
-import type { DetectedSetting } from '../config/detect/choice.ts';
+import { type DetectedSetting, toCommandKeys } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
 import { warnOfSharedModules } from '../config/maven-modules.ts';
 import { allowProjectFile, type ProjectFile, readProjectFile } from '../config/project-file.ts';
@@ -59,8 +59,6 @@ async function replaceCommands(
 ): Promise<{ readonly file: ProjectFile; readonly replaced: readonly DetectedSetting[] } | undefined> {
   if (choices.length === 0) return undefined;
   const [{ environment }, repository] = [context, await findRepository(context.cwd)];
-  const keysOf = (some: readonly DetectedSetting[]) =>
-    Object.fromEntries(some.map(({ value, what }) => [what, value ?? undefined]));
   const search = searchOtherCommands(failure, {
     environment,
     detect: (variants) => detectCommands(repository, environment, variants),
@@ -68,7 +66,8 @@ async function replaceCommands(
       what !== 'client' &&
       (file.keys[what] ?? null) === value &&
       choices.some((one) => one.what === what && one.source === undefined),
-    findFailure: (some) => tryCommands({ ...file, keys: present({ ...file.keys, ...keysOf(some) }) }, options, context),
+    findFailure: (some) =>
+      tryCommands({ ...file, keys: present({ ...file.keys, ...toCommandKeys(some) }) }, options, context),
   });
   for await (const { choices: replaced, passed } of search) {
     if (!passed || (await readProjectFile(file.path))?.sha256 !== file.sha256) continue;

@@ -12,7 +12,7 @@ import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { haveChecksPassed, leavePass } from '#work/merge-queue/passes.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
-import type { DetectedSetting } from '../config/detect/choice.ts';
+import { type DetectedSetting, toCommandKeys } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
@@ -136,8 +136,7 @@ async function withCiChecks(
 }
 
 function withChoices(task: Subject['task'], choices: readonly DetectedSetting[]): Subject['task'] {
-  const commands = Object.fromEntries(choices.map(({ value, what }) => [what, value ?? undefined]));
-  return { ...task, worktree: present({ ...task.worktree, ...commands }) as WorktreeSpec };
+  return { ...task, worktree: present({ ...task.worktree, ...toCommandKeys(choices) }) as WorktreeSpec };
 }
 
 type Outcome = Awaited<ReturnType<typeof tryChecks>>;

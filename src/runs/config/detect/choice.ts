@@ -23,3 +23,8 @@ export interface CiChecks {
   /** The others, as the workflows have them. They are only shown. */
   readonly others: readonly string[];
 }
+
+/** The commands of `choices` by their keys. One that is to be absent is undefined, so that it replaces an earlier value. */
+export function toCommandKeys(choices: readonly DetectedSetting[]): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries(choices.map(({ value, what }) => [what, value ?? undefined]));
+}

@@ -1,6 +1,7 @@
 /** The fields of an answer in which an agent raises findings (`findings`) and answers known ones by id (`answers`). */
 import * as z from 'zod';
 import { MAX_ITEMS, MAX_LINE_CHARS, MAX_NEW_FINDINGS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { isId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { keptItems, shortened } from '#base/values/text.ts';
 import {
@@ -106,11 +107,8 @@ export function toReport(draft: DraftReport): FindingReport {
   };
 }
 
-/** The longest id of an item that the log takes. */
-const MAX_ID_CHARS = 128;
-
 function toSubject(draft: DraftReport): FindingSubject | undefined {
-  const items = draft.items?.filter((id) => id.length <= MAX_ID_CHARS && /^[\w.-]+$/.test(id)).slice(0, MAX_ITEMS);
+  const items = draft.items?.filter(isId).slice(0, MAX_ITEMS);
   const about = present({
     items: items?.length ? items : undefined,
     isSecurity: draft.security || undefined,
