@@ -7,7 +7,7 @@ import { asBlock } from './blocks.ts';
 /** The longest list of tasks: about 8,000 tokens. */
 const MAX_LIST_CHARS = 32 * 1024;
 
-/** What every first check looks for, whoever has searched the work before. */
+/** The request to look for risks. Every first check gets it, also after a second pass. */
 const RISKS = `Whatever was searched before, look for risks in all of the work. Read the diff for changed code that handles input from outside: requests, files, arguments, or what callers pass on from their users. If there is none, go on. Otherwise run each such place on the result and on the base, and compare:
 - the time and memory for an input and for one ten times as large, also with input that almost matches a changed pattern or parser, such as a long run of one character with a wrong end
 - text with quotes, markup, separators or line breaks, wherever it reaches a page, a query, a command, a path or a header

@@ -245,7 +245,7 @@ async function newDraft(
 ): Promise<PlanDraft> {
   const { environment, projectKeys, runOptions: { agentFile, worker } = {}, sandbox = projectKeys.sandbox } = planning;
   const detected = await detectCommands(join(repository, directory ?? ''), environment, [], planning.fetched);
-  // Whoever has a project file has chosen the checks.
+  // A user with a project file has chosen the checks.
   const hasFile = locateProjectFile(planning) !== undefined;
   const defaults = detected.map(
     ({ ci, ...found }) => projectChoice(found.what, projectKeys) ?? { ...found, ...(!hasFile && present({ ci })) },

@@ -87,7 +87,7 @@ export interface Finding {
   readonly isChangeRequest?: true;
   /** Present if a repair that a goal check asked for has caused it, or has brought it back. */
   readonly isFromRepair?: true;
-  /** From `EVIDENCE_LEVEL`. A report replaces only the fields of it that it has. */
+  /** Its items, its marks and its quote. A later report replaces only the fields that it gives. From `EVIDENCE_LEVEL`. */
   readonly about?: FindingSubject;
   readonly raisedBy: Witness;
   readonly state: FindingState;
@@ -144,7 +144,7 @@ export function withFindingIds(
   });
 }
 
-/** Those of the items `ids` that a finding is about. Its summary is searched only if the log has not stored them. */
+/** The ids of a finding's items, among `ids`. Its summary is searched for them only if the log has not stored them. */
 export function listFindingItems(
   { about, summary = '' }: Pick<FindingReport, 'about' | 'summary'>,
   ids: readonly string[],

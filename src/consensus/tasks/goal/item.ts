@@ -51,7 +51,7 @@ export interface TestProof {
    * - `absent`: the commits change no test.
    */
   readonly outcome: (typeof PROOF_OUTCOMES)[number];
-  /** With `fail-without`, the first tests that fail. Otherwise the first that have not run. */
+  /** The names of tests, at most `MAX_EVIDENCE_ITEMS`: with `fail-without` those that fail, and otherwise those that have not run. */
   readonly names: readonly string[];
 }
 

@@ -17,7 +17,7 @@ export class MochaFormat implements Format {
   #summary: string | undefined;
   /** True if tests have printed something. Their indented lines look like suites, which would change names between runs. */
   #hasTestOutput = false;
-  /** Present from a summary with failures that have no names yet, until the list below it has given them. */
+  /** The reader of the list below a summary, while it has yet to name failures. */
   #failures: FailureList | undefined;
 
   constructor(context: FormatContext) {
