@@ -4,19 +4,25 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { isFixedItem, isPartialFix, whyNotFixed } from '#consensus/tasks/issue/fixed.ts';
+import { isFixedItem } from '#consensus/tasks/issue/fixed.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText } from '#consensus/tasks/task/usage.ts';
-import { summarizeEvidence } from '#views/evidence-summary.ts';
-import { commandText, type EvidenceLine, evidenceLines, namesText, REVERTED } from '#views/evidence-text.ts';
-import { goalHeadline, goalTitle, messagedTasks } from '#views/goal-report.ts';
+import { goalHeadline, goalTitle } from '#views/goal-report.ts';
 import { formatCommits } from '#views/item-report.ts';
+import type { Markup } from '#views/markup.ts';
 import { withoutRemovedWork } from '#views/removed-work.ts';
 import { type ReportSection, reportParts } from '#views/report.ts';
 import { markOf, type ReportRow } from '#views/report-row.ts';
+import {
+  type ClosingRow,
+  listEvidenceRows,
+  listExclusionRows,
+  listMergedTaskRows,
+  listTaskEvidenceRows,
+} from '#views/task-rows.ts';
 import type { ReportedRun } from '#views/waiting-items.ts';
 import { sumOf } from '#views/whole-cost.ts';
-import { keyIn } from '../import/source.ts';
+import { foldedBlock, headedBlock, markdownIn, Room } from './blocks.ts';
 import { markdownCode, markdownText, titleText } from './text.ts';
 
 export interface Work {
@@ -75,52 +81,55 @@ export function bodyOf(work: Work, path: string, before = ''): string {
  */
 export function bodyWithin(work: Work, maxChars: number, path?: string): string {
   const { baseCommits = [], goal } = work;
-  const room = new Room(maxChars - FRAME_CHARS);
+  const [room, markup] = [new Room(maxChars - FRAME_CHARS), markdownIn(path)];
   const tasks = work.tasks.filter(({ role, takesOut }) => (role ?? takesOut) === undefined);
   const kept = withoutRemovedWork(goal, tasks).filter(({ revertedBy }) => revertedBy === undefined);
   const { backlog, folded, open: waiting, problems, unchecked } = reportParts(goal, work.tasks, work);
   const brief = ({ heading, items: rows, key }: ReportSection): readonly string[] =>
-    headed(heading, room.take(rowLines(rows.map(withoutDetails)), key === 'unmet' || key === 'behavior' ? 0.5 : 0.15));
+    headedBlock(
+      heading,
+      room.take(rowLines(rows.map(withoutDetails)), key === 'unmet' || key === 'behavior' ? 0.5 : 0.15),
+    );
   const intro = room.take(goalLines(work), 0.5);
   const itemBlocks = [...waiting, ...backlog].flatMap((list) =>
-    headed(list.heading, backlogLines(list, { ...work, path, room })),
+    headedBlock(list.heading, backlogLines(list, { ...work, markup, room })),
   );
   const found = problems.flatMap(brief);
   const merged = kept.filter((task) => task.merged);
-  const listed = taskLines(merged, path, room);
-  const commits = room.take(
-    baseCommits.map(({ id, subject }) => `- ${id.slice(0, 12)} ${markdownText(subject)}`),
+  const listed = room.takeClosing(
+    listMergedTaskRows(merged, markup).map((row) => ({ ...row, text: `- ${row.text}` })),
+    0.4,
+  );
+  const commits = room.list(
+    baseCommits.map(({ id, subject }) => `${id.slice(0, 12)} ${markup.text(subject)}`),
     0.1,
   );
   const findings = problems.flatMap(({ items: rows }) => rows.filter(({ rating }) => rating !== undefined));
   const usage = sumOf(work.tasks.flatMap((task) => task.usage ?? []));
-  const open = [
-    ...headed(
-      'not included',
-      room.take(
-        tasks.flatMap((task) =>
-          task.revertedBy || kept.includes(task) ? exclusionLines(task, path) : `- ${markdownCode(task.id)}: taken out`,
-        ),
-        0.25,
-      ),
-    ),
-    ...found,
-  ];
+  const excluded = tasks.flatMap((task) =>
+    task.revertedBy || kept.includes(task) ? listExclusionRows(task, markup) : `${markup.code(task.id)}: taken out`,
+  );
+  const open = [...headedBlock('not included', room.list(excluded, 0.25)), ...found];
+  const { common, exceptions } = listEvidenceRows(work, markup);
+  const details = kept.flatMap((task) => (task.state === 'completed' ? listTaskEvidenceRows(task, markup) : []));
   const result = open.length === 0 ? [] : [`${merged.length} of ${counted(tasks.length, 'task')} merged`];
   const blocks = [
-    ...(intro.length === 0 ? headed('result', result) : headed('goal', [intro.join('\n\n')])),
+    ...(intro.length === 0 ? headedBlock('result', result) : headedBlock('goal', [intro.join('\n\n')])),
     ...itemBlocks,
     ...open,
-    ['### Tasks', ...(merged.length > MAX_UNFOLDED_TASKS ? fold(`${merged.length} tasks`, listed) : listed)].join('\n'),
-    ...headed('earlier commits that are not from this run', commits),
-    ...headed('merging', mergingLines(work)),
-    ...headed('evidence', commonEvidence(work, room)),
+    [
+      '### Tasks',
+      ...(merged.length > MAX_UNFOLDED_TASKS ? foldedBlock(`${merged.length} tasks`, listed) : listed),
+    ].join('\n'),
+    ...headedBlock('earlier commits that are not from this run', commits),
+    ...headedBlock('merging', mergingLines(work)),
+    ...headedBlock('evidence', [...room.list(common, 0.25), ...room.list(exceptions, 0.6)]),
     ...unchecked.flatMap(brief),
     ...(usage.costMicros === 0 ? [] : [`Cost of the tasks: ${markdownText(costText(usage))}`]),
     ...[{ heading: 'Details of the findings above', items: findings }, ...folded].flatMap(({ heading, items }) =>
-      fold(heading, room.take(rowLines(items), 0.4)),
+      foldedBlock(heading, room.take(rowLines(items), 0.4)),
     ),
-    ...fold('Evidence per task', room.take(kept.filter(({ state }) => state === 'completed').flatMap(detailsOf), 1)),
+    ...foldedBlock('Evidence per task', room.list(details, 1)),
   ];
   return [MARKER, blocks.join('\n\n'), MARKER].join('\n');
 }
@@ -138,28 +147,6 @@ export function splitDescription(body: string): Readonly<Record<'above' | 'below
   };
 }
 
-/** The characters that remain for the lists of a description. A line is counted in UTF-16 code units, which is never less. */
-class Room {
-  #chars: number;
-
-  constructor(chars: number) {
-    this.#chars = chars;
-  }
-
-  /** The first lines that fit in a `share` (0 to 1) of what remains, and a line that counts the others. */
-  take(lines: readonly string[], share: number, more = 'more'): readonly string[] {
-    const reserved = this.#chars * (1 - share);
-    const taken: string[] = [];
-    for (const line of lines) {
-      if (this.#chars - line.length - 1 < reserved) break;
-      this.#chars -= line.length + 1;
-      taken.push(line);
-    }
-    const omitted = lines.length - taken.length;
-    return omitted === 0 ? taken : [...taken, `- … and ${omitted} ${more}; see \`raft-manager runs show\``];
-  }
-}
-
 function goalLines({ goal, tasks }: Work): readonly string[] {
   return [goalTitle(goal) ?? [], goalHeadline(goal, tasks) ?? []].flat().map((text) => markdownText(text));
 }
@@ -168,18 +155,6 @@ function mergingLines({ commitCount = 0 }: Work): readonly string[] {
   if (commitCount <= MAX_REBASED_COMMITS) return [];
   const limit = `GitHub's "Rebase and merge" takes at most ${MAX_REBASED_COMMITS}`;
   return [`This has ${commitCount} commits, and ${limit}. To keep them apart, merge it with a merge commit.`];
-}
-
-/** A block of lines below a heading; none if there are no lines. */
-function headed(heading: string, lines: readonly string[]): readonly string[] {
-  return lines.length === 0
-    ? []
-    : [`### ${heading.replace(/^./, (first) => first.toUpperCase())}\n${lines.join('\n')}`];
-}
-
-/** A block of lines that the reader can expand; none if there are no lines. */
-function fold(summary: string, lines: readonly string[]): readonly string[] {
-  return lines.length === 0 ? [] : [`<details><summary>${summary}</summary>\n\n${lines.join('\n')}\n\n</details>`];
 }
 
 /** A finding as one short line. Other rows are unchanged. */
@@ -203,120 +178,27 @@ function rowStart(row: ReportRow): string {
   return `- ${mark ? `**${markdownText(mark)}** ` : ''}${row.label ? `${markdownCode(row.label)}: ` : ''}`;
 }
 
-/** Why the work of a task is not part of the result. Empty if it is, or if no one waits for a task without changes. */
-function exclusionLines(task: TaskJson, path: string | undefined): readonly string[] {
-  const { id, merged, reason, revertedBy, source, state, title } = task;
-  const issue = issueNumberIn(path, source);
-  const name = issue === undefined ? markdownCode(id) : `${markdownText(title)} (#${issue}, ${markdownCode(id)})`;
-  if (revertedBy !== undefined) return [`- ${name}: reverted by ${markdownCode(revertedBy)}`];
-  if (state === 'completed')
-    return merged || issue === undefined ? [] : [`- ${name}: ${markdownText(whyNotFixed(task) ?? '')}`];
-  return merged ? [] : [`- ${name}: ${state}${reason && `, ${markdownText(reason)}`}`];
-}
-
-/** The number of the issue that `source` names, if it belongs to the repository `path`. */
-function issueNumberIn(path: string | undefined, source: string | null | undefined): string | undefined {
-  const key = path === undefined ? undefined : keyIn(path, source);
-  return key !== undefined && /^\d+$/.test(key) ? key : undefined;
-}
-
 /** The rows of a backlog. An issue that stays open is in parentheses, so that no word of its title can close it. */
 function backlogLines(
   { items: rows, key }: ReportSection,
-  {
-    goal,
-    path,
-    room,
-    tasks,
-  }: Pick<Work, 'goal' | 'tasks'> & { readonly path: string | undefined; readonly room: Room },
+  { goal, markup, room, tasks }: Pick<Work, 'goal' | 'tasks'> & { readonly markup: Markup; readonly room: Room },
 ): readonly string[] {
   const limit = key === 'open-items' ? MAX_STATEMENT_CHARS : MAX_LINE_CHARS;
-  const entries = rows.map((row): Entry => {
+  const entries = rows.map((row): ClosingRow => {
     const { commits, evidence, label, notes = [], text } = row;
     const item = goal?.items?.find(({ id }) => id === label);
-    const issue = issueNumberIn(path, item?.source);
+    const issue = markup.issue(item?.source);
     // A merged pull request has closed its issues, and the maintainer may have reopened them since.
     const isMerged = item?.delivery === 'landed' && tasks.some(({ mergedIn }) => mergedIn);
-    const closes = issue && item && goal && !isMerged && isFixedItem(item, goal) ? ` Closes #${issue}` : '';
+    const closes = item && goal && !isMerged && isFixedItem(item, goal) ? issue : undefined;
     const head = rowStart(row) + markdownText(text);
     const texts = [evidence || [], notes].flat().map((one) => markdownText(one, limit));
     const isAsking = issue !== undefined && item?.state === 'open';
-    const where = isAsking ? `Answer in a comment here that mentions #${issue}, or on that issue.` : [];
+    const where = isAsking ? `Answer in a comment here that mentions ${issue}, or on that issue.` : [];
     const details = [commits ? formatCommits(commits.list) : [], texts, where].flat().map((one) => `\n  - ${one}`);
-    return { closes, line: `${head}${closes || (issue ? ` (#${issue})` : '')}${details.join('')}` };
+    return { closes, text: `${head}${closes ? ` Closes ${closes}` : issue ? ` (${issue})` : ''}${details.join('')}` };
   });
-  return takeEntries(entries, room, 0.6);
-}
-
-/** A line of a list, and the words in it that close an issue, if any. */
-type Entry = Readonly<Record<'closes' | 'line', string>>;
-
-/** The lines that fit in a `share` of the room. One that is omitted still closes its issue. */
-function takeEntries(entries: readonly Entry[], room: Room, share: number): readonly string[] {
-  const listed = room.take(
-    entries.map(({ line }) => line),
-    share,
-  );
-  const rest = entries.filter(({ closes, line }, at) => closes !== '' && listed[at] !== line);
-  return [
-    ...listed,
-    ...room.take(
-      rest.map(({ closes }) => `-${closes}`),
-      0.9,
-      'more issues, which this pull request does not close',
-    ),
-  ];
-}
-
-/** How the tasks were checked: what they have in common, then the exceptions. */
-function commonEvidence({ tasks, verify }: Work, room: Room): readonly string[] {
-  const { notes, totals, verified } = summarizeEvidence(tasks);
-  // Tasks that an earlier release has merged have no details.
-  const detailed = new Set(verified.map(({ command }) => command));
-  const common = [
-    ...verified.map(
-      ({ command, tasks: count, tests }) => `- Verified ${count} with ${markdownCode(commandText(command))}: ${tests}`,
-    ),
-    ...verify
-      .filter((one) => !detailed.has(one))
-      .map((one) => `- Passed on the merged result: ${markdownCode(commandText(one))}`),
-  ];
-  const summary = [...totals.map((text) => `- ${text}`), ...common];
-  return [
-    ...room.take(summary, 0.25),
-    ...room.take(
-      notes
-        .filter(({ label }) => label !== REVERTED)
-        .map((note) => `- ${markdownCode(namesText(note.ids))}: ${lineText(note)}`),
-      0.6,
-    ),
-  ];
-}
-
-function taskLines(merged: readonly TaskJson[], path: string | undefined, room: Room): readonly string[] {
-  // The text of a message is private.
-  const messaged = new Set(messagedTasks(merged).map(({ id }) => id));
-  const entries = merged.map((task): Entry => {
-    const { id, source, title } = task;
-    const name = `${markdownText(title)}${title === id ? '' : ` (${markdownCode(id)})`}`;
-    const issue = issueNumberIn(path, source);
-    const closes = issue && !isPartialFix(task) ? ` Closes #${issue}` : '';
-    const reference = closes || (issue ? ` Part of #${issue}` : '');
-    return { closes, line: `- ${name}${messaged.has(id) ? ' (with later instructions from a user)' : ''}${reference}` };
-  });
-  return takeEntries(entries, room, 0.4);
-}
-
-/** One line, so that hundreds of tasks fit. The agent's summary is in the commit. */
-function detailsOf(task: TaskJson): readonly string[] {
-  const lines = evidenceLines(task)
-    .filter(({ label }) => label !== 'done')
-    .map((line) => (line.label === 'tree' ? { ...line, text: line.text.slice(0, 12) } : line));
-  return lines.length === 0 ? [] : [`- ${markdownCode(task.id)}: ${lines.map(lineText).join(' · ')}`];
-}
-
-function lineText({ isCode, label, text }: EvidenceLine): string {
-  return `**${label}** ${isCode ? markdownCode(text) : markdownText(text)}`;
+  return room.takeClosing(entries, 0.6);
 }
 
 /** Maximum length of a title, in UTF-16 code units before escaping. GitHub's limit is 256 characters. */
