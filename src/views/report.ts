@@ -6,7 +6,7 @@ import { type Finding, isOpenFinding } from '#consensus/tasks/findings/finding.t
 import type { GoalJson, PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import { namesChangedFiles } from '#consensus/tasks/queue/queue-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { isInResult } from '#consensus/tasks/task/user-messages.ts';
+import { isInResult, resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { summarizeEvidence, uncheckedWork } from './evidence-summary.ts';
 import { commandText } from './evidence-text.ts';
 import {
@@ -63,6 +63,8 @@ export interface ReportParts {
   /** What is not done or still wrong, what changes for existing users, and the serious older faults. */
   readonly problems: readonly ReportSection[];
   readonly unchecked: readonly ReportSection[];
+  /** The messages of users. Only a terminal has them, because other places may be public. */
+  readonly messages: readonly ReportList[];
   readonly folded: readonly ReportSection[];
 }
 
@@ -139,6 +141,7 @@ export function reportParts(
       ...section('serious', 'serious older faults', group('serious')),
     ],
     unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),
+    messages: listUserMessages(tasks),
     folded: [
       ...fold('unchecked', (count) => `${count} notes on what was not searched`, foldedNotes),
       ...fold('repaired', (count) => `${counted(count, 'finding')} repaired`, group('repaired')),
@@ -244,6 +247,15 @@ function secondPassNotes(tasks: readonly ReportedTask[]): readonly ReportRow[] {
     if (pass?.state === 'not-done') return { label, text: `no second pass: ${pass.reason}` };
     return pass?.state === 'done' && pass.notSearched ? { label, text: `not searched: ${pass.notSearched}` } : [];
   });
+}
+
+function listUserMessages(tasks: readonly ReportedTask[]): readonly ReportList[] {
+  const items = resultMessages(tasks).map(({ by, inReplyTo, task, text }) => ({
+    label: `${by} to ${task}`,
+    text,
+    ...(inReplyTo && { evidence: `in reply to ${inReplyTo}` }),
+  }));
+  return items.length === 0 ? [] : [{ heading: 'messages that override the plan', items }];
 }
 
 function changedInstructions(tasks: readonly ReportedTask[]): readonly ReportRow[] {

@@ -28,7 +28,10 @@ export function isInResult(task: Pick<TaskJson, 'abandoned' | 'merged' | 'revert
  * The messages that have shaped the result of `tasks`, in the order in which they were sent: those that its authors and its
  * testers have received. Grants are left out, and so are the messages that the task `reader` has itself.
  */
-export function resultMessages(tasks: readonly TaskJson[], reader?: TaskJson): readonly ResultMessage[] {
+export function resultMessages(
+  tasks: readonly Omit<TaskJson, 'hooks' | 'output'>[],
+  reader?: TaskJson,
+): readonly ResultMessage[] {
   const received = markReverted(tasks)
     .filter((task) => isInResult(task) || task.role === 'tester')
     .flatMap((task) => task.notes.filter(isInstruction).map((note) => [keyOf(task, note), { note, task }] as const));
@@ -44,6 +47,6 @@ function isInstruction(note: Note): boolean {
 }
 
 /** The identity of a message. Each tester of a round has a copy of it, which a later entry of the log may have added. */
-function keyOf({ id, round }: TaskJson, { index, text }: Note): string {
+function keyOf({ id, round }: Pick<TaskJson, 'id' | 'round'>, { index, text }: Note): string {
   return round === undefined ? `${id}@${index}` : `${round} ${text}`;
 }

@@ -6,9 +6,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import { goalHeadline, goalTitle, reproducedFaults } from '#views/goal-report.ts';
-import type { ReportList } from '#views/report.ts';
 import { reportParts } from '#views/report.ts';
 import { detailedSections } from './report-lists.ts';
 import { noColours, type TableOptions } from './table.ts';
@@ -31,16 +29,6 @@ export function goalLines(
   ];
   const open = goal?.items === undefined ? [] : detailedSections(reportParts(goal, tasks, { run }).open, columns);
   return [...wrapLines(lines, columns), ...open];
-}
-
-/** The messages of users. They are not among the `reportParts`, because a pull request must not quote them. */
-export function messageSection(tasks: readonly TaskJson[]): readonly ReportList[] {
-  const items = resultMessages(tasks).map(({ by, inReplyTo, task, text }) => ({
-    label: `${by} to ${task}`,
-    text,
-    ...(inReplyTo && { evidence: `in reply to ${inReplyTo}` }),
-  }));
-  return items.length === 0 ? [] : [{ heading: 'messages that override the plan', items }];
 }
 
 /** What the decisions on a check do. */

@@ -22,7 +22,7 @@ import { isWorkDone, landedPartText, setupLines, uncountedText } from '#views/ru
 import { wholeCostLines } from './costs.ts';
 import { DEFAULT_COLUMNS, type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
 import { evidenceSummaryLines } from './evidence.ts';
-import { goalLines, messageSection } from './goal.ts';
+import { goalLines } from './goal.ts';
 import { briefItems, briefSections, detailedSections, wrappedFindings } from './report-lists.ts';
 import { resultText } from './runs.ts';
 import { usageWords } from './status.ts';
@@ -162,7 +162,7 @@ function findingsAndChecks(
   detail: Detail,
   options: ReportOptions,
 ): readonly string[] {
-  const { backlog, folded, problems, run, tasks, unchecked } = report;
+  const { backlog, folded, messages, problems, run, tasks, unchecked } = report;
   const { columns = DEFAULT_COLUMNS, command } = options;
   const isWhole = options.rows === undefined;
   const lists = (sections: readonly ReportList[], limit: number): readonly string[] =>
@@ -188,14 +188,14 @@ function findingsAndChecks(
       ...backlog.flatMap((list) => briefItems(list, { columns, limit: detail.notes })),
       '',
       ...evidenceLine(tasks, columns),
-      ...lists([...unchecked, ...messageSection(tasks)], detail.notes),
+      ...lists([...unchecked, ...messages], detail.notes),
       ...closing,
     ];
   }
   return [
     ...lists([...backlog, ...problems], detail.findings),
     ...(isWhole ? wrapLines(evidence, options.columns) : evidence.map((line) => cut(line, columns))),
-    ...lists([...unchecked, ...messageSection(tasks), ...(isWhole ? folded : [])], detail.notes),
+    ...lists([...unchecked, ...messages, ...(isWhole ? folded : [])], detail.notes),
     ...(closing.length === 0 ? [] : ['', ...closing]),
   ];
 }

@@ -40,7 +40,7 @@ import { wholeCostText } from '#views/whole-cost.ts';
 import { costCell } from './costs.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { followLines } from './follow.ts';
-import { checkSteps, goalLines, messageSection } from './goal.ts';
+import { checkSteps, goalLines } from './goal.ts';
 import { queueLines } from './queue.ts';
 import { detailedSections } from './report-lists.ts';
 import { limitsText, usageWords } from './status.ts';
@@ -160,7 +160,7 @@ export function historyLines(
   );
   const queue = shownQueue(run);
   const goal = goalLines(run, tasks, options);
-  const { backlog, folded, problems, unchecked } = reportParts(run.goal, tasks, { run });
+  const { backlog, folded, messages, problems, unchecked } = reportParts(run.goal, tasks, { run });
   return [
     ...(goal.length === 0 ? [] : [...goal, ...detailedSections(backlog, options.columns), '']),
     ...facts,
@@ -170,7 +170,7 @@ export function historyLines(
     ...followLines(run.follow),
     ...detailedSections(problems, options.columns),
     ...wrapLines(section('evidence', evidenceSummaryLines(tasks)), options.columns),
-    ...detailedSections([...unchecked, ...messageSection(tasks), ...folded], options.columns),
+    ...detailedSections([...unchecked, ...messages, ...folded], options.columns),
     ...(isQueueNotable(queue) ? queueLines(queue) : []),
     ...section('critical path', timing == null ? [] : timingLines(timing)),
     ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(checkSteps)), ...steps], options),
