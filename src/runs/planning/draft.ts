@@ -160,7 +160,12 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   // Warnings have positions in the revised text.
   const current = revise && (await readPlan(revise.plan, out, { ...planning, warn: () => undefined }));
   const objective = current ?? (await readObjective(planning, { cwd, issues: planning.backlog?.text }));
-  const { base, notes, repository, root } = await checkRepository(cwd, { fetched, taskFile: out, worktrees });
+  const { base, notes, repository, root } = await checkRepository(cwd, {
+    fetched,
+    goalFile: planning.from,
+    taskFile: out,
+    worktrees,
+  });
   if (into !== undefined) await checkBranchName({ repository }, into);
   const edited = current && parseTaskFile(out, current.text, { project: projectKeys });
   const { directory: named } = edited?.defaults ?? projectKeys;

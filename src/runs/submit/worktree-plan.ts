@@ -42,6 +42,8 @@ export interface WorktreeOptions extends KeyOptions {
   readonly worktrees?: string;
   /** The `base` of the plan, which has no flag. The run starts there if the checkout is still merely behind it. */
   readonly plannedBase?: string | undefined;
+  /** The file from which `plan` has just read the goal. */
+  readonly goalFile?: string | undefined;
 }
 
 interface WorktreeRequest {
@@ -100,6 +102,7 @@ export async function planWorktrees(
   const { base, notes, repository, root } = await checkRepository(cwd, {
     count: agents + 1,
     fetched: start?.base,
+    goalFile: options.goalFile,
     taskFile: path,
     worktrees: options.worktrees,
   });

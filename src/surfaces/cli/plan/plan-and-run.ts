@@ -178,7 +178,11 @@ async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise
   // The overview names the client.
   const notingContext: RunContext = { ...context, inform: () => undefined, warn: (note) => notes.push(note) };
   const text = await readTaskText(flags.out);
-  const run = await planRun({ path: flags.out }, { ...runOptionsOf(flags), plannedBase: drafted.base }, notingContext);
+  const run = await planRun(
+    { path: flags.out },
+    { ...runOptionsOf(flags), plannedBase: drafted.base, goalFile: flags.from },
+    notingContext,
+  );
   const plan = await readPlan({ ...drafted, text }, flags.out, notingContext);
   const agentFiles = await agentFilesOfRun(run, context);
   const warnings = [...notes, ...agentFiles.notices, ...deliveryWarnings(run)];

@@ -1,8 +1,8 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 
+import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { usdText } from '#consensus/tasks/task/usage.ts';
-import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
@@ -10,6 +10,12 @@ import { confinesUnderAuto } from '#work/executors/port.ts';
 import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { sandboxProblem } from '#work/sandbox/availability.ts';
 import { type Setting, targetSetting } from '../view/plan.ts';
+
+const SANDBOX_EFFECTS: Readonly<Record<SandboxMode, string>> = {
+  auto: "agents' commands cannot write to your files or read your credentials",
+  strict: 'agents, setup and verify cannot write to your files or read your credentials',
+  off: "none, so agents' commands run with your rights",
+};
 
 export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEnv): Promise<readonly Setting[]> {
   const { roster, worktrees } = run.settings;
@@ -26,9 +32,7 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
     ['sandbox', await sandboxText(run, environment)],
     ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
     targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }, worktrees?.pullRequest),
-    ...(run.goal?.unfinished
-      ? [['backlog', 'finished items land without the others (unfinished: skip)'] as const]
-      : []),
+    ...(run.goal?.unfinished ? [['backlog', 'finished issues land, even if others fail or need you'] as const] : []),
     ...(run.settings.follow ? [['follow', followText(run)] as const] : []),
   ];
 }
@@ -46,12 +50,12 @@ function testerText({ goal }: PlannedRun): string {
 function reviewText({ tasks }: PlannedRun): string {
   const duties = tasks
     .flatMap(({ worktree }) => worktree?.review ?? [])
-    .map(({ when }) => (when === 'findings' ? 'judges the holds of' : 'approves'));
+    .map(({ when }) => (when === 'findings' ? 'judges doubtful changes, such as weakened tests, in' : 'approves'));
   const shareText = (count: number) => (count === tasks.length ? 'each task' : `${count} of ${tasks.length} tasks`);
   const shares = [...counted(duties)].map(([duty, count]) => `${duty} ${shareText(count)}`);
   const passes = tasks.filter((task) => isPrompt(task) && task.worktree?.secondPass).length;
   const steps = [
-    ...(passes === 0 ? [] : [`a second pass runs and repairs ${shareText(passes)}`]),
+    ...(passes === 0 ? [] : [`a second agent tries and repairs ${shareText(passes)}`]),
     ...(shares.length === 0 ? [] : [`a reviewer agent ${shares.join(', and ')}`]),
   ];
   return steps.join('; ') || 'none';
@@ -64,10 +68,16 @@ async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.
   const executors = settings.roster.nodes.map((node) => executorOf(settings.roster, node));
   const mayConfine = modes.has('strict') || executors.some(confinesUnderAuto);
   const problem = modes.has('auto') && mayConfine ? await sandboxProblem(environment) : undefined;
-  const custom = new Set(executors.filter(isCustomExecutor).map((name) => `"${name.split(':')[0]}:"`));
+  const unconfined = new Set(
+    executors.flatMap((name) => (confinesUnderAuto(name) ? [] : `"${name.replace(/:.*/s, ':')}"`)),
+  );
   return [
-    [...modes].join(', '),
-    ...(custom.size > 0 && modes.has('auto') ? [`only strict confines ${[...custom].join(' and ')} agents`] : []),
+    ...[...modes].flatMap((mode) =>
+      mode === 'auto' && (!mayConfine || problem !== undefined) ? [] : `${SANDBOX_EFFECTS[mode]} (${mode})`,
+    ),
+    ...(modes.has('auto') && unconfined.size > 0
+      ? [`none for ${[...unconfined].join(' and ')} agents; --sandbox strict confines them`]
+      : []),
     ...(hosts.size === 0 ? [] : [`additional hosts: ${[...hosts].join(', ')}`]),
     ...(problem === undefined ? [] : [`not available: ${problem}`]),
   ].join('; ');

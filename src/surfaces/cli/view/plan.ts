@@ -161,8 +161,9 @@ export function usageSettings({ usage }: Pick<GoalPlan, 'usage'>): readonly Sett
 
 /** The file of a plan, with the cost of planning. */
 export function fileSetting({ usage }: Pick<GoalPlan, 'usage'>, file: string): Setting {
-  if (usage === undefined || isNothing(usage)) return ['file', file];
-  return ['file', `${file}; planning cost ${usage.costMicros === 0 ? 'unknown' : costText(usage)}`];
+  const fate = `${file}, which you need not commit, and can delete when the run has finished`;
+  if (usage === undefined || isNothing(usage)) return ['file', fate];
+  return ['file', `${fate}; planning cost ${usage.costMicros === 0 ? 'unknown' : costText(usage)}`];
 }
 
 /** What each agent will be told. Every line of a text is indented, so that it cannot pass for one of ours. */

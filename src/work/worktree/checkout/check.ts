@@ -38,6 +38,8 @@ export interface CheckOptions {
   readonly count?: number;
   /** The task file, relative to `cwd`. Worktrees do not need it, so it does not count as an uncommitted change. */
   readonly taskFile?: string | undefined;
+  /** The file from which the goal was read, relative to `cwd`. The plan has its text, so it does not count either. */
+  readonly goalFile?: string | undefined;
 }
 
 export interface CheckedRepository extends Pick<RunPlace, 'repository' | 'root'> {
@@ -260,10 +262,13 @@ async function notesOn(repository: string, base: string): Promise<readonly strin
 function withoutOwnFiles(
   repository: string,
   cwd: string,
-  { taskFile = DEFAULT_PLAN_FILE }: CheckOptions,
+  { goalFile, taskFile = DEFAULT_PLAN_FILE }: CheckOptions,
 ): readonly string[] {
   const plans = entriesIn(cwd).flatMap(({ name }) => (PLAN_FILE_NAME.test(name) ? name : []));
-  const files = [join(repository, PROJECT_FILE_NAME), ...[...plans, taskFile].map((name) => resolve(cwd, name))];
+  const files = [
+    join(repository, PROJECT_FILE_NAME),
+    ...[plans, taskFile, goalFile ?? []].flat().map((name) => resolve(cwd, name)),
+  ];
   const exclusions = files
     .filter((path) => existsSync(path))
     // If the file is a link, git lists the link.

@@ -127,11 +127,11 @@ test('the task file does not count as an uncommitted change', async () => {
   expect(await notesFor('plans/*.yaml')).toEqual(oneFile);
 });
 
-test('uncommitted files are named, except for the project file and the default plan', async () => {
+test('uncommitted files are named, except for the project file, the default plan and the goal', async () => {
   const { top } = TestRepository.withFiles(FILES);
-  write(top, { 'raft-manager.yaml': '', 'plan.yaml': '' });
-  expect((await checkRepository(top, { taskFile: 'other.yaml' })).notes).toEqual([]);
-  write(top, { 'b\u001B[2J': '', c: '', d: '', e: '' });
+  write(top, { 'raft-manager.yaml': '', 'plan.yaml': '', e: '' });
+  expect((await checkRepository(top, { goalFile: 'e', taskFile: 'other.yaml' })).notes).toEqual([]);
+  write(top, { 'b\u001B[2J': '', c: '', d: '' });
   expect((await checkRepository(top)).notes).toEqual([expect.stringMatching(/changes in b, c, d and 1 more$/)]);
 });
 
