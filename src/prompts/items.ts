@@ -15,7 +15,7 @@ const OPEN_ITEM =
 
 /** Describes the fields of an outcome besides `is`. */
 const OUTCOME_FIELDS =
-  '"of" is the id of the item that a duplicate repeats. "reason" says why in a sentence or two. For an open item, the user reads nothing else: write the whole question, what was tried, and your recommendation if you have one.';
+  '"of" is the id of the item that a duplicate repeats. "reason" says why in a sentence or two. For an open item, the user reads nothing else: in at most three sentences, say what is missing or was tried, ask the question, and give your recommendation if you have one.';
 
 /** How a concern gets into the row of its item. */
 const FINDING_LABEL = 'Name the id of its item in the text of each concern about one.';
