@@ -101,6 +101,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'cancel-run': 'operate',
   'land-run': 'operate',
   'record-target': 'operate',
+  'record-digest': 'operate',
   'follow-run': 'operate',
   'delete-run': 'operate',
   // Between the processes of the swarm only.

@@ -1,5 +1,6 @@
 import { Packr } from 'msgpackr/pack';
 import type { FullId } from '#base/values/ids.ts';
+import type { Digest, DigestRow } from '../goal/digest.ts';
 import type { IssueChange, IssueReading } from '../goal/issue-reading.ts';
 import type { LandedPart, RunResult, TargetReading } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
@@ -187,6 +188,7 @@ const runResult = record<RunResult>(
 );
 
 const merged = record<NonNullable<TargetReading['merged']>>({ commit: text, upTo: positive });
+const digest = record<Digest>({ verdict: natural, rows: list(record<DigestRow>({ text, covers: texts })) });
 const targetReading = record<TargetReading>({ goneItems: list(text) }, { merged });
 
 const issueChange = record<IssueChange>({ item: text, text }, { isNotPlanned: isTrue });
@@ -309,6 +311,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }, { hostFence }],
   'record-target': [{ runId: text, reading: targetReading }, { hostFence }],
+  'record-digest': [{ taskId: text, digest }, { usage }],
   'follow-run': [{ runId: text, follow: followRecord }],
   'delete-run': [{ runId: text }],
   'report-phase': [{ ...fenced, phase: oneOf('setup', 'working', 'review') }, { waitsFor: text }],

@@ -1,4 +1,5 @@
 import type { FullId, TaskId } from '#base/values/ids.ts';
+import type { Digest } from '../goal/digest.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { IssueReading } from '../goal/issue-reading.ts';
 import type { FollowRecord } from '../run/follow.ts';
@@ -397,6 +398,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly 'land-run': HostFence & { readonly runId: string; readonly result: RunResult };
   /** Records what has become of the work that the run has delivered. From log level 14. */
   readonly 'record-target': HostFence & { readonly runId: string; readonly reading: TargetReading };
+  /** Stores the rows of the closing message with a tester, and counts what they have cost. From log level 14. */
+  readonly 'record-digest': { readonly taskId: Id; readonly digest: Digest; readonly usage?: Usage };
   /** Replaces the record of the run's pull request, if that has the version before this one. */
   readonly 'follow-run': { readonly runId: string; readonly follow: FollowRecord };
   /** Removes a run that is not running, with its tasks. */

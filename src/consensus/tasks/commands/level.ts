@@ -3,6 +3,7 @@ import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import { EVIDENCE_LEVEL, FINDING_LEVEL, findingsAt } from '../findings/finding.ts';
 import { areasOf } from '../goal/areas.ts';
+import { DIGEST_LEVEL } from '../goal/digest.ts';
 import {
   type AgentChoice,
   AREA_LEVEL,
@@ -84,6 +85,7 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'follow-run': UNATTENDED_LEVEL,
   'delete-run': RUN_LEVEL,
   'record-target': TARGET_LEVEL,
+  'record-digest': DIGEST_LEVEL,
   'report-phase': QUEUE_LEVEL,
   'report-capacity': UNATTENDED_LEVEL,
   'start-review': QUEUE_LEVEL,

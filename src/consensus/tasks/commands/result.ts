@@ -80,6 +80,7 @@ export interface ResultValues<Id extends TaskId = TaskId> extends QueueResultVal
   readonly 'cancel-run': { readonly runId: string };
   readonly 'land-run': { readonly runId: string };
   readonly 'record-target': { readonly runId: string };
+  readonly 'record-digest': { readonly taskId: FullId };
   readonly 'follow-run': { readonly runId: string };
   readonly 'delete-run': { readonly runId: string };
 }

@@ -30,6 +30,7 @@ import {
   MAX_WORK_CHARS,
   MIN_LEASE_MS,
 } from '#base/limits/tasks.ts';
+import { MAX_DIGEST_ROWS } from '../goal/digest.ts';
 import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
 import { isDirectoryPath } from '../task/directory.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES } from '../task/sandbox.ts';
@@ -182,6 +183,9 @@ const issueReading = z.strictObject({
   defaultBranch: line.exactOptional(),
   error: line.exactOptional(),
 });
+
+const digestRow = z.strictObject({ text: line, covers: z.array(id).max(MAX_DIGEST_ROWS) });
+const digest = z.strictObject({ verdict: count, rows: z.array(digestRow).max(MAX_DIGEST_ROWS) });
 
 const targetReading = z.strictObject({
   merged: z.strictObject({ commit: commitId, upTo: index }).exactOptional(),
@@ -374,6 +378,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
   z.strictObject({ kind: z.literal('land-run'), hostFence, runId: id, result: runResult }),
   z.strictObject({ kind: z.literal('record-target'), hostFence, runId: id, reading: targetReading }),
+  z.strictObject({ kind: z.literal('record-digest'), taskId, digest, usage: usageSchema.exactOptional() }),
   z.strictObject({ kind: z.literal('follow-run'), runId: id, follow: followRecord }),
   z.strictObject({ kind: z.literal('delete-run'), runId: id }),
   ...queueCommands,

@@ -212,6 +212,7 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.reviewDropped !== after.reviewDropped) hash.value({ reviewDropped: after.reviewDropped });
   if (before?.unresolvedReview !== after.unresolvedReview) hash.value({ unresolvedReview: after.unresolvedReview });
   if (before?.findingReports !== after.findingReports) hash.value({ findingReports: after.findingReports });
+  if (before?.digest !== after.digest) hash.value({ digest: after.digest });
   if (before?.capacity !== after.capacity) hash.value({ capacity: after.capacity });
   for (const mark of HASHED_MARKS) {
     if (before?.[mark] !== after[mark]) hash.value({ [mark]: after[mark] });

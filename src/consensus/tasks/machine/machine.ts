@@ -7,6 +7,7 @@ import { isKnownAt, raiseLevel } from '../commands/level.ts';
 import type { TaskResult } from '../commands/result.ts';
 import { approve, cancel, complete, fail, revise, startRun } from '../goal/commands.ts';
 import { settleBacklogs } from '../goal/give-up.ts';
+import { recordDigest } from '../goal/record-digest.ts';
 import { endFinishedRepairs } from '../goal/repair.ts';
 import { advanceRounds } from '../goal/round-progress.ts';
 import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
@@ -461,6 +462,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'land-run': landRun,
   'follow-run': followRun,
   'record-target': recordTarget,
+  'record-digest': recordDigest,
   'delete-run': deleteRun,
   'report-phase': reportPhase,
   'report-capacity': reportCapacity,

@@ -75,7 +75,7 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
     ...causeOf(record),
     ...workOf(record, last),
     ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted, secondPass: record.secondPass }),
-    ...present({ findingReports: record.findingReports }),
+    ...present({ findingReports: record.findingReports, digest: record.digest }),
     ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
   };
 }

@@ -3,6 +3,7 @@ import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
 import type { LoggedReport } from '../findings/finding.ts';
+import type { Digest } from '../goal/digest.ts';
 import type { GoalMarks, TaskRole } from '../goal/goal.ts';
 import {
   type CapacityRecord,
@@ -128,6 +129,8 @@ export interface TaskRecord extends GoalMarks {
   readonly reviews?: readonly Review[];
   /** What its agents have said about findings, oldest first; at most `MAX_FINDING_REPORTS`. */
   readonly findingReports?: readonly LoggedReport[];
+  /** The rows of the closing message, if it is the tester that gave the last verdict. From log level 14. */
+  readonly digest?: Digest;
   /** The last request for changes to its work, with the log index at which it went to the planner. */
   readonly unresolvedReview?: UnresolvedReview & { readonly index: number };
   /** It required a review until `revise` removed its reviewer. */
@@ -270,6 +273,8 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly result?: AgentResult;
   /** What the agents of all its attempts have said about findings, oldest first. From log level 11. */
   readonly findingReports?: readonly LoggedReport[];
+  /** The rows of the closing message, if it is the tester that gave the last verdict. From log level 14. */
+  readonly digest?: Digest;
   /** The commands that the agent of the latest attempt was not permitted to run. Absent if there are none. */
   readonly deniedCommands?: readonly string[];
   /** The commands in `deniedCommands` that cannot be granted, with the cause. Absent if there are none. */
