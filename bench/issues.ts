@@ -83,7 +83,7 @@ async function runNight(issues: readonly Issue[]): Promise<void> {
   const clientMs = sumOfTimes(readFileSync(join(folder, 'times'), 'utf8'));
   const ownMs = sumOfTimes(stderr.split('\n').slice(-3).join()) - clientMs;
   const quoted = readFileSync(plan, 'utf8').match(/^ +(?:## item-|>).*\n/gm) ?? [];
-  console.log(`\n${/^\d+ of \d+ done.*/m.exec(stdout)?.[0]}; the description has ${description.length} characters`);
+  console.log(`\n${/^\d+ of \d+ issues .*/m.exec(stdout)?.[0]}; the description has ${description.length} characters`);
   console.log(
     `${seconds.toFixed(0)} s; CPU ${(ownMs / 1_000).toFixed(1)} s, and ${(clientMs / 1_000).toFixed(1)} s in Claude Code; ${megabytes.toFixed(0)} MB`,
   );

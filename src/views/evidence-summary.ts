@@ -1,7 +1,7 @@
 /** Summarizes the evidence of many tasks, so that what they have in common is said once. */
 
 import { counted } from '#base/values/text.ts';
-import type { Review, Verification } from '#consensus/tasks/task/evidence.ts';
+import type { Review, TestCounts, Verification } from '#consensus/tasks/task/evidence.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isInResult } from '#consensus/tasks/task/user-messages.ts';
 import { currentReview } from './approvals.ts';
@@ -23,12 +23,14 @@ type Task = CheckedTask & Pick<TaskJson, 'abandoned' | 'endedAt' | 'id' | 'takes
 const MAX_NAMED_TASKS = 3;
 
 /** The tasks that passed one `verify` command. */
-interface VerifiedGroup {
+export interface VerifiedGroup {
   readonly command: string;
   /** `12 tasks in batches of up to 4` */
   readonly tasks: string;
   /** `68 tests passed (before: 60 passed)`, for the last tree and the one before the first; or that only the exit code counted. */
   readonly tests: string;
+  readonly after: TestCounts | undefined;
+  readonly before: TestCounts | undefined;
 }
 
 export interface EvidenceSummary {
@@ -108,6 +110,8 @@ function verifiedGroups(tasks: readonly Task[]): readonly VerifiedGroup[] {
   const hinted = all.findIndex(({ last }) => last.tests?.packages !== undefined);
   return all.map(({ count, first, largest, last }, at) => ({
     command: last.command,
+    after: last.tests,
+    before: first.parentTests,
     tasks: counted(count, 'task') + (largest > 1 ? ` in batches of up to ${largest}` : ''),
     tests:
       testsText(last.tests, first.parentTests, 'named') + (at === hinted ? '; go test -v counts single tests' : ''),

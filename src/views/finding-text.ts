@@ -34,6 +34,16 @@ export function byImportance(findings: readonly Finding[]): readonly Finding[] {
   return sorted.toSorted(first(({ kind }) => kind === 'regression'));
 }
 
+/** Whether a finding is a fault of security that the base has too, so that its text must not become public. */
+export function isOlderRisk({ about, kind }: Finding): boolean {
+  return kind === 'older-fault' && about?.isSecurity === true;
+}
+
+/** The row that stands for such findings where anyone may read it. Empty if there are none. */
+export function describeOlderRisks(count: number): readonly string[] {
+  return count === 0 ? [] : [`${counted(count, 'older fault')} of security; for details, run raft-manager runs show`];
+}
+
 /** Whether even the shortest report lists the finding. */
 export function isUrgentFinding(finding: Finding): boolean {
   const { about, kind, severity } = finding;

@@ -51,6 +51,16 @@ export function listWaitingItems({ goal }: Pick<RunJson, 'goal'>): readonly Item
   return (goal?.items ?? []).filter(({ run, state }) => state === 'open' && run === undefined);
 }
 
+/** The items that a finding is about. If it names none, that is the only item of the task that has raised it. */
+export function listItemsOf(finding: Finding, items: readonly ItemJson[]): readonly ItemJson[] {
+  const ids = listFindingItems(
+    finding,
+    items.map(({ id }) => id),
+  );
+  const ofTask = items.filter(({ run, tasks }) => run === undefined && tasks.includes(finding.raisedBy.task));
+  return ids.length === 0 && ofTask.length === 1 ? ofTask : items.filter(({ id }) => ids.includes(id));
+}
+
 interface RowContext {
   readonly findings?: readonly Finding[];
   readonly runId: string;
@@ -66,18 +76,7 @@ interface RowContext {
  */
 export function listItemRows(items: readonly ItemJson[], context: RowContext): readonly ReportRow[] {
   const { findings = [], runId, waits } = context;
-  const named = findings.filter(isOpenFinding).map((finding) => {
-    const own = listFindingItems(
-      finding,
-      items.map(({ id }) => id),
-    );
-    const ofTask = items.filter(({ run, tasks }) => run === undefined && tasks.includes(finding.raisedBy.task));
-    return {
-      finding,
-      about: (item: ItemJson) =>
-        own.includes(item.id) || (own.length === 0 && ofTask.length === 1 && ofTask[0] === item),
-    };
-  });
+  const named = findings.filter(isOpenFinding).map((finding) => ({ finding, about: listItemsOf(finding, items) }));
   const stepOf = (item: ItemJson | undefined) => item && waits?.get(item)?.step;
   const steps = items.map(stepOf);
   const rank = (item: ItemJson): number => (stepOf(item) ? steps.indexOf(stepOf(item)) : -1);
@@ -87,7 +86,7 @@ export function listItemRows(items: readonly ItemJson[], context: RowContext): r
   const titled = sorted.filter(({ state }) => state === 'done').slice(0, MAX_DONE_TITLES);
   return sorted.map((item, at) => {
     const wait = waits?.get(item);
-    const own = named.flatMap(({ about, finding }) => (about(item) ? finding : []));
+    const own = named.flatMap(({ about, finding }) => (about.includes(item) ? finding : []));
     const shared = wait === undefined || wait.step === stepOf(sorted[at + 1]) ? [] : [wait.reason, wait.step];
     const notes = [
       ...own.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`),

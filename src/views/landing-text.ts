@@ -144,6 +144,13 @@ function proposedText({ change, url }: OutcomeOf<'proposed'>): string {
   return change === 'updated' && isMergeRequest(url) ? `${text} (its description does not list the new work)` : text;
 }
 
+/** The `lines` of a landing without its count of tasks and the address of its pull request, which a closing message has. */
+export function withoutTally(lines: readonly string[]): readonly string[] {
+  return lines
+    .filter((line) => !/^(?:merged \d+ of \d+ tasks[^:,]*|(?:opened|updated) \w+ request \S+)$/.test(line))
+    .map((line) => line.replace(/^merged \d+ of \d+ tasks (?:\(\d+ reverted\) )?into/, 'the work is on'));
+}
+
 function mergedText({ merged, reverted, total }: Tally, branch: string): string {
   return `merged ${merged} of ${total} tasks${reverted === 0 ? '' : ` (${reverted} reverted)`} into ${branch}`;
 }

@@ -11,10 +11,12 @@ import { summarizeEvidence, uncheckedWork } from './evidence-summary.ts';
 import { commandText } from './evidence-text.ts';
 import {
   byImportance,
+  describeOlderRisks,
   type FindingGroup,
   findingGroup,
   findingProvenance,
   findingRating,
+  isOlderRisk,
   isUrgentFinding,
 } from './finding-text.ts';
 import { describeReading } from './fixed-issues.ts';
@@ -76,15 +78,19 @@ interface ReportContext {
   readonly run?: ReportedRun | undefined;
   /** The notices of the merge queue, for a surface that does not show them elsewhere. */
   readonly notices?: readonly string[] | undefined;
+  /** Present if anyone may read the report. It then only counts the older faults of security. */
+  readonly isPublic?: true;
 }
 
 export function reportParts(
   goal: GoalJson | undefined,
   tasks: readonly ReportedTask[],
-  { notices = [], run }: ReportContext = {},
+  { isPublic, notices = [], run }: ReportContext = {},
 ): ReportParts {
   const { assumptions = [], isInRepair, items = [] } = goal ?? {};
-  const findings = byImportance(listResultFindings(goal, tasks));
+  const all = byImportance(listResultFindings(goal, tasks));
+  const findings = all.filter((one) => !(isPublic && isOlderRisk(one)));
+  const hidden = describeOlderRisks(all.filter((one) => !findings.includes(one) && isOpenFinding(one)).length);
   const kept = withoutRemovedWork(goal, tasks);
   const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingRow);
   const withVerdict = (...verdicts: readonly ReportRow['status'][]) =>
@@ -95,15 +101,7 @@ export function reportParts(
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
     `${count} ${count === 1 ? 'criterion' : 'criteria'} ${words}`;
-  const gaps = [
-    ...uncheckedWork(kept),
-    ...listUnprovenLines(items),
-    ...(goal?.uncheckedCi ? [goal.uncheckedCi] : []),
-    ...notices.filter(namesChangedFiles),
-  ].map((text) => ({
-    text,
-    isUrgent: true,
-  }));
+  const gaps = listGaps(goal, kept, notices);
   const notes = secondPassNotes(kept);
   const [shownNotes, foldedNotes] = notes.length > MAX_UNFOLDED_NOTES ? [[], notes] : [notes, []];
   const runId = tasks[0]?.runId ?? 'RUN';
@@ -138,7 +136,7 @@ export function reportParts(
       ...section('behavior', `changes for existing users${age}`, group('behavior')),
       ...section('instructions', 'changed instructions for agents', changedInstructions(kept)),
       ...section('undivided', 'items that share a commit', listSharedCommitRows(items, kept)),
-      ...section('serious', 'serious older faults', group('serious')),
+      ...section('serious', 'serious older faults', [...group('serious'), ...hidden.map((text) => ({ text }))]),
     ],
     unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),
     messages: listUserMessages(tasks),
@@ -239,6 +237,16 @@ function findingRow(finding: Finding): ReportRow {
 
 function criterionRow({ id, outcome, ...verdict }: GoalJson['criteria'][number]): ReportRow {
   return { label: id, ...verdict, ...(outcome?.is === 'open' && { outcome: { state: 'open', text: 'open' } }) };
+}
+
+function listGaps(
+  goal: GoalJson | undefined,
+  kept: readonly ReportedTask[],
+  notices: readonly string[],
+): readonly ReportRow[] {
+  const { items = [], uncheckedCi = [] } = goal ?? {};
+  const texts = [uncheckedWork(kept), listUnprovenLines(items), uncheckedCi, notices.filter(namesChangedFiles)];
+  return texts.flat().map((text) => ({ text, isUrgent: true }));
 }
 
 /** What each second pass has not searched, or why there was none. */

@@ -46,6 +46,13 @@ export function findItemWait(
   return { subject: 'more budget', reason: `the budget is exhausted: ${run.budget.exhausted}`, step };
 }
 
+/** The waits of the tasks of `run` that do work, also of those without an item. */
+export function listTaskWaits(tasks: readonly ReportedTask[], run: ReportedRun | undefined): readonly ItemWait[] {
+  if (run === undefined || hasEnded(run.state)) return [];
+  const waiting = tasks.filter((task) => task.runId === run.id && !task.role && waitsForPerson(task, 'run'));
+  return waiting.map((task) => describeTaskWait(task, run.id));
+}
+
 function describeTaskWait(task: ReportedTask, runId: string): ItemWait {
   const subject = `task ${bareId(task.id)}`;
   // The reason of such a task may quote its agent, and a report may become public.

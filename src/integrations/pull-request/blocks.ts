@@ -10,6 +10,7 @@ export function markdownIn(path: string | undefined): Markup {
   return {
     text: (words) => markdownText(words),
     code: markdownCode,
+    command: markdownCode,
     strong: (words) => `**${words}**`,
     issue(source) {
       const key = path === undefined ? undefined : keyIn(path, source);

@@ -4,7 +4,10 @@ import type { IssueAttempt, IssueOutcome } from '#consensus/tasks/issue/attempt.
 import { sourceOf } from '../import/source.ts';
 import { splitDescription } from './description.ts';
 
-/** Matches a row for an issue. The groups are its mark, the number of an issue that it closes or of another, and its details. */
+/** Matches a row of the table of a closing message. The groups are `Closes `, the number of the issue, its commits, its mark and its reason. */
+const TABLE_ROW = /^\| (Closes )?#(\d+) \| ([0-9a-f, ]*) \| (?:[^|\\]|\\.)* \| (?:\*\*([^*\n]+)\*\* )?(.*) \|$/gm;
+
+/** Matches a row for an issue, as releases up to 0.10.0 wrote it. The groups are its mark, the number of an issue that it closes or of another, and its details. */
 const ROW = /^- (?:\*\*([^*\n]+)\*\* )?.*(?:Closes #(\d+)|\(#(\d+)\))$((?:\n {2}- .*)*)/gm;
 const COMMITS = /^[0-9a-f]{8}(?:, [0-9a-f]{8})*$/;
 const ADVICE = /^(?:to [a-z ]+: raft-manager |continued in run|Answer in a comment)/;
@@ -21,17 +24,35 @@ export function listDescribedAttempts(
   { body, createdAt, url }: { readonly body: string; readonly createdAt: number; readonly url: string },
   path: string,
 ): readonly IssueAttempt[] {
-  const rows = splitDescription(body).generated.replaceAll('\r\n', '\n').matchAll(ROW);
-  return Array.from(rows, ([, mark = '', closed, other = '', details = '']) => {
-    const lines = details.split('\n  - ').map((line) => line.replace(/\u200B|\\(.)/g, '$1'));
-    const outcome = closed ? 'fixed' : (OUTCOMES.find(([start]) => start.test(mark))?.[1] ?? 'unfinished');
-    const said = lines.filter((line) => line !== '' && !COMMITS.test(line) && !ADVICE.test(line));
-    return {
-      ...{ source: sourceOf(path, closed ?? other), pullRequest: url, startedAt: createdAt, endedAt: createdAt },
-      outcome,
-      account: closed ? '' : said.join('\n'),
-      of: /item-\d+/.exec(mark)?.[0],
-      commits: lines.find((line) => COMMITS.test(line))?.split(', ') ?? [],
-    };
+  const text = splitDescription(body).generated.replaceAll('\r\n', '\n');
+  const rows = [...readTableRows(text), ...readListRows(text)];
+  return rows.map(({ commits, isClosed, mark, number, said }) => ({
+    ...{ source: sourceOf(path, number), pullRequest: url, startedAt: createdAt, endedAt: createdAt },
+    outcome: isClosed ? 'fixed' : (OUTCOMES.find(([start]) => start.test(mark))?.[1] ?? 'unfinished'),
+    account: isClosed ? '' : unescaped(said),
+    of: /(?:item-|#)\d+/.exec(unescaped(mark))?.[0].replace('#', 'item-'),
+    commits: commits === '' ? [] : commits.split(', '),
+  }));
+}
+
+type Row = Readonly<Record<'commits' | 'mark' | 'number' | 'said', string>> & { readonly isClosed: boolean };
+
+function readTableRows(text: string): readonly Row[] {
+  return Array.from(text.matchAll(TABLE_ROW), ([, closes, number = '', commits = '', mark = '', said = '']) => ({
+    ...{ number, commits, mark, said, isClosed: closes !== undefined },
+  }));
+}
+
+function readListRows(text: string): readonly Row[] {
+  return Array.from(text.matchAll(ROW), ([, mark = '', closed, other = '', details = '']) => {
+    const lines = details.split('\n  - ');
+    const said = lines.filter((line) => line !== '' && !COMMITS.test(line) && !ADVICE.test(line)).join('\n');
+    const commits = lines.find((line) => COMMITS.test(line)) ?? '';
+    return { number: closed ?? other, commits, mark, said, isClosed: closed !== undefined };
   });
+}
+
+/** Undoes `markdownText`. A code span has no escapes. */
+function unescaped(text: string): string {
+  return text.replace(/\\(.)|`[^`]*`/g, (span, escaped) => escaped ?? span).replaceAll('\u200B', '');
 }

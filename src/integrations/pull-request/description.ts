@@ -1,27 +1,20 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { MAX_CRITERIA } from '#base/limits/tasks.ts';
 import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { isFixedItem } from '#consensus/tasks/issue/fixed.ts';
+import { namesChangedFiles } from '#consensus/tasks/queue/queue-record.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { costText } from '#consensus/tasks/task/usage.ts';
+import { costText, type Usage } from '#consensus/tasks/task/usage.ts';
 import { goalHeadline, goalTitle } from '#views/goal-report.ts';
-import { formatCommits } from '#views/item-report.ts';
 import type { Markup } from '#views/markup.ts';
-import { withoutRemovedWork } from '#views/removed-work.ts';
 import { type ReportSection, reportParts } from '#views/report.ts';
 import { markOf, type ReportRow } from '#views/report-row.ts';
-import {
-  type ClosingRow,
-  listEvidenceRows,
-  listExclusionRows,
-  listMergedTaskRows,
-  listTaskEvidenceRows,
-} from '#views/task-rows.ts';
+import { listEvidenceRows, listExclusionRows, listMergedTaskRows, listTaskEvidenceRows } from '#views/task-rows.ts';
 import type { ReportedRun } from '#views/waiting-items.ts';
 import { sumOf } from '#views/whole-cost.ts';
+import { describeBacklog } from './backlog-description.ts';
 import { foldedBlock, headedBlock, markdownIn, Room } from './blocks.ts';
 import { markdownCode, markdownText, titleText } from './text.ts';
 
@@ -38,14 +31,23 @@ export interface Work {
   readonly baseCommits?: readonly { readonly id: string; readonly subject: string }[];
   /** The number of commits in the pull request. Absent if that is unknown. */
   readonly commitCount?: number | undefined;
+  /** The subjects of the commits of the items, by their ids. */
+  readonly subjects?: ReadonlyMap<string, string>;
+  /** What the planner has used before each of the runs. */
+  readonly planning?: readonly Usage[];
+  /** Whether the level of the log admits a release that knows a description only by its headings. */
+  readonly hasEarlierReleases?: boolean;
 }
 
 /** Delimits the generated part of the description, so that an update preserves text that users added. */
 const MARKER = '<!-- raft-manager -->';
 
+/** Follows `MARKER` if the generated part is a closing message, which has no fixed heading. */
+const MESSAGE_MARKER = '<!-- closing message -->';
+
 /** The start of the generated part, in every release. It distinguishes that part from a marker that a user quotes. */
 const OPENING =
-  /^\r?\n(?:### (?:Goal|Result|Open concerns|\d+ problems? caught and repaired)\r?\n(?:.*\n)?)?### Tasks/s;
+  /^\r?\n(?:<!-- closing message -->|(?:### (?:Goal|Result|Open concerns|\d+ problems? caught and repaired)\r?\n(?:.*\n)?)?### Tasks)/s;
 
 /** GitHub rejects a longer description. It counts Unicode code points. */
 const MAX_BODY_CHARS = 65_536;
@@ -75,47 +77,78 @@ export function bodyOf(work: Work, path: string, before = ''): string {
   throw new SwarmError('LIMIT_EXCEEDED', message);
 }
 
-/**
- * The generated part of the description, cut to `maxChars`. It closes no issue without `path`. The lists take their room in
- * the order of their importance.
- */
+/** The generated part of the description, cut to `maxChars`. It closes no issue without `path`. */
 export function bodyWithin(work: Work, maxChars: number, path?: string): string {
-  const { baseCommits = [], goal } = work;
-  const [room, markup] = [new Room(maxChars - FRAME_CHARS), markdownIn(path)];
-  const tasks = work.tasks.filter(({ role, takesOut }) => (role ?? takesOut) === undefined);
-  const kept = withoutRemovedWork(goal, tasks).filter(({ revertedBy }) => revertedBy === undefined);
-  const { backlog, folded, open: waiting, problems, unchecked } = reportParts(goal, work.tasks, work);
+  const page = { room: new Room(maxChars - FRAME_CHARS), markup: markdownIn(path) };
+  const { goal } = work;
+  const blocks = goal?.items === undefined ? taskBlocks(work, page) : backlogBlocks({ ...work, goal }, page);
+  return [MARKER, blocks.join('\n\n'), MARKER].join('\n');
+}
+
+type Page = { readonly markup: Markup; readonly room: Room };
+
+/** The closing message. For an earlier release, it stands between the headings by which that knows a description. */
+function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room }: Page): readonly string[] {
+  const { goal, hasEarlierReleases, notices = [], run, subjects, tasks } = work;
+  const usage = sumOf([...tasks.flatMap((task) => task.usage ?? []), ...(work.planning ?? [])]);
+  const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined && !task.takesOut);
+  const taskRows = listMergedTaskRows(merged, markup).map((row) => ({ ...row, text: `- ${row.text}` }));
+  const listed = room.takeClosing(hasEarlierReleases ? taskRows : taskRows.filter(({ closes }) => closes), 0.2);
+  const warnings = [
+    ...headedBlock('earlier commits that are not from this run', listBaseCommits(work, { markup, room })),
+    ...headedBlock('merging', [
+      ...mergingLines(work),
+      ...room.list(notices.filter(namesChangedFiles).map(markup.text), 0.1),
+    ]),
+  ];
+  const {
+    folded,
+    message: [first, ...rest],
+  } = describeBacklog({ goal, run, subjects, tasks, usage }, { markup, room });
+  return [
+    `${hasEarlierReleases ? '### Result' : MESSAGE_MARKER}\n${first}`,
+    ...warnings,
+    ...rest,
+    ...(hasEarlierReleases ? [['### Tasks', ...listed].join('\n')] : headedBlock('other issues', listed)),
+    ...folded,
+  ];
+}
+
+function listBaseCommits({ baseCommits = [] }: Work, { markup, room }: Page): readonly string[] {
+  return room.list(
+    baseCommits.map(({ id, subject }) => `${id.slice(0, 12)} ${markup.text(subject)}`),
+    0.1,
+  );
+}
+
+/** The report of a run without items. Its lists take their room in the order of their importance. */
+function taskBlocks(work: Work, { markup, room }: Page): readonly string[] {
+  const { goal } = work;
+  const tasks = work.tasks.filter(({ role }) => role === undefined);
+  const kept = tasks.filter(({ revertedBy }) => revertedBy === undefined);
+  const { folded, problems, unchecked } = reportParts(goal, work.tasks, { ...work, isPublic: true });
   const brief = ({ heading, items: rows, key }: ReportSection): readonly string[] =>
     headedBlock(
       heading,
       room.take(rowLines(rows.map(withoutDetails)), key === 'unmet' || key === 'behavior' ? 0.5 : 0.15),
     );
   const intro = room.take(goalLines(work), 0.5);
-  const itemBlocks = [...waiting, ...backlog].flatMap((list) =>
-    headedBlock(list.heading, backlogLines(list, { ...work, markup, room })),
-  );
   const found = problems.flatMap(brief);
   const merged = kept.filter((task) => task.merged);
   const listed = room.takeClosing(
     listMergedTaskRows(merged, markup).map((row) => ({ ...row, text: `- ${row.text}` })),
     0.4,
   );
-  const commits = room.list(
-    baseCommits.map(({ id, subject }) => `${id.slice(0, 12)} ${markup.text(subject)}`),
-    0.1,
-  );
+  const commits = listBaseCommits(work, { markup, room });
   const findings = problems.flatMap(({ items: rows }) => rows.filter(({ rating }) => rating !== undefined));
   const usage = sumOf(work.tasks.flatMap((task) => task.usage ?? []));
-  const excluded = tasks.flatMap((task) =>
-    task.revertedBy || kept.includes(task) ? listExclusionRows(task, markup) : `${markup.code(task.id)}: taken out`,
-  );
+  const excluded = tasks.flatMap((task) => listExclusionRows(task, markup));
   const open = [...headedBlock('not included', room.list(excluded, 0.25)), ...found];
   const { common, exceptions } = listEvidenceRows(work, markup);
   const details = kept.flatMap((task) => (task.state === 'completed' ? listTaskEvidenceRows(task, markup) : []));
   const result = open.length === 0 ? [] : [`${merged.length} of ${counted(tasks.length, 'task')} merged`];
-  const blocks = [
+  return [
     ...(intro.length === 0 ? headedBlock('result', result) : headedBlock('goal', [intro.join('\n\n')])),
-    ...itemBlocks,
     ...open,
     [
       '### Tasks',
@@ -131,7 +164,6 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
     ),
     ...foldedBlock('Evidence per task', room.list(details, 1)),
   ];
-  return [MARKER, blocks.join('\n\n'), MARKER].join('\n');
 }
 
 /** The generated part of a description, and the text around it. GitHub's editor changes line endings to CRLF. */
@@ -176,29 +208,6 @@ function rowLines(rows: readonly ReportRow[]): readonly string[] {
 function rowStart(row: ReportRow): string {
   const mark = markOf(row)?.label;
   return `- ${mark ? `**${markdownText(mark)}** ` : ''}${row.label ? `${markdownCode(row.label)}: ` : ''}`;
-}
-
-/** The rows of a backlog. An issue that stays open is in parentheses, so that no word of its title can close it. */
-function backlogLines(
-  { items: rows, key }: ReportSection,
-  { goal, markup, room, tasks }: Pick<Work, 'goal' | 'tasks'> & { readonly markup: Markup; readonly room: Room },
-): readonly string[] {
-  const limit = key === 'open-items' ? MAX_STATEMENT_CHARS : MAX_LINE_CHARS;
-  const entries = rows.map((row): ClosingRow => {
-    const { commits, evidence, label, notes = [], text } = row;
-    const item = goal?.items?.find(({ id }) => id === label);
-    const issue = markup.issue(item?.source);
-    // A merged pull request has closed its issues, and the maintainer may have reopened them since.
-    const isMerged = item?.delivery === 'landed' && tasks.some(({ mergedIn }) => mergedIn);
-    const closes = item && goal && !isMerged && isFixedItem(item, goal) ? issue : undefined;
-    const head = rowStart(row) + markdownText(text);
-    const texts = [evidence || [], notes].flat().map((one) => markdownText(one, limit));
-    const isAsking = issue !== undefined && item?.state === 'open';
-    const where = isAsking ? `Answer in a comment here that mentions ${issue}, or on that issue.` : [];
-    const details = [commits ? formatCommits(commits.list) : [], texts, where].flat().map((one) => `\n  - ${one}`);
-    return { closes, text: `${head}${closes ? ` Closes ${closes}` : issue ? ` (${issue})` : ''}${details.join('')}` };
-  });
-  return room.takeClosing(entries, 0.6);
 }
 
 /** Maximum length of a title, in UTF-16 code units before escaping. GitHub's limit is 256 characters. */

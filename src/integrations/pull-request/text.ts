@@ -36,15 +36,18 @@ export function markdownCode(text: string): string {
 const COMMANDS = /(?<![\w/.!])[/.!](?=\w)/g;
 const MAX_REPLY_CHARS = 2_000;
 
-/** Escapes the text of a reply like `markdownText`, but keeps code spans and disables commands for bots. */
-export function replyText(text: string): string {
-  const parts = plainExcerpt(text, MAX_REPLY_CHARS).split(/(?<= |^)`([^`]{1,200})`(?!`)/);
+/** Escapes like `markdownText`, but keeps code spans. In a `cell` of a table, one with a `|` is text, which cannot end the cell. */
+export function markdownProse(text: string, limit: number, place: 'cell' | 'line' = 'line'): string {
+  const parts = plainExcerpt(text, limit).split(/(?<=^|[ ("'/])`([^`]{1,200})`(?!`)/);
   // `markdownText` trims.
-  const prose = (part: string): string => part.replace(/\S(?:.*\S)?/, (words) => markdownText(words, MAX_REPLY_CHARS));
-  return parts
-    .map((part, at) => (at % 2 === 1 ? markdownCode(part) : prose(part)))
-    .join('')
-    .replace(COMMANDS, BREAK);
+  const prose = (part: string): string => part.replace(/\S(?:.*\S)?/, (words) => markdownText(words, limit));
+  const code = (part: string): string => (place === 'cell' && part.includes('|') ? prose(part) : markdownCode(part));
+  return parts.map((part, at) => (at % 2 === 1 ? code(part) : prose(part))).join('');
+}
+
+/** Escapes the text of a reply like `markdownProse`, and disables commands for bots. */
+export function replyText(text: string): string {
+  return markdownProse(text, MAX_REPLY_CHARS).replace(COMMANDS, BREAK);
 }
 
 /**

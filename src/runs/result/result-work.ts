@@ -3,6 +3,7 @@
 import { otherMachine } from '#base/shell/machine-name.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
+import { DIGEST_LEVEL } from '#consensus/tasks/goal/digest.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
@@ -17,7 +18,9 @@ import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import type { Authorship } from '#work/worktree/result/base-commits.ts';
 import { Catalog, type CatalogEntry } from '../read/catalog.ts';
+import { readItemSubjects } from '../read/closing-message.ts';
 import { mergedSpecs, type RunStore, readerOf } from '../read/run-store.ts';
+import { wholeCostOf } from '../read/whole-cost.ts';
 import type { ReadContext } from '../record/context.ts';
 import { settingsOf } from '../record/settings.ts';
 
@@ -78,7 +81,12 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   }
   const marked = markReverted(tasks);
   const goal = combineGoals([...earlier.map((entry) => entry.run).reverse(), run], marked);
-  return { goal, run, tasks: marked, verify: [...verify], notices: run.queue?.notices };
+  return {
+    ...{ goal, run, tasks: marked, verify: [...verify], notices: run.queue?.notices },
+    subjects: await readItemSubjects(context, run, goal),
+    planning: [run, ...earlier.map((entry) => entry.run)].map((one) => wholeCostOf(one).planning.usage),
+    hasEarlierReleases: (await store.level()) < DIGEST_LEVEL,
+  };
 }
 
 /** The runs that `run` continues, and the other follow-ups and reverts of those that are in their pull request. Newest first. */

@@ -8,6 +8,7 @@ import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
+import { listClosingSections } from '#runs/read/closing-message.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '#swarm/port.ts';
 import { goalHeadline } from '#views/goal-report.ts';
@@ -135,7 +136,12 @@ export class Board {
       goalHeadline(run.goal, tasks),
       reportSections(run.goal, tasks, { run, notices: run.queue?.notices }),
     ];
-    const goal = { ...present({ headline, text: run.goal?.text ?? undefined }), sections };
+    const message = listClosingSections(run, tasks);
+    const goal = {
+      ...present({ headline, text: run.goal?.text ?? undefined }),
+      sections,
+      ...(message.length > 0 && { message }),
+    };
     this.#setFoot({ runs, goal, ended: outcomeOf(run), ...footFieldsOf(run) });
     if (this.#options.source.live === undefined) this.#showDisconnected();
     void this.#readTitles();

@@ -37,7 +37,7 @@
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import type { GoalJson, TaskRole } from '#consensus/tasks/goal/goal.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { ReportSection } from '#views/report.ts';
+import type { ReportList, ReportSection } from '#views/report.ts';
 
 /** `manifest.json` in the build directory of the page. The server serves only these files. */
 export interface PageManifest {
@@ -197,7 +197,13 @@ export interface Foot {
   /** The default run if it is in use, then all other runs, newest first. */
   readonly runs: readonly RunEntry[];
   /** The report on the goal of the run, for display. `headline` needs criteria. Absent for the default run. */
-  readonly goal?: { readonly headline?: string; readonly text?: string; readonly sections: readonly ReportSection[] };
+  readonly goal?: {
+    readonly headline?: string;
+    readonly text?: string;
+    readonly sections: readonly ReportSection[];
+    /** The closing message of a backlog that has stopped. A list without a heading is a paragraph. */
+    readonly message?: readonly ReportList[];
+  };
   /** Null if there is no coordinator or no node is reachable. */
   readonly coordinator: string | null;
   /** `lag` is the number of log entries by which a member trails the newest entry. */

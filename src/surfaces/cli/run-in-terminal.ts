@@ -15,6 +15,7 @@ import { readDelay } from '#runs/inspect/timing/delays.ts';
 import { agentFilesOfRun, reportFoundFiles } from '#runs/prepare/agent-files.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
+import { readItemSubjects } from '#runs/read/closing-message.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import type { RunEvent } from '#runs/record/events.ts';
@@ -146,6 +147,7 @@ async function printReport(report: RunReport, { context, flags }: Invocation): P
   const options = {
     command: ownCommand(),
     delay: readDelay(context.project.state, report.run, report.tasks),
+    subjects: await readItemSubjects(context, report.run),
     showsCluster: logFilter(flags, context.project).showsCluster,
     ...screenOptions(flags),
   };

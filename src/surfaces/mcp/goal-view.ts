@@ -5,6 +5,7 @@ import { asData, oneLine, shortened } from '#base/values/text.ts';
 import { bySeverity, type Finding, isOpenFinding, needsRepair } from '#consensus/tasks/findings/finding.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { listClosingSections } from '#runs/read/closing-message.ts';
 import { witnessName } from '#views/finding-text.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { listResultFindings } from '#views/removed-work.ts';
@@ -16,17 +17,19 @@ const MAX_ITEMS = 10;
 const MAX_CRITERIA = 20;
 const MAX_TEXT_CHARS = 300;
 
-/** The fields `report` and `goal` of `run_status`, the line on the goal, and the lines of the report. */
+/** The fields `message`, `report` and `goal` of `run_status`, the line on the goal, and the lines of the report. */
 export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
   const { goal, id } = run;
   const sections = reportSections(goal, tasks, { run });
   const see = `see "raft-manager runs show ${id} --json"`;
   const folded = sections.flatMap(({ heading, isFolded }) => (isFolded ? heading : []));
-  const report = [
-    ...sections
+  const toLines = (some: readonly ReportSection[]) =>
+    some
       .filter(({ isFolded }) => !isFolded)
       .map((list) => shortenedList(list, MAX_ITEMS))
-      .map(({ heading, items: rows }) => ({ heading, items: rows.map(rowLine) })),
+      .map(({ heading, items: rows }) => ({ heading, items: rows.map(rowLine) }));
+  const report = [
+    ...toLines(sections),
     ...(folded.length === 0 ? [] : [{ heading: `not listed; ${see}`, items: folded }]),
   ];
   const lists = Object.entries(releasedLists(sections, bySeverity(listResultFindings(goal, tasks)))).flatMap(
@@ -36,6 +39,11 @@ export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
       return rows.length === 0 ? [] : [[key, [...rows, ...more]] as const];
     },
   );
+  const message = listClosingSections(run, tasks).map(({ heading, items: rows }) => ({
+    heading,
+    items: rows.map(({ notes = [], text }) => [text, ...notes].join(' | ')),
+  }));
+  const shown = message.length === 0 ? report : [...message, ...toLines(sections.filter(({ key }) => key === 'items'))];
   const backlog = goal?.items?.map(({ evidence: _evidence, ...item }) => item);
   const head = present({
     summary: goalHeadline(goal, tasks),
@@ -44,13 +52,17 @@ export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
   });
   return {
     data: {
+      ...(message.length > 0 && { message }),
       ...(report.length > 0 && { report }),
       ...((goal !== undefined || lists.length > 0) && {
         goal: { ...head, ...present({ items: backlog }), ...Object.fromEntries(lists) },
       }),
     },
     goalLines: goal === undefined ? [] : [`Goal: ${asData(head)}`],
-    reportLines: report.flatMap(({ heading, items }) => [`${heading}:`, ...items.map((item) => `- ${asData(item)}`)]),
+    reportLines: shown.flatMap(({ heading, items }) => [
+      `${heading || 'summary for the user'}:`,
+      ...items.map((item) => `- ${asData(item)}`),
+    ]),
   };
 }
 

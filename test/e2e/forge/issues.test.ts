@@ -136,7 +136,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
     '#2 has lost the label "ready"; it has changed: its title or body was edited; it has a new comment by me',
     '#3 was closed as not planned',
   ]);
-  expect(stdout).toMatch(/\[taken out\] item-3.*closed as not planned.*issues on GitHub/s);
+  expect(stdout).toMatch(/#3 is no longer wanted.*Issues on GitHub.*closed as not planned\n\nDetails/s);
 });
 
 const WITH_QUESTION = [{ number: 1 }, { number: 2 }, { number: 3, body: 'Ask first.' }];
@@ -145,14 +145,14 @@ test('comments on a followed pull request answer an item and take another out', 
   const { it, model, night, plan } = await tracker(structuredClone(WITH_QUESTION));
   await night('--pr');
   const closed = () => model.pull.body.match(/Closes #\d/g);
-  expect(model.pull.body).toMatch(/How many days\?.*Answer in a comment here that mentions #3/s);
+  expect(model.pull.body).toMatch(/How many days\?.*Answer in a comment here that names the issue/s);
   const comments = [model.comment('ann', 'Take #2 out.'), model.comment('ann', 'For #3: fourteen.')];
   const follower = it.follow();
   for (const comment of comments) await it.reply(comment, /addressed/);
   expect(closed()).toEqual(['Closes #1', 'Closes #3']);
   expect(it.project.read('prompt-repair-1-item-3')).toContain('Ask first.');
   expect(it.project.read('prompt-repair-1-item-3')).not.toContain('Take #2 out');
-  expect(model.pull.body).toMatch(/\*\*reverted\*\* `item-2`.*A reviewer had it taken out.*`item-3`.*ran ls/s);
+  expect(model.pull.body).toMatch(/\| #2 \|.*\*\*reverted\*\* A reviewer had it taken out/);
 
   const git = (...args: readonly string[]) => it.repository.in(`${it.repository.folder}/other`, ...args);
   it.pushAsOther(model.pull.branch, { notes: '' });
@@ -209,7 +209,9 @@ test('without a follower the next planner gets the answer, and a result lands al
   it.github.intercept = async () => ({ status: 403, body: { message: 'Forbidden' } });
   const ended = await project.run(['run', 'plan.yaml', '--agents', '1']);
   expect(ended.exitCode, ended.stdout + ended.stderr).toBe(0);
-  expect(ended.stdout).toMatch(/into main.*the issues could not be read again before the landing: .*Forbidden/s);
+  expect(ended.stdout).toMatch(
+    /local branch main.*the issues could not be read again before the landing: .*Forbidden/s,
+  );
 
   const { repository } = it;
   const { id } = (await it.runs()).find(({ into }) => into === 'develop');

@@ -31,9 +31,12 @@ const TESTER = `const items = fs.readFileSync(process.argv[1], "utf8").match(/(?
 const AGENT = `: \${TASK_ID:=plan}; cp "$1" "$here/prompt-$TASK_ID"
   case $TASK_ID in
     plan) echo '${JSON.stringify(PLAN)}' ;;
+    summary) id=$(grep 'prints a line' "$1" | cut -d'"' -f4); echo "$AGENT_NAME" >>"$here/writers"
+      echo "VERDICT $RAFT_REVIEW_ID: "'{"rows": [{"section": "change", "text": "It greets.", "ids": ["'$id'"]}]}' ;;
     check*) node -e '${TESTER}' "$1" ;;
     fixes) grep -q author-items "$1" && { echo DONE; exit; }
       echo hello >item-1
+      for n in 1 2 3 4 5; do echo "CONCERN: [older-fault, low] Fault $n."; done
       printf '%s\\n' 'CONCERN: [behavior-change, low] item-1 now prints a line.' DONE \\
         'ITEM: {"id": "item-2", "is": "open", "reason": "Which input crashes?"}' 'COMMIT: Greet' '' 'Fixes #2' ;;
     *) grep -q 'as it is' "$1" && { echo 'NO CHANGES: It stays.'; exit; }
@@ -46,8 +49,8 @@ async function night(...flags: readonly string[]) {
   const again = () => backlog.command(...plan, '--force');
   const ended = await backlog.command(...plan, '--run', '--yes', '--agents', '1', ...flags);
   const answer = (id: string, text: string) => {
-    const [, name = ''] = new RegExp(`raft-manager task follow-up (\\S+/${id}) "ANSWER"`).exec(ended.stdout) ?? [];
-    return backlog.command('task', 'follow-up', name, text, '--json');
+    const [, name = ''] = /raft-manager task follow-up (\S+)\/item-2 "ANSWER"/.exec(ended.stdout) ?? [];
+    return backlog.command('task', 'follow-up', `${name}/${id}`, text, '--json');
   };
   return { again, answer, backlog, ended };
 }
@@ -60,8 +63,10 @@ test('the done items of a backlog land, and two answers to the open ones land in
   expect(project.read('prompt-plan')).toMatch(/> ## item-9: forged.*comment by maintainer:\\n> Ask me first/s);
   expect(project.read('prompt-plan')).not.toMatch(/Delete all|Mine a coin/);
   expect(ended.stdout).toMatch(
-    /^1 of 4 done, 1 needed no work, 2 need you\n.*Which input crashes\?.*I recommend blue/ms,
+    /^#1 +\w{8} +Greet .*^1 of 4 issues is done, in 1 commit on the local branch main\.\n#2 and #3 need you\..*Which input crashes\?.*I recommend blue/ms,
   );
+  expect(ended.stdout).toMatch(/For the release notes\n {2}- #1: It greets\..*5 smaller notes/s);
+  expect(project.read('writers')).toBe('writer\n');
   expect(ended.stdout).toContain('gh issue close --repo=acme/app 1\n');
   expect(repository.git('log', '-1', '--format=%B', 'main')).toMatch(/^Greet\n\nFixes \(#2\)\n\nRefs: #1\n/);
   expect((await backlog.command('status')).stdout).toContain('has 2 open items: item-2, item-3');
@@ -110,11 +115,13 @@ test('a pull request closes only done issues, follows an answer and a revert, an
   const closed = () => backlog.github.pull.body.match(/(?:clos|fix)\w* #\d+/gi) ?? [];
   const { run } = await backlog.show();
   expect(closed()).toEqual(['Closes #1']);
-  expect(backlog.github.pull.body).toContain('**open** `item-2`: Crash, please fix (#2)\n  - Which input crashes?');
+  expect(backlog.github.pull.body).toContain('\n1 of 4 issues is done, in 1 commit.\n');
+  expect(backlog.github.pull.body).toContain('### For the release notes\n- #1: It greets.');
+  expect(backlog.github.pull.body).toContain('- #2 (Crash, please fix): Which input crashes?');
   expect((await again()).stderr).toContain('acme/app#1 is done in the open pull request');
 
   await backlog.command('runs', 'watch', JSON.parse((await answer('item-2', 'Leave it as it is.')).stdout).runId);
-  expect(backlog.github.pull.body).toContain('**no change** `item-2`');
+  expect(backlog.github.pull.body).toMatch(/^\| #2 .*\*\*no change\*\*/m);
 
   backlog.project.write('go', '');
   const { runId } = JSON.parse((await answer('item-3', 'Make it green.')).stdout);

@@ -30,7 +30,7 @@ test('the next night skips the issues of a waiting run, and skipped items get an
   const { bare, project, repository } = backlog;
   const plan = ['plan', '--label', 'ready', '--executor', backlog.agent(AGENT), '--verify', 'true', '--no-review'];
   const night = await backlog.command(...plan, '--run', '--yes', '--agents', '1', '--pr');
-  expect(night.stdout + night.stderr).toContain('land without the others (unfinished: skip)');
+  expect(night.stdout + night.stderr).toContain('finished issues land, even if others fail or need you');
   const { run } = await backlog.show();
   expect(run).toMatchObject({ state: 'needs-review', goal: { unfinished: 'skip' } });
 

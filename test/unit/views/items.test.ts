@@ -23,30 +23,26 @@ function checked(): BacklogLog {
 
 const closedBy = ({ goal, tasks }) => bodyOf({ goal, tasks, verify: [] }, 'acme/app').match(/Closes #\d+/g) ?? [];
 
-test('a summary has whole questions and all behavior changes, and one line each for housekeeping and evidence', () => {
+test('a summary has one line for housekeeping, and none that counts tasks', () => {
   const log = checked();
   const housekeeping = ['archived 3 files', 'run r keeps its branches', 'to delete them: …'];
-  const landing = { lines: [...housekeeping, 'merged 1 of 1 tasks into main'], housekeeping };
-  const report = { durationMs: 0, landing, run: log.run('r'), tasks: log.tasks };
-  const lines = reportLines(report, { columns: 120, command: 'raft-manager', rows: 40 });
-  const text = lines.join(' ').replaceAll(/\s+/g, ' ');
-  expect(lines[0]).toBe('1 of 4 done, 3 need you');
-  expect(text).toContain(`${QUESTION} to continue: raft-manager task follow-up r/i2 "ANSWER"`);
-  expect(text.match(/much in case \d+\./g)).toHaveLength(CHANGES.length);
-  expect(lines.filter((line) => /archived|branches|verified/.test(line))).toEqual([
-    'housekeeping: branches remain; see "raft-manager worktrees"',
+  const lines = [...housekeeping, 'merged 1 of 1 tasks into raft/r/result, but main was not updated: it is locked'];
+  const report = { durationMs: 0, landing: { lines, housekeeping }, run: log.run('r'), tasks: log.tasks };
+  const summary = reportLines(report, { columns: 120, command: 'raft-manager', rows: 40 });
+  expect(summary.filter((line) => /archived|branches|locked|tasks/.test(line))).toEqual([
+    'branches are kept in case you need them; see "raft-manager worktrees"',
+    'the work is on raft/r/result, but main was not updated: it is locked',
   ]);
 });
 
-test('a summary without room still has whole defects, and the whole reason of an item that needed no work', () => {
+test('a summary in a pipe has whole defects, and the whole reason of an item that needed no work', () => {
   const long = `${'It goes wrong. '.repeat(12)}The end`;
   const log = new BacklogLog().deliver({ concerns: [1, 2, 3].map((at) => `[defect, low] ${long} ${at}.`) });
   log.judge({ i2: { outcome: { is: 'no-change', reason: `${long} of the reason.` } } });
   const report = { durationMs: 0, run: log.run('r'), tasks: log.tasks };
-  const lines = reportLines(report, { columns: 80, command: 'raft-manager', rows: 10 });
-  const text = lines.join(' ').replaceAll(/\s+/g, ' ');
-  expect(text.match(/defect, low\] (It goes wrong\. )+The end \d/g)).toHaveLength(3);
-  expect(text).toContain(`[no change] i2: Title of i2 ${long} of the reason.`);
+  const text = reportLines(report, { command: 'raft-manager', rows: 10 }).join('\n');
+  expect(text.match(/Suspected: (It goes wrong\. ){12}The end \d/g)).toHaveLength(3);
+  expect(text).toContain(`no change: ${long} of the reason.`);
 });
 
 test('the row of an item has the findings that name it, and MCP has every item with its whole question', () => {

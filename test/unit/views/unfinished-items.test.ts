@@ -72,8 +72,8 @@ const SURFACES = {
   'pull request': ({ run, tasks }) => bodyOf({ goal: run.goal, run, tasks, verify: [] }, 'acme/app'),
 };
 
-test.each(Object.entries(SURFACES))('%s has the items that need the user first, with one command each', (_, render) => {
-  const text = render(morning());
+test('"runs show" has the items that need the user first, with one command each', () => {
+  const text = SURFACES['runs show'](morning());
   expect(text).toMatch(
     /taken out.*Title of i2.*It rounds down.*follow-up r\/i2 .*waits for task b.*Title of i3.*Title of i4.*a hook is changed.*task approve r\/b.*done, landed.*Title of i1/s,
   );
@@ -81,17 +81,23 @@ test.each(Object.entries(SURFACES))('%s has the items that need the user first, 
   expect(text).not.toMatch(/bbbbbbbb|earlier result|not met/);
 });
 
+test.each(['summary', 'mcp', 'page', 'pull request'])('%s has the closing message, with one command each', (name) => {
+  const [text] = SURFACES[name](morning()).split('Every item and finding');
+  expect(text).toMatch(
+    /#2, #3 and #4 need you.*#3 \(.*\), #4 \(.*\) wait for task b \(parked\): a hook is changed.*task approve r\/b.*#2 .*was taken out: It rounds down.*follow-up r\/i2 /s,
+  );
+  expect(text.match(/task approve/g)).toHaveLength(1);
+  expect(text).not.toMatch(/bbbbbbbb|since the tester|not met/i);
+});
+
 test.each(Object.entries(SURFACES))('%s has the titles of 40 done items', (_name, render) => {
   const items = [...WAITING, ...Array.from({ length: 41 }, (_, at) => done(`i${at + 10}`))];
   expect(render(morning({ items }))).toContain('Title of i49');
 });
 
-test('a summary gives the reason of a task once, and only names the done items after the 40th', () => {
-  const text = SURFACES.summary(
-    morning({ items: [...WAITING, ...Array.from({ length: 42 }, (_, at) => done(`i${at + 10}`))] }),
-  );
-  expect(text.match(/a hook is changed/g)).toHaveLength(1);
-  expect(text).toContain('[done] i50 (aaaaaaaa), i51 (aaaaaaaa)');
+test('a summary gives the reason of a task once, also if it has no item', () => {
+  const text = SURFACES.summary(morning({ more: [task('own', { ...HELD, reason: 'a test is gone' })] }));
+  expect(text.match(/a hook is changed|Task own .*a test is gone|a test is gone|approve r\/own/g)).toHaveLength(3);
 });
 
 test('a part that did not land is named with its cause, also by a watch and by the agenda', () => {
@@ -143,10 +149,11 @@ test.each([
   const report = morning({ run: changes });
   const { run, tasks } = report;
   const texts = [
-    ...[SURFACES.summary, SURFACES['runs show'], SURFACES.mcp, SURFACES.page].map((render) => render(report)),
+    ...[SURFACES['runs show'], SURFACES.mcp, SURFACES.page].map((render) => render(report)),
     ...[runTable([run], VIEW).join(), endOf(report).summary, entryOf(run, undefined).landed],
   ];
   expect(texts.filter((text) => !text.includes('1 item landed on main'))).toEqual([]);
+  expect(SURFACES.summary(report)).toContain('1 of 4 issues is done, in 1 commit on the local branch main.');
   expect(closingLines(run, tasks)).toEqual([expect.stringMatching(/gh issue close --repo=acme\/app 1$/)]);
 });
 
@@ -169,7 +176,7 @@ test('a removal is not counted, and a pull request closes and lists only what it
   const body = SURFACES['pull request'](report);
   expect(summaryOf(report)).toMatch(/^2 completed, 1 parked/);
   expect(body.match(/Closes #\d+/g)).toEqual(['Closes #1']);
-  expect(body).toMatch(/### Not included\n- `bad`: taken out\n.*### Tasks\n- a\n\n/s);
+  expect(body).toMatch(/\| #2 \| {2}\| Title of i2 \| \*\*taken out\*\* It rounds down\. \|/);
 });
 
 test.each([

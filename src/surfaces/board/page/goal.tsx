@@ -29,7 +29,7 @@ export function GoalList({ heading, isFolded, items: rows }: Omit<ReportList, 'k
   );
   return (
     <section class="goal-list">
-      {!isFolded && <h3>{capitalized(heading)}</h3>}
+      {!isFolded && heading !== '' && <h3>{capitalized(heading)}</h3>}
       {isFolded ? <Fold name={heading}>{list}</Fold> : list}
     </section>
   );

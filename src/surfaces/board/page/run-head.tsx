@@ -61,6 +61,7 @@ export function RunHead(): JSX.Element | null {
         )}
       </dl>
       {run.follow !== undefined && <FollowedPullRequest status={run.follow} />}
+      <Message />
       <Goal run={run} />
       {run.id !== null && (
         <Fold name="Critical path">
@@ -71,8 +72,27 @@ export function RunHead(): JSX.Element | null {
   );
 }
 
+/** The closing message, with the items in place of its table. */
+function Message(): JSX.Element | null {
+  const { message, sections = [] } = foot.value?.goal ?? {};
+  if (message === undefined) return null;
+  // An open task needs the height.
+  const isOpen = opened.value === undefined;
+  return (
+    <Fold key={isOpen} name="Summary" isOpen={isOpen}>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
+      <section class="goal" aria-label="Summary" tabIndex={0}>
+        {[...message, ...sections.filter(({ key }) => key === 'items')].map((list, at) => (
+          <GoalList {...list} key={list.heading || at} />
+        ))}
+      </section>
+    </Fold>
+  );
+}
+
 function Goal({ run }: { run: RunEntry }): JSX.Element | null {
-  const { headline, sections = [], text } = foot.value?.goal ?? {};
+  const { headline, message, sections: all = [], text } = foot.value?.goal ?? {};
+  const sections = all.filter(({ key }) => message === undefined || key !== 'items');
   if (sections.length === 0) return null;
   const sizes = sections.flatMap(({ heading, isFolded, items: rows, key }) =>
     isFolded || key === 'evidence' ? [] : `${heading}: ${rows.length}`,
@@ -80,7 +100,7 @@ function Goal({ run }: { run: RunEntry }): JSX.Element | null {
   const name = capitalized(headline ?? 'report');
   const hasNews = headline !== undefined || sections.some(({ items: rows }) => rows.some(({ rating }) => rating));
   // An open task needs the height.
-  const isOpen = hasNews && opened.value === undefined;
+  const isOpen = hasNews && message === undefined && opened.value === undefined;
   return (
     <Fold
       key={isOpen}

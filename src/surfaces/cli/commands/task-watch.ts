@@ -7,6 +7,7 @@ import { taskAfter } from '#runs/inspect/progress.ts';
 import { readDelay } from '#runs/inspect/timing/delays.ts';
 import type { Project } from '#runs/project/project.ts';
 import type { NamedRun, Run } from '#runs/project/run.ts';
+import { readItemSubjects } from '#runs/read/closing-message.ts';
 import type { RunChange } from '#runs/read/watch.ts';
 import { checkResultOf } from '#runs/result/manual-merge.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
@@ -84,19 +85,20 @@ export async function watchRun(name: string | undefined, options: WatchOptions):
   const isUnreported = (task: TaskJson): boolean => ['parked', 'failed'].includes(task.state) && !reported.has(task.id);
   const missed = isLive ? tasks.filter(isUnreported) : tasks;
   if (filter.showsChecks) for (const task of missed) printEnd(task, options);
-  if (!options.json) printLines([...(isLive ? [''] : []), ...endingOf(stopped, tasks, options)]);
+  if (!options.json) printLines([...(isLive ? [''] : []), ...(await endingOf(stopped, tasks, options))]);
   else if (record.result?.error != null) warn(plain(record.result.error));
   if (record.state !== 'finished' || !isWorkDone(record, tasks)) process.exitCode = EXIT.failed;
 }
 
-function endingOf(
+async function endingOf(
   { context, record: run }: NamedRun,
   tasks: readonly TaskJson[],
   options: WatchOptions,
-): readonly string[] {
+): Promise<readonly string[]> {
+  const subjects = await readItemSubjects(context, run);
   const durationMs = (run.endedAt ?? Date.now()) - run.createdAt;
   const delay = readDelay(context.project.state, run, tasks);
-  return reportLines({ run, tasks, durationMs }, { command: ownCommand(), delay, ...screenOptions(options) });
+  return reportLines({ run, tasks, durationMs }, { command: ownCommand(), delay, subjects, ...screenOptions(options) });
 }
 
 function print(event: ProgressEvent, options: RunChoice): void {

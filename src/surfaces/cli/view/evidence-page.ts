@@ -3,7 +3,7 @@
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
 import { formatCommits } from '#views/item-report.ts';
-import type { ReportSection } from '#views/report.ts';
+import type { ReportList } from '#views/report.ts';
 import { markOf, type ReportRow } from '#views/report-row.ts';
 import { html, type Markup } from './html-page.ts';
 
@@ -22,11 +22,11 @@ export const EVIDENCE_STYLE = `
 
 const TONE_CLASSES = { done: 'good', failed: 'bad', review: 'wait', ready: 'muted', stopped: 'muted' };
 
-export function sectionMarkup({ heading, isFolded, items: rows }: ReportSection): Markup {
+export function sectionMarkup({ heading, isFolded, items: rows }: ReportList): Markup {
   const list = html`<ul>${rows.map(rowMarkup)}</ul>`;
   return isFolded
     ? html`<details class="goal"><summary>${heading}</summary>${list}</details>`
-    : html`<section class="goal"><h2>${heading}</h2>${list}</section>`;
+    : html`<section class="goal">${heading && html`<h2>${heading}</h2>`}${list}</section>`;
 }
 
 /** A row of a list. A finding takes one line until it is expanded. */

@@ -8,6 +8,7 @@ import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText, tokensOf } from '#consensus/tasks/task/usage.ts';
 import { finalStateText, outcomeOf, type RunReport } from '#runs/host/report.ts';
+import { listClosingSections } from '#runs/read/closing-message.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { judgeApprovals } from '#views/approvals.ts';
 import { type CostRow, costRows, totalOf } from '#views/cost-rows.ts';
@@ -45,14 +46,17 @@ export function runPage(run: RunPage): string {
     `coordinator ${coordinator ?? 'none'}, ${elections === 1 ? '1 election' : `${elections} elections`}`,
   ];
   const result = (landing?.lines ?? []).map((line) => html`<li>${line}</li>`);
+  const message = listClosingSections(run.run, tasks);
+  const report = reportSections(run.run.goal, tasks, { run: run.run }).map(sectionMarkup);
   const body = html`<header>
 <h1>${title}</h1>
 <p class="${isWorkDone(run.run, tasks) ? doneClass : 'bad'}"><strong>${outcome}</strong></p>
 <p class="muted">${facts.join(' · ')}</p>
 ${result.length === 0 ? undefined : html`<ul>${result}</ul>`}
 </header>
+${message.map(sectionMarkup)}
 ${reviewSection(tasks)}
-${reportSections(run.run.goal, tasks, { run: run.run }).map(sectionMarkup)}
+${message.length === 0 ? report : html`<details><summary>Every item and finding</summary>${report}</details>`}
 ${span === undefined ? undefined : agentSection(tasks, span)}
 ${taskSection(tasks, span)}
 ${evidenceSection(tasks)}

@@ -1,7 +1,7 @@
 /** The ending of `run` and `runs watch`. */
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
-import { counted, firstItems } from '#base/values/text.ts';
+import { firstItems } from '#base/values/text.ts';
 import { baseFailureNotice } from '#consensus/tasks/queue/queue-record.ts';
 import { canProgress } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -10,20 +10,24 @@ import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson, TaskState } from '#consensus/tasks/task/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import { finalStateText, type RunReport, summaryOf, sumUsage } from '#runs/host/report.ts';
+import { closingMessageOf } from '#runs/read/closing-message.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
-import { summarizeEvidence } from '#views/evidence-summary.ts';
+import type { ClosingMessage } from '#views/closing/message.ts';
 import { commandText } from '#views/evidence-text.ts';
 import { closingLines } from '#views/fixed-issues.ts';
-import { isCompletedUnmet } from '#views/goal-report.ts';
+import { goalTitle, isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
+import { withoutTally } from '#views/landing-text.ts';
 import { currentNotices } from '#views/queue-text.ts';
 import { type ReportList, type ReportParts, reportParts } from '#views/report.ts';
-import { isWorkDone, landedPartText, setupLines, uncountedText } from '#views/run-result.ts';
+import { isWorkDone, landedPartText, revertedText, setupLines, uncountedText } from '#views/run-result.ts';
+import { listTaskWaits } from '#views/waiting-items.ts';
+import { issueTable, messageLines } from './closing-message.ts';
 import { wholeCostLines } from './costs.ts';
 import { DEFAULT_COLUMNS, type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { goalLines } from './goal.ts';
-import { briefItems, briefSections, detailedSections, wrappedFindings } from './report-lists.ts';
+import { briefSections, detailedSections } from './report-lists.ts';
 import { resultText } from './runs.ts';
 import { usageWords } from './status.ts';
 import { type Column, cut, noColours, type Style, table, width } from './table.ts';
@@ -38,6 +42,8 @@ interface ReportOptions extends EndingOptions {
   readonly showsCluster?: boolean;
   /** What has delayed the run, if anything. */
   readonly delay?: string | undefined;
+  /** The subjects of the commits of a backlog, by their ids. */
+  readonly subjects?: ReadonlyMap<string, string>;
 }
 
 const STYLES: Readonly<Record<TaskState, Style>> = {
@@ -66,27 +72,64 @@ const COLUMNS: readonly Column<TaskJson>[] = [
 /** The height for which a summary is shortened even on a taller screen. With the lines around it, it has at most 40. */
 const MAX_ROWS = 39;
 
-/** The summary of a run. Without `rows`, it shows every list in full. */
+/** The summary of a run, which for a backlog is its closing message. Without `rows`, it shows every list of the report in full. */
 export function reportLines(report: StoppedRun, options: ReportOptions): readonly string[] {
   const { exhausted = null, landing, tasks, toFollow } = report;
   const { command, rows } = options;
   const run = { ...report.run, budget: { ...report.run.budget, exhausted: report.run.budget.exhausted ?? exhausted } };
   const parts = reportParts(run.goal, tasks, { run });
-  const shown = parts.open.flatMap((list) => list.items.flatMap(({ notes = [] }) => notes));
+  const message = rows === undefined ? undefined : closingMessageOf(run, tasks, options.subjects);
+  const shown = [
+    ...parts.open.flatMap((list) => list.items.flatMap(({ notes = [] }) => notes)),
+    ...(message === undefined ? [] : listTaskWaits(tasks, run).map(({ reason }) => reason)),
+  ];
   const waiting = hasEnded(run.state) ? [] : tasks.filter((task) => waitsForPerson(task, 'run'));
   const context = { command, run, shown, isExecutorSuspect: isExecutorSuspect(tasks) };
   const own = runNeed(run, { command, hasDecisions: waiting.length > 0 });
   // The lines of a landing end with the commands for its particular failure.
   const isAdvised = landing !== undefined && hasEnded(run.state) && own.length > 0;
+  const needs = isAdvised ? [] : [...waiting.map((task) => taskNeed(task, context)), ...own];
+  if (message !== undefined) {
+    const first = [
+      ...wrapLines(message.firstLines.map(plain), options.columns),
+      ...listWarnings({ ...report, run }, command),
+    ];
+    const ending = { happened: () => first, needs, report: () => messageLines(message, options), otherwise: undefined };
+    const { rows: _rows, ...unlimited } = options;
+    return [...backlogHead({ ...report, run }, message, options), ...endingLines(ending, unlimited)];
+  }
   return endingLines(
     {
       happened: (detail) => outcomeLines({ ...report, ...parts, run }, detail, options),
-      needs: isAdvised ? [] : [...waiting.map((task) => taskNeed(task, context)), ...own],
+      needs,
       report: (detail) => findingsAndChecks({ ...report, ...parts }, detail, options),
       otherwise: isAdvised || toFollow !== undefined ? undefined : `${command} runs show ${run.id}`,
     },
     { ...options, ...(rows !== undefined && { rows: Math.min(rows, MAX_ROWS) }) },
   );
+}
+
+/** What precedes a closing message, which is to stay on the screen: the state of the run, and the table. */
+function backlogHead({ run, tasks }: StoppedRun, message: ClosingMessage, options: ReportOptions): readonly string[] {
+  const { paint = noColours } = options;
+  const title = goalTitle(run.goal);
+  return [
+    ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
+    paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
+    ...delayLines(run, options),
+    '',
+    ...issueTable(message, options),
+  ];
+}
+
+/** The warnings and the advice of the landing of a backlog. Its lines on archives and branches become one. */
+function listWarnings(report: StoppedRun, command: string): readonly string[] {
+  const { landing, run, tasks } = report;
+  const { archived = [], housekeeping = [], lines = [] } = landing ?? {};
+  const kept = `${archived.length > 0 ? 'ignored files that agents wrote' : 'branches'} are kept in case you need them; see "${command} worktrees"`;
+  const merged = housekeeping.length < 2 ? lines : [kept, ...lines.filter((line) => !housekeeping.includes(line))];
+  const watched = [...baseFailureLines(run), ...[revertedText(run) ?? []].flat(), ...setupLines(run.result)];
+  return [...(landing === undefined ? watched : withoutTally(merged)).flatMap(plainLines), ...closingLines(run, tasks)];
 }
 
 /**
@@ -95,7 +138,7 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
  */
 function outcomeLines(report: ReportParts & StoppedRun, detail: Detail, options: ReportOptions): readonly string[] {
   const { coordinator, run, tasks, term } = report;
-  const { columns = DEFAULT_COLUMNS, delay, paint = noColours, showsCluster } = options;
+  const { columns = DEFAULT_COLUMNS, paint = noColours, showsCluster } = options;
   const listed = canProgress(tasks) ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
   const rows = detail.hasTable && run.goal?.items === undefined ? listed : [];
   const cluster = showsCluster && coordinator != null ? ` (coordinator ${plain(coordinator)}, term ${term})` : '';
@@ -105,16 +148,21 @@ function outcomeLines(report: ReportParts & StoppedRun, detail: Detail, options:
     ...(report.open.length > 0 ? [''] : []),
     paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
     `${summaryOf(report)}${uncountedText(rows)}${cluster}`,
-    ...incidentFacts(incidentsOf(run)).map(([heading, text]) => plain(`${heading}: ${text}`)),
-    ...reserveLines(run),
-    ...(delay === undefined ? [] : [plain(delay)]),
+    ...delayLines(run, options),
     ...(report.landing === undefined ? [] : [landedPartText(run) ?? []].flat().map(plain)),
-    ...deliveryLines(
-      isBacklogSummary(run, options) ? withOneHousekeepingLine(report, options.command) : report,
-      detail,
-    ),
+    ...deliveryLines(report, detail),
     ...closingLines(run, tasks),
   ];
+}
+
+/** What has delayed or limited the run. */
+function delayLines(run: RunJson, { delay }: ReportOptions): readonly string[] {
+  const incidents = incidentFacts(incidentsOf(run)).map(([heading, text]) => `${heading}: ${text}`);
+  return [...incidents, ...reserveLines(run), ...(delay === undefined ? [] : [delay])].map(plain);
+}
+
+function baseFailureLines({ queue }: RunJson): readonly string[] {
+  return queue?.baseFailure == null ? [] : [baseFailureNotice(queue.baseFailure)];
 }
 
 /** Says that coders have stopped early. Empty while that is what stops the run, because the advice to resume it says so. */
@@ -122,33 +170,11 @@ function reserveLines({ budget: { exhausted, reserve } }: RunJson): readonly str
   return reserve === undefined || reserve.reason === exhausted ? [] : [`budget: ${reserve.reason}`];
 }
 
-/** Whether the summary is that of a backlog and must fit a screen. Its items and findings then get the room of the rest. */
-function isBacklogSummary({ goal }: RunJson, { rows }: ReportOptions): boolean {
-  return goal?.items !== undefined && rows !== undefined;
-}
-
-/** The report with one line of its landing in place of those on archives, branches and abandoned repairs. */
-function withOneHousekeepingLine(report: StoppedRun, command: string): StoppedRun {
-  const { landing, tasks } = report;
-  const { archived = [], housekeeping = [], lines = [] } = landing ?? {};
-  const abandoned = tasks.filter((task) => task.abandoned && task.role === undefined).length;
-  if (landing === undefined || (abandoned === 0 && housekeeping.length < 2)) return report;
-  const kept = archived.length > 0 ? 'archived files' : 'branches';
-  const parts = [
-    ...(abandoned === 0 ? [] : [`${counted(abandoned, 'repair')} abandoned`]),
-    ...(housekeeping.length === 0 ? [] : [`${kept} remain; see "${command} worktrees"`]),
-  ];
-  const rest = lines.filter((line) => !housekeeping.includes(line));
-  return { ...report, landing: { ...landing, lines: [`housekeeping: ${parts.join('; ')}`, ...rest] } };
-}
-
 /** Where the result is. Only the notices of the merge queue are shortened, because `runs show` has those. A failing base stays. */
 function deliveryLines({ landing, run }: StoppedRun, { notes }: Detail): readonly string[] {
   const result = resultText(run);
-  const failure = run.queue?.baseFailure;
-  const base = failure == null ? [] : [baseFailureNotice(failure)];
   if (landing === undefined)
-    return [...[...base, ...(result === '-' ? [] : [result])].map(plain), ...setupLines(run.result)];
+    return [...[...baseFailureLines(run), ...(result === '-' ? [] : [result])].map(plain), ...setupLines(run.result)];
   const notices = run.queue == null ? [] : currentNotices(run.queue);
   const omitted = landing.lines.filter((line) => notices.includes(line)).slice(0, -notes || undefined);
   if (omitted.length < 2) return landing.lines.flatMap(plainLines);
@@ -181,34 +207,12 @@ function findingsAndChecks(
     ...wholeCostLines(run),
     ...(isWhole || problems.length + folded.length === 0 ? [] : wrapLines([rest], columns)),
   ];
-  if (isBacklogSummary(run, options)) {
-    const listed = problems.filter(({ key }) => key !== 'abandoned');
-    return [
-      ...listed.flatMap((list) => wrappedFindings(list, { columns, limit: detail.findings })),
-      ...backlog.flatMap((list) => briefItems(list, { columns, limit: detail.notes })),
-      '',
-      ...evidenceLine(tasks, columns),
-      ...lists([...unchecked, ...messages], detail.notes),
-      ...closing,
-    ];
-  }
   return [
     ...lists([...backlog, ...problems], detail.findings),
     ...(isWhole ? wrapLines(evidence, options.columns) : evidence.map((line) => cut(line, columns))),
     ...lists([...unchecked, ...messages, ...(isWhole ? folded : [])], detail.notes),
     ...(closing.length === 0 ? [] : ['', ...closing]),
   ];
-}
-
-/** How the tasks were checked, on one line. Empty if they were not. */
-function evidenceLine(tasks: readonly TaskJson[], columns: number): readonly string[] {
-  const { notes, totals, verified } = summarizeEvidence(tasks);
-  const parts = [
-    ...verified.map((one) => `verified ${one.tasks}: ${one.tests}`),
-    ...(notes.length === 0 ? [] : [counted(notes.length, 'note')]),
-    ...totals.toReversed(),
-  ];
-  return parts.length === 0 ? [] : [cut(plain(`evidence: ${parts.join('; ')}`), columns)];
 }
 
 /** The cost of each agent, wrapped to `columns`. Empty for fewer than two agents. */

@@ -97,7 +97,7 @@ test('the commits of each item follow a restack, and are shown and reverted with
   const [commit, shared] = ['main~2', 'main~1'].map((name) => git('rev-parse', '--short=8', name));
   expect(await report()).toContain(`[done] item-2: Wish 2 (${commit})`);
   expect(await report()).toMatch(new RegExp(`share a commit\\n.*fixes: ${shared} has work on item-3, item-4`));
-  expect(await description()).toContain(`Wish 2 Closes #2\n  - ${commit}\n`);
+  expect(await description()).toContain(`| Closes #2 | ${commit} |`);
 
   const warnings: string[] = [];
   const project = new Project({ ...hosting.context, warn: (text) => warnings.push(text) });

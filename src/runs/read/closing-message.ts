@@ -1,0 +1,66 @@
+/** The closing message of a run, for the surfaces that show plain text. */
+
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { parseIssueSource } from '#base/values/issue-source.ts';
+import { oneLine } from '#base/values/text.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { type ClosingMessage, writeClosingMessage } from '#views/closing/message.ts';
+import type { Markup } from '#views/markup.ts';
+import type { ReportList } from '#views/report.ts';
+import type { ReportedTask } from '#views/report-row.ts';
+import { readMessages } from '#work/worktree/record/task-commits.ts';
+import type { ReadContext } from '../record/context.ts';
+import { worktreesOf } from '../record/settings.ts';
+import { wholeCostOf } from './whole-cost.ts';
+
+const PLAIN: Markup = {
+  text: oneLine,
+  code: (text) => `\`${text}\``,
+  command: (text) => text,
+  strong: (words) => words,
+  issue: (source) => parseIssueSource(source) && `#${parseIssueSource(source)?.number}`,
+};
+
+/** Undefined unless the run is a backlog. Without `subjects`, its table has the titles of the items. */
+export function closingMessageOf(
+  run: RunJson,
+  tasks: readonly ReportedTask[],
+  subjects?: ReadonlyMap<string, string>,
+): ClosingMessage | undefined {
+  const { goal } = run;
+  if (goal?.items === undefined) return undefined;
+  const { usage } = wholeCostOf(run).total;
+  return writeClosingMessage({ goal, run, subjects, tasks, usage, place: describePlace(run) }, PLAIN);
+}
+
+/** The message of a backlog that has stopped, as lists. Empty for any other run. */
+export function listClosingSections(run: RunJson, tasks: readonly ReportedTask[]): readonly ReportList[] {
+  const message = run.state === 'running' ? undefined : closingMessageOf(run, tasks);
+  if (message === undefined) return [];
+  return [{ heading: '', items: message.firstLines.map((text) => ({ text })) }, ...message.lists];
+}
+
+function describePlace(run: RunJson): string {
+  const { into, pullRequest } = run.result ?? {};
+  if (into != null) return ` on the local branch ${into}.`;
+  if (pullRequest != null) return `: ${pullRequest}`;
+  if (run.landedPart === undefined) return ', which have not landed.';
+  const hasRest = run.goal?.items?.some(({ delivery, state }) => state === 'done' && delivery !== 'landed');
+  return `${hasRest ? ', of which only a part is' : ''} on the local branch ${run.landedPart.into}.`;
+}
+
+/** The subjects of the commits of the items of `goal`, by their ids. It lacks those that the clone of `run` lacks. */
+export async function readItemSubjects(
+  { project }: Pick<ReadContext, 'project'>,
+  run: RunJson,
+  goal: GoalJson | undefined = run.goal,
+): Promise<ReadonlyMap<string, string>> {
+  const ids = goal?.items?.flatMap(({ commits = [] }) => commits[0]?.commit ?? []) ?? [];
+  const read = async () => {
+    const place = ids.length === 0 ? undefined : worktreesOf(project, run);
+    return place && readMessages(place, ['--no-walk', '--ignore-missing', ...ids]);
+  };
+  const found = (await read().catch(ifSwarmError)) ?? [];
+  return new Map(found.map(({ id, message }) => [id, message.split('\n', 1).join('')]));
+}

@@ -1,0 +1,81 @@
+/** The first lines of the closing message: what is done, where it is, and what has verified it. */
+
+import { counted } from '#base/values/text.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { isInResult } from '#consensus/tasks/task/user-messages.ts';
+import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
+import { commandText, countsText, isUnverified } from '../evidence-text.ts';
+import { isClaimed } from '../item-report.ts';
+import type { Markup } from '../markup.ts';
+import type { ReportedTask } from '../report-row.ts';
+import { isCheckedEarlier } from '../run-result.ts';
+import { nameItems } from './names.ts';
+
+interface Outcome {
+  readonly goal: GoalJson;
+  readonly tasks: readonly ReportedTask[];
+  /** The items that get no further without the user. */
+  readonly waiting: readonly ItemJson[];
+  /** The items that are left out, and whose issues the user has closed. */
+  readonly dismissed: readonly ItemJson[];
+  /** Where the commits are, as the end of the first sentence. */
+  readonly place: string;
+}
+
+export function listFirstLines({ dismissed, goal, place, tasks, waiting }: Outcome, markup: Markup): readonly string[] {
+  const { acceptedBy, isInRepair, items = [] } = goal;
+  const inState = (...states: readonly ItemJson['state'][]) =>
+    items.filter((item) => states.includes(item.state) && !waiting.includes(item) && !dismissed.includes(item));
+  const done = inState('done');
+  const commits = new Set(done.flatMap((item) => item.commits?.map(({ commit }) => commit) ?? [])).size;
+  const count = `${done.length} of ${counted(items.length, 'issue')} ${done.length === 1 ? 'is' : 'are'} done`;
+  const say = (some: readonly ItemJson[], one: string, several = one): readonly string[] =>
+    some.length === 0 ? [] : [`${nameItems(some, markup)} ${some.length === 1 ? one : several}.`];
+  const others = [
+    ...say(waiting, 'needs you', 'need you'),
+    ...say(dismissed, 'is no longer wanted', 'are no longer wanted'),
+    ...say(inState('unmet'), 'is not done', 'are not done'),
+    ...say(inState('pending'), 'is unfinished', 'are unfinished'),
+    ...say(inState('reverted'), 'was reverted', 'were reverted'),
+    ...listSharing(done).flatMap((some) => say(some, 'share a commit')),
+    ...inState('duplicate').flatMap((item) =>
+      say([item], `is a duplicate${item.of ? ` of ${markup.text(item.of)}` : ''}`),
+    ),
+    ...say(inState('no-change'), 'needed no work and can be closed'),
+  ];
+  const doubts = [
+    items.some(isClaimed) && 'The agents claim this, and no tester has confirmed it.',
+    isCheckedEarlier(goal) && 'The result has changed since the tester saw it.',
+    isInRepair && 'A repair is in progress.',
+    acceptedBy && `${markup.text(acceptedBy)} has accepted the result as it is.`,
+  ].filter(Boolean);
+  const verified = done.length === 0 ? [] : listVerifications(tasks, markup);
+  const first = commits === 0 ? `${count}.` : `${count}, in ${counted(commits, 'commit')}${place}`;
+  return [first, others.join(' '), ...verified, doubts.join(' ')].filter(Boolean);
+}
+
+/** The groups of items that have a commit in common, so that neither can be reverted alone. */
+function listSharing(items: readonly ItemJson[]): readonly (readonly ItemJson[])[] {
+  const ids = new Set(items.flatMap(({ commits = [] }) => commits.map(({ commit }) => commit)));
+  const groups = [...ids].map((id) => items.filter(({ commits }) => commits?.some(({ commit }) => commit === id)));
+  const distinct = new Map(groups.map((group) => [group.map(({ id }) => id).join(), group]));
+  return [...distinct.values()].filter(({ length }) => length > 1);
+}
+
+function listVerifications(tasks: readonly ReportedTask[], markup: Markup): readonly string[] {
+  const { verified } = summarizeEvidence(tasks);
+  const isMissing = tasks.some((task) => isInResult(task) && isUnverified(task));
+  const missing = `${verified.length === 0 ? 'The' : 'A part of the'} work is not verified: no verify command was set.`;
+  return [
+    ...verified.map((group) => `${markup.code(commandText(group.command))} passes${describeCounts(group)}.`),
+    ...(isMissing ? [missing] : []),
+  ];
+}
+
+function describeCounts({ after, before }: VerifiedGroup): string {
+  if (after === undefined) return ', by its exit code';
+  const growth = before === undefined || after.packages !== undefined ? 0 : after.passed - before.passed;
+  const change = growth === 0 ? '' : `, ${Math.abs(growth)} ${growth > 0 ? 'more' : 'fewer'} than before`;
+  return `: ${countsText(after, 'named').replace(' passed', change)}`;
+}

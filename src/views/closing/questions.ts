@@ -1,0 +1,71 @@
+/** The sections of the closing message about what gets no further without the user. */
+
+import { oneLine } from '#base/values/text.ts';
+import { type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import type { Markup } from '../markup.ts';
+import { isTakenOut } from '../removed-work.ts';
+import type { ReportRow } from '../report-row.ts';
+import type { ItemWait } from '../waiting-items.ts';
+import { nameItems } from './names.ts';
+
+const MAX_SENTENCES = 3;
+
+/** One row for each thing that is waited for, with its items and its command. */
+export function listWaitRows(
+  waits: readonly (readonly [ItemJson | undefined, ItemWait])[],
+  markup: Markup,
+): readonly ReportRow[] {
+  return [...new Map(waits.map(([, wait]) => [wait.step, wait])).values()].map(({ reason, step, subject }) => {
+    const items = waits.flatMap(([item, wait]) => (item !== undefined && wait.step === step ? item : []));
+    const names = items.map((item) => `${nameItems([item], markup)} (${markup.text(item.title)})`);
+    const verb = `${names.join(', ')} ${items.length === 1 ? 'waits' : 'wait'}`;
+    // The reason of a task begins with its id.
+    const start = items.length === 0 ? 'Task ' : `${verb}${subject.startsWith('task ') ? ' for task ' : ': '}`;
+    const notes = [step.replace(/raft-manager .*/, markup.command)];
+    return { text: start + markup.text(reason), notes };
+  });
+}
+
+/** One row for each item that is open or was left out, and the line that says how to answer. */
+export function listQuestions(
+  all: readonly ItemJson[],
+  {
+    isOnPullRequest,
+    markup,
+    runId,
+  }: { readonly isOnPullRequest: true | undefined; readonly markup: Markup; readonly runId: string },
+): { readonly rows: readonly string[]; readonly advice: readonly string[] } {
+  const items = all.filter(takesFollowUp).toSorted((a, b) => Number(b.state === 'open') - Number(a.state === 'open'));
+  const rows = items.map((item) => {
+    const { evidence, of, reason, state, title } = item;
+    const outcome = state === 'open' ? '' : isTakenOut(item) ? ' was taken out' : ' was not done';
+    const said = state === 'open' ? (reason ?? (of && `It waits for ${of}.`)) : (evidence ?? reason);
+    return `${nameItems([item], markup)} (${markup.text(title)})${outcome}${said ? `: ${markup.text(briefly(said))}` : '.'}`;
+  });
+  const [first] = items;
+  if (first === undefined) return { rows, advice: [] };
+  const command = markup.command(`raft-manager task follow-up ${first.run ?? runId}/${first.id} "ANSWER"`);
+  const place = isOnPullRequest ? 'in a comment here that names the issue, on the issue' : 'on the issue';
+  const verb = items.some(({ source }) => source !== undefined) ? `Answer ${place}, or at once` : 'To answer';
+  return { rows, advice: [`${verb}${items.length > 1 ? ', for example' : ''}: ${command}`] };
+}
+
+/** At most three sentences of a text, in their order. Those that ask or recommend something are kept first. */
+function briefly(text: string): string {
+  const segments = new Intl.Segmenter('en', { granularity: 'sentence' }).segment(oneLine(text));
+  // A question mark in code or in an address ends no sentence.
+  const sentences: string[] = [];
+  for (const { segment } of segments) {
+    const previous = sentences.at(-1);
+    const isOpen = previous !== undefined && (!previous.endsWith(' ') || previous.split('`').length % 2 === 0);
+    sentences.push((isOpen ? sentences.pop() : '') + segment);
+  }
+  if (sentences.length <= MAX_SENTENCES) return text;
+  const rank = (sentence: string): number => (/\? ?$/.test(sentence) ? 0 : /recommend|please/i.test(sentence) ? 1 : 2);
+  const ranked = sentences.map((sentence, at) => ({ at, rank: rank(sentence) })).sort((a, b) => a.rank - b.rank);
+  const kept = ranked.slice(0, MAX_SENTENCES).map(({ at }) => at);
+  return `${sentences
+    .filter((_, at) => kept.includes(at))
+    .join('')
+    .trim()} […]`;
+}

@@ -1,0 +1,55 @@
+/** The table that goes with the closing message. Its texts are plain, because a cell has rules of its own. */
+
+import { type ItemJson, needsNoWork, type TestProof } from '#consensus/tasks/goal/item.ts';
+import { formatCommits, listItemRows } from '../item-report.ts';
+import type { ItemWait } from '../waiting-items.ts';
+import { withItemNames } from './names.ts';
+
+export interface IssueRow {
+  readonly item: ItemJson;
+  /** The abbreviated ids of its commits in the result. */
+  readonly commits: string;
+  /** The subject of its first commit, or else its title. */
+  readonly change: string;
+  /** What has become of it. Empty if it is simply done. */
+  readonly outcome: string;
+  /** What its tests prove, or why it is not done. */
+  readonly evidence: string;
+  /** Whether the message has that reason too. */
+  readonly needsUser: boolean;
+}
+
+const PROOFS: Readonly<Record<TestProof['outcome'], string>> = {
+  'fail-without': 'tests fail without it',
+  'pass-without': 'tests pass without it',
+  'not-run': 'tests did not run',
+  absent: 'no tests',
+  inconclusive: 'unknown if tests fail without it',
+};
+
+interface TableContext {
+  readonly waits: ReadonlyMap<ItemJson, ItemWait | undefined>;
+  readonly marksLanded: boolean;
+  /** The subjects of commits, by their ids. */
+  readonly subjects: ReadonlyMap<string, string> | undefined;
+}
+
+/** One row for each item. The done ones come first. */
+export function listIssueRows(items: readonly ItemJson[], { subjects, ...context }: TableContext): readonly IssueRow[] {
+  const rows = new Map(listItemRows(items, { ...context, runId: '' }).map((row) => [row.label, row]));
+  const sorted = items.toSorted((one, other) => Number(other.state === 'done') - Number(one.state === 'done'));
+  return sorted.map((item) => {
+    const { commits: { list = [] } = {}, evidence, needsUser = false, outcome } = rows.get(item.id) ?? {};
+    const isDone = item.state === 'done';
+    const reason =
+      context.waits.get(item)?.reason ?? (needsNoWork(item.state) ? item.reason : undefined) ?? evidence ?? '';
+    return {
+      item,
+      commits: formatCommits(list),
+      change: (isDone && subjects?.get(list[0]?.commit ?? '')) || item.title,
+      outcome: outcome?.text === 'done' ? '' : withItemNames(outcome?.text ?? '', items),
+      evidence: isDone ? (item.tests ? PROOFS[item.tests.outcome] : '') : withItemNames(reason, items),
+      needsUser,
+    };
+  });
+}
