@@ -7,6 +7,7 @@ import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { QuotedBacklog } from '#integrations/issues/changes.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
@@ -46,6 +47,8 @@ export interface Workplace {
   readIssues(backlog: QuotedBacklog): Promise<IssueReading | undefined>;
   /** Builds the task that checks the goal. */
   planCheck(id: string, run: CheckedRun): Promise<TaskSpec>;
+  /** Asks a model for the rows of the closing message. */
+  askWriter(request: WriterRequest): Promise<WriterAnswer>;
   /** The commits to revert for `merged`, newest first. Undefined if one is gone, or has also brought commits of the user. */
   findReverted(merged: readonly CommitToRevert[]): Promise<readonly string[] | undefined>;
   /** Stores the plan as the log now has it, and warns the user of a shared run if no member could stand in. */
@@ -58,6 +61,21 @@ export interface Workplace {
   stop(): Promise<void>;
   /** The path of the run's checkout, if the run still needs it and it no longer exists. */
   missingCheckout(): string | undefined;
+}
+
+export interface WriterRequest {
+  readonly message: string;
+  readonly run: RunJson;
+  /** The task whose agent, settings and restrictions apply. */
+  readonly tester: TaskSpec;
+  readonly signal: AbortSignal;
+}
+
+/** The parsed `answer`, or why there is none. It has neither if the run has no model to ask. */
+export interface WriterAnswer {
+  readonly answer?: unknown;
+  readonly failure?: string;
+  readonly usage?: Usage;
 }
 
 export interface WorkplaceOptions {

@@ -15,6 +15,7 @@ import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
 import { withLevelFallbacks } from '../record/level-fallback.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
+import { writeDueDigest } from './digest.ts';
 import { fencedClient } from './fenced-client.ts';
 import { type CheckAccess, planDueRemoval, recordIssueChanges, renewCheck, startDueCheck } from './goal-checker.ts';
 import type { Alarm, AlarmEffect } from './machine/state.ts';
@@ -248,7 +249,11 @@ export class Tenure implements TenureSteps {
     await this.#workplace.readTarget(signal);
     await recordIssueChanges(this.#checkAccess, this.#run, { held: this.#log.held, warn: this.#options.warn });
     const task = (await planDueRemoval(this.#checkAccess, this.#run)) ?? (await this.#workplace.updateResult(signal));
-    return task === undefined ? startDueCheck(this.#checkAccess, this.#run) : this.#addLandingTask(task);
+    if (task !== undefined) return this.#addLandingTask(task);
+    await startDueCheck(this.#checkAccess, this.#run);
+    if (this.#run.goal?.tester === undefined) return;
+    const askWriter: Workplace['askWriter'] = (request) => this.#workplace.askWriter(request);
+    await writeDueDigest({ ...this.#log, askWriter, signal, warn: this.#options.warn });
   }
 
   async #addLandingTask(task: TaskSpec | undefined): Promise<void> {

@@ -1,6 +1,7 @@
-/** Confines the planner of a strict plan. */
+/** Confines the planner of a strict plan, and the writer of its closing message. */
+
+import type { SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { taskPolicy } from '#work/executors/trust/task-confinement.ts';
 import { type Confinement, requireConfinement } from '#work/worktree/isolation/confinement.ts';
@@ -17,7 +18,7 @@ interface Planned extends Pick<RunContext, 'environment' | 'project'> {
  * @throws SwarmError SANDBOX_UNAVAILABLE
  */
 export async function plannerConfinement(
-  { defaults, tasks }: TaskFile,
+  { defaults, tasks }: { readonly defaults: SandboxSpec; readonly tasks: readonly SandboxSpec[] },
   { definition, environment, project, repository }: Planned,
 ): Promise<Confinement | undefined> {
   if (![defaults, ...tasks].some((spec) => sandboxModeOf(spec, definition) === 'strict')) return undefined;

@@ -43,7 +43,15 @@ import { chooseSharing, isShared, memberSwarmFor } from '../../submit/sharing.ts
 import { planCheck } from '../check-task.ts';
 import { archiveRun } from '../clean-up.ts';
 import { nightWarning } from '../night-check.ts';
-import type { Admission, HostClient, LandingEnd, Workplace, WorkplaceOptions } from '../port.ts';
+import type {
+  Admission,
+  HostClient,
+  LandingEnd,
+  Workplace,
+  WorkplaceOptions,
+  WriterAnswer,
+  WriterRequest,
+} from '../port.ts';
 import { readPatches } from '../report.ts';
 import type { RunOptions } from '../run-options.ts';
 import { whyOtherLogin } from '../stand-in.ts';
@@ -161,6 +169,11 @@ export class RealWorkplace implements Workplace {
     const { context, signal } = this.#options;
     const { readIssueChanges } = await import('#integrations/issues/changes.ts');
     return readIssueChanges(backlog, { cwd: this.#run.settings.worktrees?.repository ?? context.cwd, signal });
+  }
+
+  async askWriter(request: WriterRequest): Promise<WriterAnswer> {
+    const { callWriter } = await import('./writer-call.ts');
+    return callWriter(request, { context: this.#options.context, settings: this.#run.settings });
   }
 
   async findReverted(merged: readonly CommitToRevert[]): Promise<readonly string[] | undefined> {

@@ -159,6 +159,11 @@ class SimulatedWorkplace implements Workplace {
     return this.#lander?.update(tasks ?? (await this.#store?.tasks()) ?? [], signal);
   }
 
+  async askWriter() {
+    await this.#process.step('ask writer');
+    return {};
+  }
+
   /** The check starts from the target if the result contains that. */
   async planCheck(id: string, { planned, run }: CheckedRun): Promise<TaskSpec> {
     await this.#process.step('plan check');

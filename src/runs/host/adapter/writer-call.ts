@@ -1,0 +1,78 @@
+/** The call of the model that writes the rows of a closing message. It is the tester's, without its instructions and tools. */
+
+import { invariant } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { DIGEST_RULES } from '#prompts/digest.ts';
+import { verdictFormat } from '#prompts/passages.ts';
+import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
+import { executorOf } from '#swarm/data-dir/roster.ts';
+import { withoutTools } from '#work/attempt/reviewer/agent.ts';
+import { chooseAgent } from '#work/attempt/reviewer/choice.ts';
+import { consult } from '#work/attempt/reviewer/consultation.ts';
+import { newCallId } from '#work/attempt/reviewer/resumable-call.ts';
+import { markedValues } from '#work/attempt/reviewer/verdict.ts';
+import type { HardBudget } from '#work/executors/calls/hard-budget.ts';
+import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
+import { enterDirectory } from '#work/worktree/files/directory.ts';
+import { withReviewCheckout } from '#work/worktree/open/review-checkout.ts';
+import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
+import { plannerConfinement } from '../../planning/planner-sandbox.ts';
+import type { RunContext } from '../../record/context.ts';
+import type { RunSettings } from '../../record/settings.ts';
+import { DIGEST_SCHEMA } from '../digest-question.ts';
+import type { WriterAnswer, WriterRequest } from '../port.ts';
+
+/** The time limit of the call with its outages, because finished work waits for it. */
+const TIMEOUT_MS = 3 * 60_000;
+
+/** Makes the call in a checkout of the base, so that no file of an agent configures the client. @throws SwarmError if it cannot start. */
+export async function callWriter(
+  { message, run, signal, tester }: WriterRequest,
+  { context, settings }: { readonly context: RunContext; readonly settings: RunSettings },
+): Promise<WriterAnswer> {
+  const [{ environment }, { isEmbedded, roster, worktrees }] = [context, settings];
+  invariant(worktrees !== undefined && tester.worktree !== undefined, 'only a run in worktrees has a tester');
+  // A function knows only tasks.
+  if (isEmbedded && tester.role?.executor === undefined) return {};
+  const { base, directory } = tester.worktree;
+  const { repository, root } = worktrees;
+  const coders = (await loadRosterAgents(roster)).map(({ own }) => own);
+  const worker = { executor: executorOf(roster, roster.nodes[0] ?? {}), model: tester.model ?? roster.model };
+  const chosen = await chooseAgent(
+    { ...tester.role, name: 'tester' },
+    { ...worker, coders, directory, environment, repository },
+  );
+  const definition = { ...withoutTools(chosen.definition, chosen.executor.name), name: 'writer' };
+  const strict = [definition, ...coders].some((one) => sandboxModeOf(tester, one) === 'strict');
+  const defaults = { ...tester, ...(strict && { sandbox: 'strict' as const }) };
+  const confinement = await plannerConfinement({ defaults, tasks: [] }, { ...context, definition, repository });
+  const limited = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
+  const place = { repository, root, run: run.id };
+  return withReviewCheckout(place, { base, commit: base, signal, trusted: [] }, async ({ checkout }) => {
+    const id = newCallId();
+    const limits = { budget: { spent: NO_USAGE }, swarmBudget: {}, signal: limited, timeoutMs: TIMEOUT_MS };
+    const { execution, executor } = consult({
+      ...{ agent: { ...chosen, definition }, base, checkout, confinement, cwd: enterDirectory(checkout, directory) },
+      question: { message, rules: DIGEST_RULES, schema: DIGEST_SCHEMA, textFormat: verdictFormat(id) },
+      caller: { ...limits, taskId: 'summary', title: 'Summary', instanceId: '', attempt: 1, fence: 0 },
+      variables: { ...taskEnvironment(tester, environment, checkout), RAFT_REVIEW_ID: id, TASK_ID: 'summary' },
+      recovery: { hardBudget: hardBudgetOf(run), limitMs: TIMEOUT_MS, show: () => undefined, stallMs: tester.stallMs },
+    });
+    const { outcome, output, reason = outcome, structured, usage } = await executor.execute(execution);
+    if (outcome !== 'completed') return { failure: reason, ...present({ usage }) };
+    const answer = structured ?? markedValues(output, id).at(-1);
+    return {
+      ...present({ answer, usage }),
+      ...(answer === undefined && { failure: 'it did not answer in the required format' }),
+    };
+  });
+}
+
+/** Nothing else spends the budget during the call, so what is left of it does not change. */
+function hardBudgetOf({ budget: { hard, maxCostUsd }, usage }: RunJson): HardBudget | undefined {
+  if (!hard || maxCostUsd === null) return undefined;
+  const costMicros = Math.round(maxCostUsd * 1e6) - usage.costMicros;
+  return { changes: new EventTarget(), left: () => ({ costMicros, isExhausted: costMicros <= 0 }) };
+}
