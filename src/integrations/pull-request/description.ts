@@ -11,7 +11,13 @@ import { goalHeadline, goalTitle } from '#views/goal-report.ts';
 import type { Markup } from '#views/markup.ts';
 import { type ReportSection, reportParts } from '#views/report.ts';
 import { markOf, type ReportRow } from '#views/report-row.ts';
-import { listEvidenceRows, listExclusionRows, listMergedTaskRows, listTaskEvidenceRows } from '#views/task-rows.ts';
+import {
+  type ClosingRow,
+  listEvidenceRows,
+  listExclusionRows,
+  listMergedTaskRows,
+  listTaskEvidenceRows,
+} from '#views/task-rows.ts';
 import type { ReportedRun } from '#views/waiting-items.ts';
 import { sumOf } from '#views/whole-cost.ts';
 import { describeBacklog } from './backlog-description.ts';
@@ -92,7 +98,7 @@ function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room 
   const { goal, hasEarlierReleases, notices = [], run, subjects, tasks } = work;
   const usage = sumOf([...tasks.flatMap((task) => task.usage ?? []), ...(work.planning ?? [])]);
   const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined && !task.takesOut);
-  const taskRows = listMergedTaskRows(merged, markup).map((row) => ({ ...row, text: `- ${row.text}` }));
+  const taskRows = listTaskBullets(merged, markup);
   const listed = room.takeClosing(hasEarlierReleases ? taskRows : taskRows.filter(({ closes }) => closes), 0.2);
   const warnings = [
     ...headedBlock('earlier commits that are not from this run', listBaseCommits(work, { markup, room })),
@@ -112,6 +118,10 @@ function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room 
     ...(hasEarlierReleases ? [['### Tasks', ...listed].join('\n')] : headedBlock('other issues', listed)),
     ...folded,
   ];
+}
+
+function listTaskBullets(merged: readonly TaskJson[], markup: Markup): readonly ClosingRow[] {
+  return listMergedTaskRows(merged, markup).map((row) => ({ ...row, text: `- ${row.text}` }));
 }
 
 function listBaseCommits({ baseCommits = [] }: Work, { markup, room }: Page): readonly string[] {
@@ -135,10 +145,7 @@ function taskBlocks(work: Work, { markup, room }: Page): readonly string[] {
   const intro = room.take(goalLines(work), 0.5);
   const found = problems.flatMap(brief);
   const merged = kept.filter((task) => task.merged);
-  const listed = room.takeClosing(
-    listMergedTaskRows(merged, markup).map((row) => ({ ...row, text: `- ${row.text}` })),
-    0.4,
-  );
+  const listed = room.takeClosing(listTaskBullets(merged, markup), 0.4);
   const commits = listBaseCommits(work, { markup, room });
   const findings = problems.flatMap(({ items: rows }) => rows.filter(({ rating }) => rating !== undefined));
   const usage = sumOf(work.tasks.flatMap((task) => task.usage ?? []));

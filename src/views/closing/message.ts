@@ -57,7 +57,8 @@ export function writeClosingMessage(backlog: ClosedBacklog, given: Markup): Clos
     ...[...waits].flatMap(([item, wait]) => (wait === undefined ? [] : [[item, wait] as const])),
     ...listTaskWaits(tasks, run).map((wait) => [undefined, wait] as const),
   ];
-  const { minor, rows } = chooseRows(listRemarks(goal, tasks), tasks);
+  const remarks = listRemarks(goal, tasks);
+  const { minor, rows } = chooseRows(remarks, tasks);
   const format = (row: RemarkRow): string => formatRemark(row, { items, markup });
   const about = (topic: Topic): readonly string[] => rows.filter((row) => row.topic === topic).map(format);
   const questions = listQuestions(wanted, { isOnPullRequest: backlog.isPublic, markup, runId: ownRun });
@@ -67,7 +68,7 @@ export function writeClosingMessage(backlog: ClosedBacklog, given: Markup): Clos
     ['Waiting for you', listWaitRows(allWaits, markup)],
     ['Issues on GitHub', describeReading(goal.issues, items).map(markup.text)],
     ['Changed instructions for agents', listInstructions(backlog).map(markup.text)],
-    ['Security', [...about('new-risk'), ...(backlog.isPublic ? countOlderRisks(backlog) : about('older-risk'))]],
+    ['Security', [...about('new-risk'), ...(backlog.isPublic ? countOlderRisks(remarks) : about('older-risk'))]],
     ['What worked before and now fails', about('regression')],
     [
       'Where issues are not fully met',
@@ -110,8 +111,8 @@ function formatRemark(
   return `${lead && `${lead}: `}${markup.text(words)}`;
 }
 
-function countOlderRisks({ goal, tasks }: ClosedBacklog): readonly string[] {
-  return describeOlderRisks(listRemarks(goal, tasks).filter(({ topic }) => topic === 'older-risk').length);
+function countOlderRisks(remarks: readonly RemarkRow[]): readonly string[] {
+  return describeOlderRisks(remarks.filter(({ topic }) => topic === 'older-risk').length);
 }
 
 /** The unmet items whose work is still in the result, and what the goal asks for beyond its items and lacks. */

@@ -50,7 +50,7 @@ export function listQuestions(
   return { rows, advice: [`${verb}${items.length > 1 ? ', for example' : ''}: ${command}`] };
 }
 
-/** At most three sentences of a text, in their order. Those that ask or recommend something are kept first. */
+/** Shortens a text to three sentences, and marks the cut. It prefers questions, then recommendations, and keeps their order. */
 function briefly(text: string): string {
   const segments = new Intl.Segmenter('en', { granularity: 'sentence' }).segment(oneLine(text));
   // A question mark in code or in an address ends no sentence.

@@ -12,7 +12,7 @@ import { listItemsOf } from '../item-report.ts';
 import { listResultFindings, withoutRemovedWork } from '../removed-work.ts';
 import type { ReportedTask } from '../report-row.ts';
 
-/** In the order of the message. */
+/** The subjects by which remarks are grouped, in the order in which the message shows them. */
 export const TOPICS = ['new-risk', 'older-risk', 'regression', 'unmet', 'change', 'older', 'tests'] as const;
 export type Topic = (typeof TOPICS)[number];
 

@@ -3,7 +3,7 @@
 import { invariant } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { microsOf, NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { DIGEST_RULES } from '#prompts/digest.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
@@ -70,9 +70,9 @@ export async function callWriter(
   });
 }
 
-/** Nothing else spends the budget during the call, so what is left of it does not change. */
+/** The hard budget of the call; undefined if the run has none. It is constant, because nothing else spends it meanwhile. */
 function hardBudgetOf({ budget: { hard, maxCostUsd }, usage }: RunJson): HardBudget | undefined {
   if (!hard || maxCostUsd === null) return undefined;
-  const costMicros = Math.round(maxCostUsd * 1e6) - usage.costMicros;
+  const costMicros = microsOf(maxCostUsd) - usage.costMicros;
   return { changes: new EventTarget(), left: () => ({ costMicros, isExhausted: costMicros <= 0 }) };
 }
