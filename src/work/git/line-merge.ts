@@ -20,6 +20,8 @@ export function mergeLines(texts: Readonly<Record<'base' | 'ours' | 'theirs', st
   const [base, ours, theirs] = [splitLines(texts.base), splitLines(texts.ours), splitLines(texts.theirs)];
   const [own, other] = [findEdits(base, ours), findEdits(base, theirs)];
   if (own === undefined || other === undefined) return undefined;
+  separateEdits(base, { upper: own, lower: other });
+  separateEdits(base, { upper: other, lower: own });
   const pieces: (readonly string[])[] = [];
   let next = 0;
   for (const edit of other) {
@@ -37,7 +39,7 @@ function splitLines(text: string): string[] {
   return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
 }
 
-function findEdits(base: string[], side: string[]): readonly Edit[] | undefined {
+function findEdits(base: string[], side: string[]): Edit[] | undefined {
   const changes = diffArrays(base, side, { maxEditLength: MAX_CHANGED_LINES });
   const edits: Edit[] = [];
   let at = 0;
@@ -49,6 +51,25 @@ function findEdits(base: string[], side: string[]): readonly Edit[] | undefined 
     edits.push({ start: open?.start ?? start, end: at, added: added ? value : (open?.added ?? []) });
   }
   return changes && edits;
+}
+
+/**
+ * Moves up each addition or removal of `upper` that reaches into a removal of `lower` only because two blocks begin alike, as
+ * with a blank line. The text that the edits of `upper` lead to stays the same.
+ */
+function separateEdits(
+  base: readonly string[],
+  { lower, upper }: { readonly lower: readonly Edit[]; readonly upper: Edit[] },
+): void {
+  for (const [at, { added, end, start }] of upper.entries()) {
+    const removal = lower.find((other) => other.added.length === 0 && other.start < end && other.end > end);
+    if (removal === undefined || (start < end && (added.length > 0 || removal.start <= start))) continue;
+    const first = start - (end - removal.start);
+    const lines = [...base.slice(first, start), ...added];
+    const isSame = lines.slice(added.length).join('') === base.slice(removal.start, end).join('');
+    if (isSame && first >= (upper[at - 1]?.end ?? 0))
+      upper[at] = { start: first, end: removal.start, added: lines.slice(0, added.length) };
+  }
 }
 
 interface OwnSide {
