@@ -102,6 +102,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'land-run': 'operate',
   'record-target': 'operate',
   'record-digest': 'operate',
+  'record-pulls': 'operate',
   'follow-run': 'operate',
   'delete-run': 'operate',
   // Between the processes of the swarm only.

@@ -2,6 +2,7 @@ import { Packr } from 'msgpackr/pack';
 import type { FullId } from '#base/values/ids.ts';
 import type { Digest, DigestRow } from '../goal/digest.ts';
 import type { IssueChange, IssueReading } from '../goal/issue-reading.ts';
+import type { ItemPull } from '../run/item-pulls.ts';
 import type { LandedPart, RunResult, TargetReading } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
@@ -197,6 +198,10 @@ const issueReading = record<IssueReading>({ changes: list(issueChange) }, { defa
 const queueFence = { queue: text, fence: positive };
 const requestId = { taskId: text, index: positive };
 const rewrite = { from: text, to: text };
+const itemPull = record<ItemPull>(
+  { branch: text, items: texts, commits: list(record<Rewrite>(rewrite)) },
+  { url: text, reason: text, isWithdrawn: isTrue },
+);
 const requested = record<RequestedWork>(
   { commit: text, start: text },
   {
@@ -312,6 +317,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'land-run': [{ runId: text, result: runResult }, { hostFence }],
   'record-target': [{ runId: text, reading: targetReading }, { hostFence }],
   'record-digest': [{ taskId: text, digest }, { usage }],
+  'record-pulls': [{ runId: text, pulls: list(itemPull) }, { hostFence }],
   'follow-run': [{ runId: text, follow: followRecord }],
   'delete-run': [{ runId: text }],
   'report-phase': [{ ...fenced, phase: oneOf('setup', 'working', 'review') }, { waitsFor: text }],

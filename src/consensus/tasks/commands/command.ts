@@ -3,6 +3,7 @@ import type { Digest } from '../goal/digest.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { IssueReading } from '../goal/issue-reading.ts';
 import type { FollowRecord } from '../run/follow.ts';
+import type { ItemPull } from '../run/item-pulls.ts';
 import type { RunResult, TargetReading } from '../run/run-result.ts';
 import type { Sharing, WorkerRole } from '../run/sharing.ts';
 import type { FailureCause } from '../task/cause.ts';
@@ -400,6 +401,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly 'record-target': HostFence & { readonly runId: string; readonly reading: TargetReading };
   /** Stores the rows of the closing message with a tester, and counts what they have cost. From log level 14. */
   readonly 'record-digest': { readonly taskId: Id; readonly digest: Digest; readonly usage?: Usage };
+  /** Replaces the pull requests of the run's items. From log level 14. */
+  readonly 'record-pulls': HostFence & { readonly runId: string; readonly pulls: readonly ItemPull[] };
   /** Replaces the record of the run's pull request, if that has the version before this one. */
   readonly 'follow-run': { readonly runId: string; readonly follow: FollowRecord };
   /** Removes a run that is not running, with its tasks. */

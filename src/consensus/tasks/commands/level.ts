@@ -22,6 +22,7 @@ import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
 import { QUEUE_LEVEL } from '../queue/queue-record.ts';
+import { ITEM_PULL_LEVEL } from '../run/item-pulls.ts';
 import { RUN_LEVEL } from '../run/run.ts';
 import { TARGET_LEVEL } from '../run/run-result.ts';
 import { SUCCESSION_LEVEL } from '../run/succession.ts';
@@ -86,6 +87,7 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'delete-run': RUN_LEVEL,
   'record-target': TARGET_LEVEL,
   'record-digest': DIGEST_LEVEL,
+  'record-pulls': ITEM_PULL_LEVEL,
   'report-phase': QUEUE_LEVEL,
   'report-capacity': UNATTENDED_LEVEL,
   'start-review': QUEUE_LEVEL,

@@ -187,6 +187,15 @@ const issueReading = z.strictObject({
 const digestRow = z.strictObject({ text: line, covers: z.array(id).max(MAX_DIGEST_ROWS) });
 const digest = z.strictObject({ verdict: count, rows: z.array(digestRow).max(MAX_DIGEST_ROWS) });
 
+const itemPull = z.strictObject({
+  branch: line,
+  items: z.array(line).max(MAX_ITEMS),
+  commits: z.array(z.strictObject({ from: commitId, to: commitId })).max(MAX_REWRITES),
+  url: line.exactOptional(),
+  reason: line.exactOptional(),
+  isWithdrawn: z.literal(true).exactOptional(),
+});
+
 const targetReading = z.strictObject({
   merged: z.strictObject({ commit: commitId, upTo: index }).exactOptional(),
   goneItems: z.array(line).max(MAX_ITEMS),
@@ -379,6 +388,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('land-run'), hostFence, runId: id, result: runResult }),
   z.strictObject({ kind: z.literal('record-target'), hostFence, runId: id, reading: targetReading }),
   z.strictObject({ kind: z.literal('record-digest'), taskId, digest, usage: usageSchema.exactOptional() }),
+  z.strictObject({ kind: z.literal('record-pulls'), hostFence, runId: id, pulls: z.array(itemPull).max(MAX_REWRITES) }),
   z.strictObject({ kind: z.literal('follow-run'), runId: id, follow: followRecord }),
   z.strictObject({ kind: z.literal('delete-run'), runId: id }),
   ...queueCommands,

@@ -88,6 +88,8 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly delivery?: 'landed' | 'skipped' | 'to-take-out';
   /** The bare id of the latest task that has taken its work out of the result. `commits` still has that work. */
   readonly takenOutBy?: string;
+  /** With `prPerItem`, the URL of its pull request. Absent if it has none. */
+  readonly pullRequest?: string;
   /** Present if a follow-up has taken the item over: the id of its run, to which the other fields belong. */
   readonly run?: string;
 }

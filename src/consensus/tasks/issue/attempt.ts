@@ -4,6 +4,7 @@ import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { ItemJson } from '../goal/item.ts';
 import { needsNoWork } from '../goal/item.ts';
 import { listKeptCommits } from '../goal/item-delivery.ts';
+import { findProposedCommit } from '../run/item-pulls.ts';
 import { hasEnded, pullRequestOf, type RunJson } from '../run/run.ts';
 import { listMergedCommits } from '../task/division.ts';
 import type { TaskJson } from '../task/task.ts';
@@ -41,7 +42,7 @@ export interface IssueAttempt {
   readonly landedOn?: string | undefined;
   /** Whether its work was merged in the pull request of an earlier part of the run. */
   readonly isMerged?: boolean;
-  /** The URL of the run's latest pull request. */
+  /** The URL of its own pull request, or else of the run's latest. */
   readonly pullRequest?: string | undefined;
   /** The tip of its target, if git shows that this no longer has the change. */
   readonly goneFrom?: string | undefined;
@@ -56,7 +57,7 @@ export function listAttempts(run: RunJson, tasks: readonly TaskJson[]): readonly
     ...items.map((item) => describeItem(item, run, tasks)),
     ...tasks.filter(({ source }) => parseIssueSource(source)).map(describeTask),
   ];
-  return work.flatMap(({ isHeld, isInPart, source, ...attempt }) => {
+  return work.flatMap(({ isHeld, isInPart, pullRequest, source, ...attempt }) => {
     if (source == null || parseIssueSource(source) === undefined) return [];
     const landedOn = result?.into ?? (isInPart ? landedPart?.into : undefined);
     return {
@@ -64,14 +65,18 @@ export function listAttempts(run: RunJson, tasks: readonly TaskJson[]): readonly
       ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
       ...{ isHeld: isHeld && !hasEnded(state) && !isInPart, landedOn },
       isMerged: isInPart && landedOn === undefined,
-      // After a failed update, the pull request may lack the work.
-      pullRequest: attempt.outcome === 'fixed' && !isInPart ? (result?.pullRequest ?? undefined) : pullRequestOf(run),
+      pullRequest: run.pulls === undefined ? findSharedPull(run, { ...attempt, isInPart }) : pullRequest,
       takesOutRejected: goal?.unfinished !== undefined && state !== 'running',
     };
   });
 }
 
-type Work = Pick<IssueAttempt, 'account' | 'commits' | 'isCutShort' | 'of' | 'outcome'> & {
+/** The pull request of a whole run. After a failed update, it may lack the work on a fixed issue. */
+function findSharedPull(run: RunJson, { isInPart, outcome }: Pick<Work, 'isInPart' | 'outcome'>): string | undefined {
+  return outcome === 'fixed' && !isInPart ? (run.result?.pullRequest ?? undefined) : pullRequestOf(run);
+}
+
+type Work = Pick<IssueAttempt, 'account' | 'commits' | 'isCutShort' | 'of' | 'outcome' | 'pullRequest'> & {
   readonly source: string | null | undefined;
   readonly isHeld: boolean;
   /** Whether it has landed before the rest of its run. */
@@ -79,7 +84,7 @@ type Work = Pick<IssueAttempt, 'account' | 'commits' | 'isCutShort' | 'of' | 'ou
 };
 
 function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): Work {
-  const { commits = [], delivery, evidence, of, reason, source, state } = item;
+  const { commits = [], delivery, evidence, of, pullRequest, reason, source, state } = item;
   const tasks = all.filter(({ id }) => item.tasks.includes(bareId(id)));
   const outcome = findOutcome(item, run, tasks);
   const isConfirmed = run.state !== 'running' && (evidence !== undefined || run.goal?.status === 'off');
@@ -90,10 +95,12 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
   const lacksBudget = outcome === 'given-up' && lackedBudget(run, { all, tasks });
   const hasEvidence = outcome === 'given-up' || outcome === 'needless';
   return {
-    ...{ source, outcome, of, isHeld, isInPart: delivery === 'landed' },
+    ...{ source, outcome, of, pullRequest, isHeld, isInPart: delivery === 'landed' },
     isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
     account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
-    commits: (outcome === 'fixed' ? listKeptCommits(item, all) : commits).map(({ commit }) => commit),
+    commits: (outcome === 'fixed' ? listKeptCommits(item, all) : commits).map(({ commit }) =>
+      findProposedCommit(run.pulls, commit),
+    ),
   };
 }
 

@@ -20,6 +20,7 @@ import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../que
 import { updateRepairTurns } from '../queue/repair-turns.ts';
 import { type BudgetLeft, hardBudgetLeft } from '../run/hard-budget.ts';
 import { trackOutages } from '../run/incidents.ts';
+import { recordPulls } from '../run/item-pulls.ts';
 import { updateReserves } from '../run/reserve.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from '../run/run.ts';
 import {
@@ -463,6 +464,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'follow-run': followRun,
   'record-target': recordTarget,
   'record-digest': recordDigest,
+  'record-pulls': recordPulls,
   'delete-run': deleteRun,
   'report-phase': reportPhase,
   'report-capacity': reportCapacity,

@@ -11,7 +11,7 @@ export const HOST_FENCE_LEVEL = 10;
 /** The commands that take a `hostFence`. */
 export const HOST_COMMANDS: ReadonlySet<TaskCommand['kind']> = new Set([
   ...(['submit', 'revise', 'retry', 'pause', 'resume'] as const),
-  ...(['take-queue', 'decide-merge', 'decide-landing', 'land-run', 'record-target'] as const),
+  ...(['take-queue', 'decide-merge', 'decide-landing', 'land-run', 'record-target', 'record-pulls'] as const),
 ]);
 
 /**

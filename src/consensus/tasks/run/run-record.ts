@@ -4,6 +4,7 @@ import type { RunPlan } from '../commands/command.ts';
 import type { IssueReading } from '../goal/issue-reading.ts';
 import type { Usage } from '../task/usage.ts';
 import type { FollowRecord } from './follow.ts';
+import type { ItemPull } from './item-pulls.ts';
 import type { LandedPart, PushedResult, RunResult } from './run-result.ts';
 
 /**
@@ -65,6 +66,8 @@ export interface RunRecord {
   readonly landedPart?: LandedPart;
   /** What it has last pushed to its pull request. This also outlasts a landing that fails. From level 14. */
   readonly proposal?: PushedResult;
+  /** With `prPerItem`, the pull requests of its items. From level 14. */
+  readonly pulls?: readonly ItemPull[];
   /** With `unfinished: skip`, the log index at which it last closed with tasks left. The planner's rounds count from there. */
   readonly closedIndex?: number;
   /** Its latest outages, limits and takeovers. From level 9. */

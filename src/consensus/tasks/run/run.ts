@@ -30,6 +30,7 @@ import {
 import type { RevertedTask } from '../task/worktree.ts';
 import { type BudgetStage, canProgress, canProgressAt, isActive, mayUseReserve } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
+import { type ItemPull, withPullRequests } from './item-pulls.ts';
 import type { Incident, Reserve, RunPhase, RunRecord } from './run-record.ts';
 import type { LandedPart, PushedResult, RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
@@ -104,6 +105,8 @@ export interface RunJson {
   readonly landedPart?: LandedPart;
   /** Its latest pull request, and the commit that it has pushed there. Absent below log level 14. */
   readonly proposal?: PushedResult;
+  /** With `prPerItem`, the pull requests of its items. `result.pullRequest` is one of them. */
+  readonly pulls?: readonly ItemPull[];
   /** Present if the pull request of a part is merged: a commit of its base that has received the latest such part. */
   readonly mergedIn?: string;
   /** Its tasks and items that are reverted now, by itself or by a later run. Absent if there are none. `counts` has the tasks as completed. */
@@ -147,12 +150,19 @@ export function hasEnded(state: RunPhase | RunState): state is 'finished' | 'can
 /** Whether a run has finished with merged work that has neither landed nor become a pull request. */
 export function awaitsLanding({ base, counts, queue, result, state }: RunJson): boolean {
   const hasWork = base !== null && counts.completed > 0 && queue?.head !== base;
-  return state === 'finished' && hasWork && result?.into == null && result?.pullRequest == null;
+  return (
+    state === 'finished' && hasWork && result?.into == null && (result?.pullRequest == null || result.error !== null)
+  );
 }
 
 /** The URL of a run's latest pull request, also after a landing that has failed. */
 export function pullRequestOf({ proposal, result }: RunJson): string | undefined {
   return result?.pullRequest ?? proposal?.url;
+}
+
+/** The URLs of all pull requests of a run: those of its items, or else its latest. */
+export function listPullRequests(run: RunJson): readonly string[] {
+  return run.pulls?.flatMap(({ url }) => url ?? []) ?? [pullRequestOf(run) ?? []].flat();
 }
 
 /** The budget of a run, as a command sets it. */
@@ -271,7 +281,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     ...present({ sharing: sharingOf(state, run, tasks), incidents: run.incidents, grantedCommands: run.granted }),
     into: plan.into ?? null,
     result: result === undefined ? null : resultJson(result),
-    ...present({ landedPart: run.landedPart, proposal: run.proposal }),
+    ...present({ landedPart: run.landedPart, proposal: run.proposal, pulls: run.pulls }),
     ...present({ mergedIn: all.findLast(({ mergedIn }) => mergedIn)?.mergedIn }),
     ...followJson(run.follow),
     createdAt: run.createdAt,
@@ -314,12 +324,12 @@ function sharingOf(state: MachineState, run: RunRecord, tasks: readonly TaskReco
 /** Undefined if its plan has none. */
 export function goalOfRun(
   state: MachineState,
-  { finalHead, id, issues, phase, plan }: RunRecord,
+  { finalHead, id, issues, phase, plan, pulls = [] }: RunRecord,
 ): GoalJson | undefined {
   const queue = state.queues.get(id);
   const goal = plan.goal && toGoalJson(plan.goal, tasksOfRun(state, id), finalHead ?? queue?.head ?? plan.base);
   const isInRepair = queue?.fallback !== undefined && !hasEnded(phase);
-  const items = issues && goal?.items && withDismissalReasons(goal.items, issues);
+  const items = goal?.items && withPullRequests(issues ? withDismissalReasons(goal.items, issues) : goal.items, pulls);
   return goal && { ...goal, ...present({ issues, items }), ...(isInRepair && { isInRepair }) };
 }
 

@@ -4,6 +4,7 @@ import { assert, describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import { HOST_COMMANDS } from '#consensus/tasks/run/host-fence.ts';
+import { ITEM_PULL_LEVEL } from '#consensus/tasks/run/item-pulls.ts';
 import { TARGET_LEVEL } from '#consensus/tasks/run/run-result.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -121,12 +122,13 @@ describe.each([9, 10])('at level %i', (level) => {
       { kind: 'decide-landing', ...log.holder, into: 'main', to: BASE },
       { kind: 'land-run', runId: 'r', result: { into: 'main' } },
       { kind: 'record-target', runId: 'r', reading: { goneItems: [] } },
+      { kind: 'record-pulls', runId: 'r', pulls: [] },
     ];
     return commands.find((one) => one.kind === kind) as TaskCommand;
   }
 
   test.each([...HOST_COMMANDS])('%s is rejected from a replaced host, which learns of that', async (kind) => {
-    const log = logAt(kind === 'record-target' ? TARGET_LEVEL : level);
+    const log = logAt({ 'record-target': TARGET_LEVEL, 'record-pulls': ITEM_PULL_LEVEL }[kind] ?? level);
     park(log, 'a');
     const alarms: string[] = [];
     const first = fencedClient(clientOf(log), log.hosted, () => alarms.push('first'));
