@@ -54,7 +54,21 @@ export function resultBranch(run: string): string {
 
 /** Whether a branch has the name of some run's result. */
 export function isResultBranch(name: string): boolean {
-  return /^raft\/.+\/result$/.test(name);
+  return /^raft\/.+\/result$/.test(name) && !isItemBranch(name);
+}
+
+/** The branch of an item's own pull request. It exists only in the remote. */
+export function itemBranch(run: string, itemId: string): string {
+  return `raft/${refName(run)}/item/${refName(itemId)}`;
+}
+
+export function isItemBranch(name: string): boolean {
+  return /^raft\/[^/]+\/item\/[^/]+$/.test(name);
+}
+
+/** Whether a run may have opened a pull request from a branch. */
+export function isProposalBranch(name: string): boolean {
+  return isResultBranch(name) || isItemBranch(name);
 }
 
 /** The private ref that pins the head of a run's result. It is ahead of the result branch if that could not follow. */

@@ -77,7 +77,7 @@ function raiseInto(steps: Steps, from: number, target: number): Steps | undefine
 }
 
 /** Moves the step at `from` down until it is first, or the one before it `isEnd` or is in its way. */
-function sink(steps: Steps, from: number, isEnd: (step: Step) => boolean): { at: number; moved: Steps } {
+export function sink(steps: Steps, from: number, isEnd: (step: Step) => boolean): { at: number; moved: Steps } {
   const moved = [...steps];
   for (let at = from; ; at--) {
     const [lower, upper] = [moved[at - 1], moved[at]];

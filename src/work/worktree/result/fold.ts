@@ -6,14 +6,12 @@ import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import type { FoldedHistory } from '#consensus/tasks/goal/folded-work.ts';
 import type { Fold, WorkCommit } from '#consensus/tasks/goal/folds.ts';
 import { Pauses } from '../../git/changes.ts';
-import { readFileVersions, storeVersion } from '../../git/file-versions.ts';
-import { isMergedInto, type RunPlace, refName, type Worktree } from '../../git/place.ts';
-import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
-import { type Change, changesBetween, editTree, type Version } from '../../git/versions.ts';
+import { isMergedInto, type RunPlace, refName } from '../../git/place.ts';
+import type { Commit, Tip } from '../../git/tree-merger.ts';
 import { amendedMessage } from '../commit/commit-message.ts';
-import { openCheckout } from '../open/merge-checkout.ts';
 import { type LogEntry, readLog, withPartItems, withRewrittenIds } from '../record/task-commits.ts';
 import { isUpdate } from './base-commits.ts';
+import { applyStep, type MergeTools, readSteps, withMerger } from './commit-steps.ts';
 import { applyFold, type Step, sinkMerge } from './fold-steps.ts';
 
 interface Range {
@@ -59,13 +57,11 @@ export interface FoldOrder {
  *
  * @throws SwarmError BAD_INPUT if the commits would lose their signatures; the errors of `runGit`.
  */
-export async function foldCommits(
+export function foldCommits(
   place: RunPlace,
   { chain, folds, work }: FoldOrder,
 ): Promise<FoldedHistory & { readonly failed: readonly Fold[] }> {
-  const checkout = await openCheckout(place);
-  const merger = new TreeMerger(checkout, undefined);
-  try {
+  return withMerger(place, async ({ checkout, merger }) => {
     const [base = '', head = ''] = [chain[0]?.parents[0], chain.at(-1)?.id];
     if (await merger.losesSignature(head))
       throw new SwarmError('BAD_INPUT', 'they are signed, and the key cannot sign now');
@@ -84,49 +80,22 @@ export async function foldCommits(
     if (tip.tree !== commitOf(head).tree) throw new SwarmError('BAD_INPUT', 'the folded commits have other files');
     const placed = new Set(steps.flatMap(({ commits }) => commits));
     return { head: tip.id, groups, dropped: chain.flatMap(({ id }) => (placed.has(id) ? [] : id)), failed };
-  } finally {
-    await merger.close().finally(() => checkout.release());
-  }
-}
-
-interface Tools {
-  readonly checkout: Worktree;
-  readonly merger: TreeMerger;
-}
-
-/** Reads the changes of each commit, with the texts of the files that several of them change. */
-async function readSteps({ checkout, merger }: Tools, chain: readonly LogEntry[]): Promise<readonly Step[]> {
-  const diffs: { readonly id: string; readonly changes: ReadonlyMap<string, Change> }[] = [];
-  for (const { id, parents } of chain)
-    diffs.push({ id, changes: await changesBetween(checkout, parents[0] ?? '', id) });
-  const all = diffs.flatMap(({ changes }) => [...changes]);
-  const counts = new Map<string, number>();
-  for (const [path] of all) counts.set(path, (counts.get(path) ?? 0) + 1);
-  const shared = all.flatMap(([path, { from, to }]) => (counts.get(path) === 1 ? [] : [from, to]));
-  const read = await readFileVersions((args, run) => merger.git(args, run), shared);
-  const texts = new Map([...new Set(shared)].map((version) => [version, read(version)]));
-  const fileOf = (version: Version) => texts.get(version) ?? { version };
-  return diffs.map(({ changes, id }) => ({
-    commits: [id],
-    changes: new Map([...changes].map(([path, { from, to }]) => [path, { from: fileOf(from), to: fileOf(to) }])),
-  }));
+  });
 }
 
 async function writeSteps(
-  { checkout, commitOf, merger }: Tools & { commitOf(id: string): Commit },
+  { checkout, commitOf, merger }: MergeTools & { commitOf(id: string): Commit },
   steps: readonly Step[],
   { base, work }: { readonly base: Tip; readonly work: readonly WorkCommit[] },
 ): Promise<Pick<FoldedHistory, 'groups'> & { readonly tip: Tip }> {
   let tip = base;
   const groups: FoldedHistory['groups'][number][] = [];
   const rewritten: Rewrite[] = [];
-  for (const { changes, commits: from } of steps) {
+  for (const step of steps) {
+    const { commits: from } = step;
     const former = commitOf(from[0] ?? '');
     const [parent, ...merged] = former.parents;
-    const entries = new Map<string, Version>();
-    for (const [path, { to }] of changes)
-      entries.set(path, await storeVersion((args, run) => merger.git(args, run), to));
-    const tree = await editTree(checkout, tip.tree, entries);
+    const tree = await applyStep({ checkout, merger }, tip.tree, step);
     const onto =
       merged[0] === undefined || work.some(({ commit }) => commit === former.id) ? undefined : commitOf(merged[0]);
     const message = withRewrittenIds(chooseMessage(former, from, work), rewritten);

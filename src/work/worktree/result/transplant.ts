@@ -4,10 +4,10 @@ import { MAX_REWRITES } from '#base/limits/tasks.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import { FALLBACK_IDENTITY } from '../../git/signing.ts';
-import { type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
-import { openCheckout } from '../open/merge-checkout.ts';
+import type { Merged, Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { isTaskMerge, withRewrittenIds } from '../record/task-commits.ts';
 import type { Division } from './base-commits.ts';
+import { withMerger } from './commit-steps.ts';
 import type { ResultUpdate } from './stack.ts';
 
 /**
@@ -29,13 +29,7 @@ const INSEPARABLE = { kind: 'inseparable' } as const;
  */
 export async function transplant(place: RunPlace, division: Division, onto: string): Promise<Transplanted> {
   if (division.isEntangled || division.work.length > MAX_REWRITES) return INSEPARABLE;
-  const checkout = await openCheckout(place);
-  const merger = new TreeMerger(checkout, undefined);
-  try {
-    return await copyWork(merger, division, onto);
-  } finally {
-    await merger.close().finally(() => checkout.release());
-  }
+  return withMerger(place, ({ merger }) => copyWork(merger, division, onto));
 }
 
 /**
