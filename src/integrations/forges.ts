@@ -6,6 +6,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { resultBranch } from '#work/git/place.ts';
 import type { Forge } from './forge.ts';
+import type { PullRequests } from './github/api.ts';
 import { type Tool, toolNamed } from './import/tool.ts';
 import type { Opener, PullRequestPlan } from './pull-request/port.ts';
 import { addressesOf, pushRemoteOf } from './pull-request/remotes.ts';
@@ -90,6 +91,20 @@ export async function openerFor(
   if (pullRequest?.forge === 'gitlab') return (await import('./gitlab/merge-request.ts')).gitLabOpener(repository);
   const { gitHubOpener } = await import('./github/pull-request.ts');
   return gitHubOpener(toolNamed('gh', repository, retry), repository);
+}
+
+/** What `prPerItem` needs of GitHub besides an `Opener`. */
+export type OwnPulls = Pick<PullRequests, 'close' | 'findLatest' | 'listOwn'>;
+
+/** The pull requests from the remote that receives them. @throws SwarmError as `runGh` */
+export async function ownPullsIn(
+  place: { readonly repository: string; readonly pullRequest?: PullRequestPlan },
+  retry?: RetryOptions,
+): Promise<OwnPulls> {
+  const { pullRequest, repository } = place;
+  const { findPullRequests } = await import('./github/pull-request.ts');
+  const remote = pullRequest?.remote ?? (await pushRemoteOf(repository));
+  return (await findPullRequests(toolNamed('gh', repository, retry), place, remote)).pulls;
 }
 
 /** The adapter that follows a pull request. `id` is that of an earlier reading. @throws SwarmError if it must be looked up. */

@@ -90,6 +90,7 @@ export function listItemRows(items: readonly ItemJson[], context: RowContext): r
     const shared = wait === undefined || wait.step === stepOf(sorted[at + 1]) ? [] : [wait.reason, wait.step];
     const notes = [
       ...own.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`),
+      ...(item.pullRequest === undefined ? [] : [item.pullRequest]),
       ...shared,
       ...nextStepOf(item, runId),
     ];

@@ -51,7 +51,7 @@ export type Delivery = Readonly<
   | { kind: 'landed'; into: string; setup?: string; part?: string }
   | AlreadyLanded
   /** `merged`: the user has merged the pull request of a part, and the result has no further work. */
-  | { kind: 'proposed'; url: string; change: 'opened' | 'updated' | 'found' | 'merged' }
+  | { kind: 'proposed'; url: string; change: 'opened' | 'updated' | 'found' | 'merged'; items?: ItemProposals }
   | { kind: 'blocked'; step: DeliveryStep; refusal: Refusal }
   | { kind: 'mismatched'; step: DeliveryStep; mismatch: Mismatch; merge: string; agent?: AgentFailure }
   /** The run has no target. `lacked` names the commits that the command `merge` would bring besides the work. */
@@ -60,6 +60,11 @@ export type Delivery = Readonly<
   | { kind: 'stopped'; isCancelled: boolean; hasOpenRepair?: true; backlog?: StoppedBacklog }
   | Empty
 >;
+
+/** What a landing with `prPerItem` has done. Each of `failures` names some work, and says why it is in no pull request. */
+type ItemProposals = Readonly<{ changes: readonly PullChange[]; failures: readonly string[] }>;
+
+export type PullChange = Readonly<{ change: 'closed' | 'opened' | 'updated'; items: readonly string[]; url: string }>;
 
 /** What keeps a run that skips unfinished items from landing a part. `doubt` says why its goal does. */
 type StoppedBacklog = Readonly<{ hasWorkToLand: boolean; doubt: string | undefined }>;

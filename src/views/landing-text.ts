@@ -49,7 +49,7 @@ export function landingLines(outcome: LandingOutcome): string[] {
 export function notLandedText(outcome: LandingOutcome): string {
   const lines = [...reconciledLines(outcome), ...outcomeLines(outcome), ...lateSetupLines(outcome), ...outcome.notices];
   // The error code follows the last line, which must therefore not be a command to copy.
-  if (outcome.kind === 'blocked' || outcome.kind === 'mismatched') lines.push(`the work stays on ${outcome.result}`);
+  if (['blocked', 'mismatched', 'proposed'].includes(outcome.kind)) lines.push(`the work stays on ${outcome.result}`);
   return `run ${outcome.run.id} did not land: ${lines.join('\n')}`;
 }
 
@@ -98,7 +98,7 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
     case 'landed':
       return [`${mergedText(outcome.tally, outcome.into)}${outcome.part ? REST_FOLLOWS : ''}`, ...setupLines(outcome)];
     case 'proposed':
-      return [mergedText(outcome.tally, result), proposedText(outcome)];
+      return outcome.items ? itemProposalLines(outcome) : [mergedText(outcome.tally, result), proposedText(outcome)];
     case 'blocked':
     case 'mismatched': {
       const [merged, error] = [mergedText(outcome.tally, result), landingError(outcome)];
@@ -137,6 +137,24 @@ function emptyText({ backlog, landedPart }: OutcomeOf<'empty'>): string {
   return `${fact}: ${backlog === 'undone' ? 'the result changes no file, so nothing is delivered' : 'nothing was merged'}`;
 }
 
+/** The sentence that the log keeps about the items whose work is in no pull request. Undefined if there are none. */
+export function itemProposalError({ items }: OutcomeOf<'proposed'>): string | undefined {
+  return items?.failures.length ? ['some work was not proposed:', ...items.failures].join('\n  ') : undefined;
+}
+
+function itemProposalLines(outcome: OutcomeOf<'proposed'>): readonly string[] {
+  const lines = (outcome.items?.changes ?? []).map(
+    ({ change, items, url }) =>
+      `${change} pull request ${url} for ${items.join(', ') || 'work that belongs to no item'}`,
+  );
+  const error = itemProposalError(outcome);
+  if (error === undefined) return lines.length === 0 ? ['no pull request needed a change'] : lines;
+  const whole = outcome.isUnfinished
+    ? []
+    : [`to get all the work on a local branch instead: ${landCommand(outcome.run.id, { into: 'BRANCH' })}`];
+  return [...lines, error, `to try again: ${retryCommand(outcome)}`, ...whole];
+}
+
 function proposedText({ change, url }: OutcomeOf<'proposed'>): string {
   if (change === 'merged') return `${requestName(url)} ${url} is merged, and has all the work`;
   const text = `${change} ${requestName(url)} ${url}`;
@@ -147,7 +165,12 @@ function proposedText({ change, url }: OutcomeOf<'proposed'>): string {
 /** The `lines` of a landing without its count of tasks and the address of its pull request, which a closing message has. */
 export function withoutTally(lines: readonly string[]): readonly string[] {
   return lines
-    .filter((line) => !/^(?:merged \d+ of \d+ tasks[^:,]*|(?:opened|updated) \w+ request \S+)$/.test(line))
+    .filter(
+      (line) =>
+        !/^(?:merged \d+ of \d+ tasks[^:,]*|(?:opened|updated) \w+ request \S+|opened pull request \S+ for \S+(?:, \S+)*)$/.test(
+          line,
+        ),
+    )
     .map((line) => line.replace(/^merged \d+ of \d+ tasks (?:\(\d+ reverted\) )?into/, 'the work is on'));
 }
 

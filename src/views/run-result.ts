@@ -46,7 +46,9 @@ export function landedPartText({ goal, landedPart, result }: RunJson): string | 
 
 /** The result branch; null once it is deleted, because it has landed or is empty. */
 export function remainingBranch(run: RunJson): string | null {
-  return run.result?.into != null || run.follow?.state === 'merged' || isResultEmpty(run) ? null : run.branch;
+  return run.result?.into != null || (run.follow?.state === 'merged' && !run.pulls) || isResultEmpty(run)
+    ? null
+    : run.branch;
 }
 
 /**

@@ -8,7 +8,7 @@ import { resumeArguments } from './interruption.ts';
 import type { ReportedTask } from './report-row.ts';
 
 /** The fields of a run that say whether its items wait, and whether some have landed. */
-export type ReportedRun = Pick<RunJson, 'budget' | 'id' | 'result' | 'state'>;
+export type ReportedRun = Pick<RunJson, 'budget' | 'id' | 'pulls' | 'result' | 'state'>;
 
 /** What holds an item up. Items with the same `step` wait for the same thing. */
 export interface ItemWait {

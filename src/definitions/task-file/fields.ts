@@ -80,6 +80,7 @@ export const START_KEYS = [
   'budgetTokens',
   'budgetUsd',
   'pr',
+  'prPerItem',
   'forge',
   'follow',
   'followBots',

@@ -126,6 +126,14 @@ export const FILE_ONLY = {
     negatedFlag: ['--no-pr', 'open no pull request, even if a file asks for one'],
     surfaces: ['api', 'board', 'mcpRun'],
   },
+  prPerItem: {
+    type: types.BOOLEAN,
+    default: '`false`',
+    description: 'Whether each item of a backlog gets a pull request of its own. It implies `pr`, and needs GitHub.',
+    page: 'reference/item-pull-requests.md',
+    worktree: 'setting',
+    flag: ['--pr-per-item', 'open a pull request on GitHub for each item of a backlog; implies --pr'],
+  },
   forge: {
     type: types.choice(FORGES),
     default:

@@ -21,6 +21,13 @@ export function keysForExecutor(keys: ProjectKeys, executor: string | undefined)
   return executor === undefined || (keys.executor ?? executor) === executor ? keys : others;
 }
 
+type PullRequestKeys = { readonly [Key in 'pr' | 'prPerItem']?: boolean | undefined };
+
+/** What the first of `layers` that says so says about opening a pull request. `prPerItem` implies `pr`. */
+export function wantsPullRequest(...layers: readonly (PullRequestKeys | undefined)[]): boolean | undefined {
+  return layers.map((keys) => keys?.pr ?? (keys?.prPerItem || undefined)).find((value) => value !== undefined);
+}
+
 /** Lists, for a message, the keys in `names` that are set and not `false`. Empty if there are none. */
 export function enabledKeysText(names: readonly ProjectKey[], keys: ProjectKeys): string {
   return Object.entries(writeKeys(names, keys))
@@ -30,7 +37,7 @@ export function enabledKeysText(names: readonly ProjectKey[], keys: ProjectKeys)
 
 /** A warning if the tasks with these ids, which have no worktrees, skip checks of the project. */
 export function skippedCheckWarnings(keys: ProjectKeys, sharedIds: readonly string[]): readonly string[] {
-  const skipped = enabledKeysText(['setup', 'verify', 'review', 'into', 'pr'], keys);
+  const skipped = enabledKeysText(['setup', 'verify', 'review', 'into', 'pr', 'prPerItem'], keys);
   if (skipped === '' || sharedIds.length === 0) return [];
   const subject = sharedIds.length === 1 ? `task ${sharedIds[0]} works` : `${sharedIds.length} tasks work`;
   return [`${subject} in your checkout (\`workspace: shared\`), without ${skipped} of ${PROJECT_FILE_NAME}`];

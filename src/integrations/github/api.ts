@@ -3,6 +3,7 @@
  * and those of old releases fail because GitHub has removed Projects (classic).
  */
 import * as z from 'zod';
+import { isProposalBranch } from '#work/git/place.ts';
 import { type GhRequest, isGhRefusal, runGh, tryGh } from '../import/gh.ts';
 import type { Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
@@ -21,6 +22,7 @@ const openSchema = z.object({
   id: z.string(),
   number: z.int(),
   url: z.string(),
+  state: z.enum(['OPEN', 'CLOSED', 'MERGED']).default('OPEN'),
   headRefName: z.string(),
   headRefOid: z.string(),
   isCrossRepository: z.boolean().default(false),
@@ -43,10 +45,12 @@ const MAX_TEMPLATE_CHARS = 32_768;
 
 export type OpenPullRequest = z.infer<typeof openSchema>;
 
-const LIST = `query($owner: String!, $name: String!, $base: String, $head: String, $after: String) {
+const listQuery = (
+  filter: string,
+): string => `query($owner: String!, $name: String!, $base: String, $head: String, $after: String) {
   repository(owner: $owner, name: $name) {
-    pullRequests(states: OPEN, baseRefName: $base, headRefName: $head, first: 100, after: $after) {
-      nodes { id number url headRefName headRefOid isCrossRepository headRepositoryOwner { login } }
+    pullRequests(${filter}baseRefName: $base, headRefName: $head, first: 100, after: $after) {
+      nodes { id number url state headRefName headRefOid isCrossRepository headRepositoryOwner { login } }
       pageInfo { hasNextPage endCursor }
     }
   }
@@ -62,6 +66,7 @@ const TEMPLATES = `query Templates($owner: String!, $name: String!) {
   repository(owner: $owner, name: $name) { pullRequestTemplates { filename body } }
 }`;
 const CREATE = 'mutation($input: CreatePullRequestInput!) { createPullRequest(input: $input) { pullRequest { url } } }';
+const CLOSE = 'mutation($input: ClosePullRequestInput!) { closePullRequest(input: $input) { clientMutationId } }';
 const UPDATE = 'mutation($input: UpdatePullRequestInput!) { updatePullRequest(input: $input) { clientMutationId } }';
 
 /** The pull requests of a target. Every method throws SwarmError as `runGh` does, or BAD_INPUT for an invalid response. */
@@ -74,12 +79,12 @@ export class PullRequests {
     this.#target = target;
   }
 
-  /** The open ones, oldest first, without those from other forks. One request reads 100. */
-  async *list(head?: string): AsyncGenerator<OpenPullRequest> {
-    const { base, fork } = this.#target;
+  /** The open ones or all, oldest first, without those from other forks. One request reads 100. */
+  async *list(head?: string, which: 'all' | 'open' = 'open'): AsyncGenerator<OpenPullRequest> {
+    const [{ base, fork }, query] = [this.#target, listQuery(which === 'open' ? 'states: OPEN, ' : '')];
     let after: string | null | undefined;
     do {
-      const { nodes, pageInfo } = (await this.#query(LIST, { after, base, head }, pageSchema)).repository.pullRequests;
+      const { nodes, pageInfo } = (await this.#query(query, { after, base, head }, pageSchema)).repository.pullRequests;
       for (const one of nodes) {
         if (one === null || one.isCrossRepository !== (fork !== undefined)) continue;
         if (fork === undefined || one.headRepositoryOwner?.login === fork) yield one;
@@ -92,6 +97,26 @@ export class PullRequests {
   async find(head: string): Promise<OpenPullRequest | undefined> {
     for await (const one of this.list(head)) if (one.headRefName === head) return one;
     return undefined;
+  }
+
+  /** The latest one for the branch `head`, in any state. */
+  async findLatest(head: string): Promise<OpenPullRequest | undefined> {
+    let latest: OpenPullRequest | undefined;
+    for await (const one of this.list(head, 'all')) if (one.headRefName === head) latest = one;
+    return latest;
+  }
+
+  /** The open ones that runs have opened. */
+  async listOwn(): Promise<readonly OpenPullRequest[]> {
+    const own: OpenPullRequest[] = [];
+    for await (const one of this.list()) if (isProposalBranch(one.headRefName)) own.push(one);
+    return own;
+  }
+
+  /** Closes the open one for the branch `head`, if there is one. The branch stays. */
+  async close(head: string): Promise<void> {
+    const open = await this.find(head);
+    if (open !== undefined) dataIn(await this.#send(CLOSE, { input: { pullRequestId: open.id } }), z.object({}));
   }
 
   /** Whether it is in GitHub's merge queue. */

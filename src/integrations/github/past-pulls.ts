@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { externalError } from '#base/errors/errors.ts';
 import type { PastPullFacts } from '#consensus/tasks/issue/record.ts';
-import { isResultBranch } from '#work/git/place.ts';
+import { isProposalBranch } from '#work/git/place.ts';
 import type { Comment } from '../forge.ts';
 import { ACTOR, type Authored, actorSchema, type Permissions } from '../import/github-access.ts';
 import { nodesOf, PAGE_SIZE, queryNumbered } from '../import/github-issues.ts';
@@ -34,7 +34,7 @@ interface Access {
 const PULLS_PER_REQUEST = 10;
 /** How far back `listResultPulls` looks, and how many it returns. */
 const MAX_LISTED_PAGES = 5;
-const MAX_RESULT_PULLS = 50;
+const MAX_RESULT_PULLS = 100;
 
 const lastOf = ({ field, selection }: Record<'field' | 'selection', string>): string =>
   `${field}(last: ${PAGE_SIZE}) { pageInfo { hasNextPage endCursor } nodes { ${selection} } }`;
@@ -118,7 +118,7 @@ const listSchema = z.object({
 });
 
 /**
- * The branches of the latest pull requests that are named like a run's result, by URL. Issues and pull requests are
+ * The branches of the latest pull requests that are named like those of runs, by URL. Issues and pull requests are
  * numbered together, so the search ends at `oldestIssue`. Empty if the token may not read pull requests.
  *
  * @throws SwarmError as `queryRepository`
@@ -134,7 +134,7 @@ export async function listResultPulls(
       nodes { number url headRefName } pageInfo { hasNextPage endCursor } }`;
     const { data } = listSchema.safeParse((await queryRepository(gh, repository, query)).found?.pullRequests);
     const pulls = nodesOf(data);
-    for (const { headRefName, url } of pulls) if (isResultBranch(headRefName)) found.push([url, headRefName]);
+    for (const { headRefName, url } of pulls) if (isProposalBranch(headRefName)) found.push([url, headRefName]);
     if (!data?.pageInfo.hasNextPage || pulls.some(({ number }) => number < oldestIssue)) break;
     after = data.pageInfo.endCursor ?? null;
   }

@@ -13,6 +13,7 @@ import { readRemoteBranch } from '#work/git/remote-refs.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { defaultBranchOf, findRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
+import { itemTitleOf } from '../pull-request/backlog-description.ts';
 import { bodyOf, titleOf } from '../pull-request/description.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';
 import { commitToPublish, publish } from '../pull-request/push.ts';
@@ -77,13 +78,13 @@ async function currentLogin(gh: Tool): Promise<string> {
 export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<PullRequest> {
   const { confirm, place, plan, prePush, signal, tasks } = work;
   const { base, remote } = plan;
-  const branch = resultBranch(place.run);
+  const branch = work.pull?.branch ?? resultBranch(place.run);
   let step = 'open a pull request';
   try {
     const repository = await findGithubRepository(gh);
     const pulls = new PullRequests(gh, { repository, base, fork: await forkOwner(gh, { place, remote, repository }) });
     const commit = await commitToPublish(place);
-    const open = (await pulls.find(branch)) ?? (await findContinued(pulls, place, commit));
+    const open = (await pulls.find(branch)) ?? (work.pull ? undefined : await findContinued(pulls, place, commit));
     if (open !== undefined) step = `update pull request ${open.url}`;
     const head = open?.headRefName ?? branch;
     const tip = open?.headRefOid ?? commit;
@@ -92,7 +93,7 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     if (!hasRepairs) await publish(place, { ...push, ref: `refs/heads/${head}` });
     const describe = (before: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
-      const title = titleOf(tasks, work.goal);
+      const title = work.pull ? itemTitleOf(work.pull) : titleOf(tasks, work.goal);
       const body = describe(await pulls.template());
       await confirm?.();
       return { url: await pulls.create({ head, title, body }), change: 'opened' };
@@ -106,13 +107,21 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
   }
 }
 
+/** The pull requests whose branches are in `remote`, with any base, since a reviewer may have changed that. */
+export async function findPullRequests(
+  gh: Tool,
+  place: Pick<RunPlace, 'repository'>,
+  remote: string,
+): Promise<{ readonly pulls: PullRequests; readonly repository: Repository }> {
+  const repository = await findGithubRepository(gh);
+  const fork = await forkOwner(gh, { place, remote, repository });
+  return { pulls: new PullRequests(gh, { repository, base: undefined, fork }), repository };
+}
+
 /** Pushes further commits to an open pull request. @throws as `openPullRequest` */
 async function addToPullRequest(gh: Tool, { branch, place, tip, work, ...push }: Addition): Promise<PullRequest> {
   try {
-    const repository = await findGithubRepository(gh);
-    const fork = await forkOwner(gh, { place, remote: push.remote, repository });
-    // A reviewer may have changed the base.
-    const pulls = new PullRequests(gh, { repository, base: undefined, fork });
+    const { pulls, repository } = await findPullRequests(gh, place, push.remote);
     const open = await pulls.find(branch);
     if (open === undefined) {
       throw new SwarmError(
@@ -151,7 +160,11 @@ async function findContinued(
 /** The owner of the fork that `remote` pushes to. Undefined if it pushes to `repository` itself. */
 async function forkOwner(
   gh: Tool,
-  { place, remote, repository }: { readonly place: RunPlace; readonly remote: string; readonly repository: Repository },
+  {
+    place,
+    remote,
+    repository,
+  }: { readonly place: Pick<RunPlace, 'repository'>; readonly remote: string; readonly repository: Repository },
 ): Promise<string | undefined> {
   const hosted = async (...options: readonly string[]): Promise<RegExpExecArray | null> =>
     HOSTED.exec((await gitAt(place, ['remote', 'get-url', ...options, remote])).stdout.trim());

@@ -1,8 +1,11 @@
-/** The description of a backlog: its closing message, with the table and the smaller notes folded below it. */
+/** The description of a backlog or of some of its items: a message, with a table and the smaller notes. */
 
 import { MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { isFixedItem } from '#consensus/tasks/issue/fixed.ts';
+import { type DescribedPull, writeItemMessage } from '#views/closing/item-message.ts';
 import { type ClosedBacklog, writeClosingMessage } from '#views/closing/message.ts';
 import { nameItems } from '#views/closing/names.ts';
 import type { IssueRow } from '#views/closing/table.ts';
@@ -13,14 +16,19 @@ import { markdownProse } from './text.ts';
 
 const TABLE_HEAD = ['| issue | commit | change | evidence |', '|---|---|---|---|'];
 const MAX_CHANGE_CHARS = 160;
+/** GitHub's limit for a title is 256 characters. */
+const MAX_SUBJECT_CHARS = 200;
 
 /** The blocks of the message, and those that are folded below it. The table takes its room first, because it closes the issues. */
 export function describeBacklog(
-  backlog: ClosedBacklog,
+  backlog: ClosedBacklog & { readonly pull?: DescribedPull | undefined },
   { markup: given, room }: { readonly markup: Markup; readonly room: Room },
 ): Readonly<Record<'folded' | 'message', readonly string[]>> {
   const markup = { ...given, text: (words: string) => markdownProse(words, MAX_STATEMENT_CHARS) };
-  const { firstLines, lists, notes, table } = writeClosingMessage({ ...backlog, isPublic: true }, markup);
+  const { pull } = backlog;
+  const { firstLines, lists, notes, table } = pull
+    ? writeItemMessage({ ...backlog, pull }, markup)
+    : writeClosingMessage({ ...backlog, isPublic: true }, markup);
   // A merged pull request has closed its issues, and the maintainer may have reopened them since.
   const wasMerged = backlog.tasks.some(({ mergedIn }) => mergedIn);
   const rows = table.map((row) => toTableRow(row, { goal: backlog.goal, markup, wasMerged }));
@@ -30,13 +38,19 @@ export function describeBacklog(
     const texts = items.map(({ notes: steps = [], text }) => [text, ...steps].join('\n  - '));
     return heading === '' ? texts : headedBlock(heading, room.list(texts, 0.5));
   });
-  return {
-    message: [first, ...blocks],
-    folded: [
-      ...foldedBlock('Issues and commits', [...TABLE_HEAD, ...listed]),
-      ...foldedBlock('Smaller notes', room.list(notes, 0.5)),
-    ],
-  };
+  const [lines, smaller] = [[...TABLE_HEAD, ...listed], foldedBlock('Smaller notes', room.list(notes, 0.5))];
+  if (pull === undefined)
+    return { message: [first, ...blocks], folded: [...foldedBlock('Issues and commits', lines), ...smaller] };
+  return { message: [first, rows.length === 0 ? '' : lines.join('\n'), ...blocks].filter(Boolean), folded: smaller };
+}
+
+/** The subjects of the commits of a pull request, or the first and a count if they are too long for a title. */
+export function itemTitleOf({ messages }: DescribedPull): string {
+  const subjects = [...messages.values()].map((message) => plain(message.split('\n', 1).join('')).trim() || 'Work');
+  const [first = 'Work', ...others] = subjects;
+  if (others.length > 0 && subjects.join('; ').length <= MAX_SUBJECT_CHARS) return subjects.join('; ');
+  const subject = shortened(first, MAX_SUBJECT_CHARS);
+  return others.length === 0 ? subject : `${subject}, and ${counted(others.length, 'more commit')}`;
 }
 
 function toTableRow(

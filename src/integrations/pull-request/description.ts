@@ -7,6 +7,7 @@ import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { namesChangedFiles } from '#consensus/tasks/queue/queue-record.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { DescribedPull } from '#views/closing/item-message.ts';
 import { goalHeadline, goalTitle } from '#views/goal-report.ts';
 import type { Markup } from '#views/markup.ts';
 import { type ReportSection, reportParts } from '#views/report.ts';
@@ -43,6 +44,8 @@ export interface Work {
   readonly planning?: readonly Usage[];
   /** Whether the level of the log admits a release that knows a description only by its headings. */
   readonly hasEarlierReleases?: boolean;
+  /** Present if only the items of this pull request are to be described. */
+  readonly pull?: DescribedPull | undefined;
 }
 
 /** Delimits the generated part of the description, so that an update preserves text that users added. */
@@ -95,8 +98,12 @@ type Page = { readonly markup: Markup; readonly room: Room };
 
 /** The closing message. For an earlier release, it stands between the headings by which that knows a description. */
 function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room }: Page): readonly string[] {
-  const { goal, hasEarlierReleases, notices = [], run, subjects, tasks } = work;
+  const { hasEarlierReleases, notices = [], tasks } = work;
   const usage = sumOf([...tasks.flatMap((task) => task.usage ?? []), ...(work.planning ?? [])]);
+  if (work.pull !== undefined) {
+    const { folded, message } = describeBacklog({ ...work, usage }, { markup, room });
+    return [MESSAGE_MARKER, ...message, ...folded];
+  }
   const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined && !task.takesOut);
   const taskRows = listTaskBullets(merged, markup);
   const listed = room.takeClosing(hasEarlierReleases ? taskRows : taskRows.filter(({ closes }) => closes), 0.2);
@@ -110,7 +117,7 @@ function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room 
   const {
     folded,
     message: [first, ...rest],
-  } = describeBacklog({ goal, run, subjects, tasks, usage }, { markup, room });
+  } = describeBacklog({ ...work, usage }, { markup, room });
   return [
     `${hasEarlierReleases ? '### Result' : MESSAGE_MARKER}\n${first}`,
     ...warnings,

@@ -3,11 +3,14 @@
 import { hasCode, ifCode, invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { formatAnswerSource, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { findItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
 import { SHARED_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
+import { namesText } from '#views/evidence-text.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
@@ -66,7 +69,9 @@ export async function addFollowUp(project: Project, request: FollowUpRequest): P
       : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
   if (task !== undefined) return followTask(project, task, request);
   invariant(item !== undefined, 'a name that is neither a task nor an item is rejected');
-  return followItem(project, item, request);
+  const author = item.item.pullRequest && item.item.state === 'done' ? item.item.commits?.at(-1)?.task : undefined;
+  if (author === undefined) return followItem(project, item, request);
+  return followTask(project, await project.task(item.run.fullId(author)), { ...request, item: item.item.id });
 }
 
 async function followItem(project: Project, found: FoundItem, request: FollowUpRequest): Promise<FollowUp> {
@@ -82,12 +87,38 @@ async function followItem(project: Project, found: FoundItem, request: FollowUpR
   }
 }
 
-async function followTask(project: Project, found: FoundTask, request: FollowUpRequest): Promise<FollowUp> {
-  const spec = await specOf(found, request);
+/** `request.item`: the one of the task's items that the user has named. */
+async function followTask(
+  project: Project,
+  found: FoundTask,
+  request: FollowUpRequest & { readonly item?: string },
+): Promise<FollowUp> {
   const { record } = found.run;
-  const continuation =
-    record && hasEnded(record.state) ? await planContinuation(project.context, spec, record) : undefined;
-  return add(project, found.run, { spec, ...present({ continuation }) });
+  const item = request.item ?? findProposedItem(found);
+  const spec = await specOf(found, request);
+  const pull = item === undefined ? undefined : findItemPull(record?.pulls, item);
+  const scoped = {
+    ...spec,
+    ...(pull && { prompt: `${spec.prompt}\n\nThis follow-up is only about ${pull.items.join(', ')}.` }),
+  };
+  if (record && hasEnded(record.state))
+    return add(project, found.run, {
+      spec: scoped,
+      continuation: await planContinuation(project.context, scoped, record, pull),
+    });
+  // The source makes it work on the item, whose pull request then gets its commit.
+  return add(project, found.run, { spec: { ...scoped, ...(item && { source: formatAnswerSource(item) }) } });
+}
+
+/** An item of a task that has a pull request of its own. @throws SwarmError WRONG_STATE if the task has work in several. */
+function findProposedItem({ run: { record }, task }: FoundTask): string | undefined {
+  const own =
+    record?.goal?.items?.filter(
+      ({ pullRequest, run, tasks }) => pullRequest && !run && tasks.includes(bareId(task.id)),
+    ) ?? [];
+  if (new Set(own.map(({ pullRequest }) => pullRequest)).size < 2) return own[0]?.id;
+  const remedy = `name one of ${namesText(own.map(({ id }) => id))}, as in: raft-manager task follow-up ${record?.id}/${own[0]?.id} TEXT`;
+  throw new SwarmError('WRONG_STATE', `${task.id} has work in several pull requests; ${remedy}`);
 }
 
 async function add(

@@ -50,7 +50,8 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
   try {
     const outcome = await landWithAgent(run, { ...options, signal: stop.signal });
     const isUndone = outcome.kind === 'empty' && outcome.backlog === 'undone';
-    if (hasLanded(outcome) || outcome.kind === 'proposed' || isUndone) return landingOf(outcome);
+    const isProposed = outcome.kind === 'proposed' && !outcome.items?.failures.length;
+    if (hasLanded(outcome) || isProposed || isUndone) return landingOf(outcome);
     throw new SwarmError('WRONG_STATE', notLandedText(outcome));
   } finally {
     stop.close();

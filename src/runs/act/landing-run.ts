@@ -3,7 +3,7 @@
 import { hasCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
-import { limitsLeft } from '#consensus/tasks/task/usage.ts';
+import { limitsLeft, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Mismatch } from '#views/landing-outcome.ts';
 import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
 import { UNATTENDED } from '../host/detach.ts';
@@ -59,7 +59,11 @@ export async function planLandingRun(
 export function hostLandingRun(
   run: PlannedRun,
   context: RunContext,
-  caller: { readonly signal?: AbortSignal | undefined; readonly onEvent?: RunListener | undefined },
+  caller: {
+    readonly signal?: AbortSignal | undefined;
+    readonly onEvent?: RunListener | undefined;
+    readonly budget?: UsageLimits;
+  },
 ): Promise<RunReport> {
   const { signal: never } = new AbortController();
   const onEvent = (event: RunEvent): void => {
@@ -67,5 +71,10 @@ export function hostLandingRun(
     if (event.type !== 'started') return;
     caller.onEvent?.({ type: 'verify-output', text: `started run ${event.runId}: ${run.tasks[0]?.title}\n` });
   };
-  return executeRun(run, UNATTENDED, { signal: caller.signal ?? never, haltSignal: never, onEvent }, context);
+  return executeRun(
+    run,
+    { ...UNATTENDED, budget: caller.budget ?? {} },
+    { signal: caller.signal ?? never, haltSignal: never, onEvent },
+    context,
+  );
 }

@@ -135,7 +135,9 @@ function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined)
 
 function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string {
   if (run?.branch !== resultBranch(worktree.run)) return `to merge the result: ${resultMergeCommand(worktree)}`;
-  if (run.result?.pullRequest != null) return `${requestName(run.result.pullRequest)}: ${run.result.pullRequest}`;
+  const url = hasEnded(run.state) || !run.pulls ? run.result?.pullRequest : undefined;
+  const isClosed = run.pulls?.some((pull) => pull.url === url && pull.isWithdrawn);
+  if (url != null) return `${isClosed ? 'closed ' : ''}${requestName(url)}: ${url}`;
   if (!hasEnded(run.state)) return `the revert is delivered with its run; see: raft-manager runs show ${run.id}`;
   return `to land the result with the revert: ${landCommand(run.id)}`;
 }

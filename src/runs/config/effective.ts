@@ -5,7 +5,12 @@ import { ROLES } from '#consensus/tasks/goal/goal.ts';
 import { admitTasks } from '#definitions/task-file/admit.ts';
 import { overlay } from '#definitions/task-file/checks.ts';
 import { KEYS, writeKeys } from '#definitions/task-file/fields.ts';
-import { PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import {
+  PROJECT_KEYS,
+  type ProjectKey,
+  type ProjectKeys,
+  wantsPullRequest,
+} from '#definitions/task-file/project-keys.ts';
 import { openTasks } from '#definitions/task-file/source.ts';
 import { withoutSecret } from '#views/secrets.ts';
 import type { RunContext } from '../record/context.ts';
@@ -73,7 +78,7 @@ export async function effectiveConfig(context: Context, taskFile?: string): Prom
   const unsetSetting = (key: ProjectKey): ConfigValue => {
     const choice = choices.find(({ what }) => (what === 'client' ? 'executor' : what) === key);
     if (choice !== undefined) return { key, value: choice.value, source: 'detected', detail: choice.reason };
-    const isPlanned = admitted === undefined && !(key === 'into' && project.pr);
+    const isPlanned = admitted === undefined && !(key === 'into' && wantsPullRequest(project));
     return {
       key,
       value: null,

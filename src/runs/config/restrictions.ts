@@ -14,6 +14,7 @@ import {
   PROJECT_KEYS,
   type ProjectKey,
   type ProjectKeys,
+  wantsPullRequest,
 } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent, lostCriteria, shortenedKey } from '#definitions/task-file/run-goal.ts';
 import { requestName } from '#views/request-name.ts';
@@ -115,7 +116,7 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     budgetTokens: exceeds(keys.budgetTokens, project.budgetTokens),
     hardBudget: project.hardBudget === true && keys.hardBudget !== true,
     pushUnfinished: project.pushUnfinished === false && keys.pushUnfinished === true,
-    pr: project.pr === true && keys.pr === false,
+    pr: wantsPullRequest(project) === true && keys.pr === false,
   };
   if (keys.followBots?.some((login) => !project.followBots?.includes(login))) {
     const message = `the run lists \`followBots\` that ${PROJECT_FILE_NAME} does not, which only the user may do; omit the key, or ask the user to use the command line`;
@@ -171,7 +172,7 @@ export function checkLandingWithin(
   { into, pr }: { readonly into?: string | undefined; readonly pr?: boolean | undefined },
 ): void {
   const opensPullRequest = pr ?? (into === undefined && worktrees?.pullRequest !== undefined);
-  if (opensPullRequest || !besides.project?.pr) return;
+  if (opensPullRequest || !wantsPullRequest(besides.project)) return;
   const message = `${PROJECT_FILE_NAME} asks for a ${requestName(worktrees?.pullRequest)}; set pr, or ask the user to run "raft-manager land --into BRANCH"`;
   throw new SwarmError('BAD_INPUT', message);
 }

@@ -7,6 +7,7 @@ import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { PullRequestState } from '#integrations/forge.ts';
 import { NO_TRIES } from '../record/follow-journal.ts';
 import { fetchPullBase, fetchPullBranch } from '../result/pull-branch.ts';
+import { mergeBaseInto } from './base-merge.ts';
 import { hasLandedOnBase, removeBranches } from './clean-up.ts';
 import { type Assessment, assess, bareFacts, hasWork, isRoundDue, isRunning, type PullFacts } from './policy.ts';
 import type { Poller } from './poller.ts';
@@ -23,6 +24,8 @@ interface FollowerOptions extends RoundOptions {
 
 type Ending = Pick<FollowStatus, 'reason' | 'state'>;
 
+const STOPPED: Ending = { state: 'stopped', reason: '' };
+
 /** The number of poll intervals for which the permission of an author is remembered. Each round forgets them too. */
 const PERMISSION_INTERVALS = 120;
 
@@ -32,6 +35,15 @@ const MAX_OUTDATED_READINGS = 10;
 /** Whether an error is an outage, which the follower waits out. */
 export function isOutage(error: unknown): boolean {
   return isTransient(error) || hasKind(error, 'killed', 'rate-limit', 'swarm');
+}
+
+/** Gives each follower its turn until all have ended, so that one repair runs at a time. @throws as `Ledger.save` */
+export async function followInTurns(followers: readonly PullRequestFollower[], signal: AbortSignal): Promise<void> {
+  const left = new Set(followers);
+  while (left.size > 0) {
+    for (const follower of left) if (!(await follower.turn())) left.delete(follower);
+    if (left.size > 0) await sleep(Math.min(...[...left].map(({ delayMs }) => delayMs)), signal);
+  }
 }
 
 export class PullRequestFollower {
@@ -49,21 +61,22 @@ export class PullRequestFollower {
     this.#rounds = new Rounds(options);
   }
 
+  /** The delay before the next `turn`. */
+  get delayMs(): Millis {
+    return this.#options.poller.delayMs;
+  }
+
   /**
-   * Follows the pull request until following ends, and resolves with the last status. An outage only delays it; any
-   * other SwarmError stops it for review.
+   * Polls once, and does the work that is due. Returns false when following has ended. An outage only delays it; any other
+   * SwarmError stops it for review.
    *
    * @throws as `Ledger.save`
    */
-  async follow(): Promise<FollowStatus> {
-    const { host, ledger, poller } = this.#options;
-    for (;;) {
-      const ending = await this.#poll().catch((error: unknown) => this.#onError(error));
-      if (ending === undefined) await sleep(poller.delayMs, host.signal);
-      if (ending === undefined && !host.signal.aborted) continue;
-      await ledger.save({ status: ending ?? { state: 'stopped', reason: '' } });
-      return ledger.status;
-    }
+  async turn(): Promise<boolean> {
+    const { host, ledger } = this.#options;
+    const ending = host.signal.aborted ? STOPPED : await this.#poll().catch((error: unknown) => this.#onError(error));
+    if (ending !== undefined) await ledger.save({ status: ending });
+    return ending === undefined;
   }
 
   async #onError(error: unknown): Promise<Ending | undefined> {
@@ -192,11 +205,13 @@ export class PullRequestFollower {
   async #repair(facts: PullFacts, assessment: Assessment): Promise<void> {
     const { forge, host, ledger, place, run } = this.#options;
     const { journal, pull } = facts;
-    this.#rounds.checkBudget();
     const { commit: base, name } = pull.base;
     if (base === undefined) throw new SwarmError('WRONG_STATE', `the base branch ${name} no longer exists`);
     const { remote } = ledger.status;
     await fetchPullBase(place, pull.base, { remote, signal: host.signal });
+    const isItemConflict = run.record.pulls !== undefined && assessment.work.hasConflict;
+    if (isItemConflict && (await mergeBaseInto(run, { place, pull, remote, signal: host.signal })) === 'merged') return;
+    this.#rounds.checkBudget();
     const range = { head: pull.head, base };
     const { items, planned, work } = await planRepairRun({ facts, forge, range, remote, run, work: assessment.work });
     const used = { tokens: 0, costMicros: 0 };
@@ -221,7 +236,12 @@ export class PullRequestFollower {
     try {
       if (await hasLandedOnBase(ended)) {
         await this.#rounds.cancel();
-        const { hasLanded, kept } = await removeBranches(await runsOfPullRequest(run, ledger.journal), ended);
+        const runs = await runsOfPullRequest(run, { journal: ledger.journal, url: pull.url });
+        // The result of a run with `prPerItem` also has the work of other pull requests.
+        const { hasLanded, kept } = await removeBranches(
+          runs.filter(({ record }) => record.pulls === undefined),
+          ended,
+        );
         // Without a reason, the status alone tells the other machines to clean up.
         if (kept.length > 0) await ledger.save({ journal: { hasLanded } });
         return { state: 'merged', reason: kept.join('; ') };

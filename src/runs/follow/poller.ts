@@ -5,7 +5,7 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { rmSync } from '#base/shell/files.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { Forge } from '#integrations/forge.ts';
+import type { Forge, Poll } from '#integrations/forge.ts';
 import { runFolders } from '#swarm/data-dir/discovery.ts';
 import { readIfThere, writeWhole } from '#swarm/data-dir/files.ts';
 import { hostOf } from '#swarm/data-dir/run-folder.ts';
@@ -80,7 +80,7 @@ export class Poller {
   async needsReading(): Promise<boolean> {
     const { folder, intervalMs, now } = this.#options;
     const shared = load(folder);
-    const isFresh = shared !== undefined && shared.at > this.#latest.at && now() - shared.at < this.delayMs;
+    const isFresh = shared?.id === this.#options.id && shared.at > this.#latest.at && now() - shared.at < this.delayMs;
     this.#latest = isFresh ? shared : await this.#pollAll();
     const { fingerprint } = this.#latest;
     const hasChanged = fingerprint !== this.#read?.fingerprint;
@@ -127,6 +127,28 @@ export class Poller {
     for (const other of batch) if (hostOf(other.folder) !== undefined) save(other.folder, partOf(other.id));
     return partOf(id);
   }
+}
+
+/** A forge for the pollers of the pull requests `ids` of one run. One request answers them all for half an interval. */
+export function shareRequests(
+  forge: PollerOptions['forge'],
+  { ids, intervalMs, now }: Pick<PollerOptions, 'intervalMs' | 'now'> & { readonly ids: readonly string[] },
+): PollerOptions['forge'] {
+  let latest: { readonly at: Millis; readonly ids: readonly string[]; readonly poll: Poll } | undefined;
+  return {
+    host: forge.host,
+    async poll(wanted) {
+      if (
+        latest === undefined ||
+        now() - latest.at >= intervalMs / 2 ||
+        !wanted.every((id) => latest?.ids.includes(id))
+      ) {
+        const all = [...new Set([...wanted, ...ids])].slice(0, MAX_BATCH);
+        latest = { ids: all, poll: await forge.poll(all), at: now() };
+      }
+      return latest.poll;
+    },
+  };
 }
 
 function pathOf({ root }: SwarmFolder): string {

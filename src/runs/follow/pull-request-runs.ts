@@ -10,9 +10,13 @@ import type { Journal } from '../record/follow-journal.ts';
 import { continuedRuns } from '../result/result-work.ts';
 
 /** The run, those that it continues, its follow-ups and its repairs, as far as the history has them. Oldest first. */
-export async function runsOfPullRequest({ context, record }: NamedRun, journal: Journal): Promise<readonly NamedRun[]> {
+export async function runsOfPullRequest(
+  { context, record }: NamedRun,
+  { journal, url }: { readonly journal: Journal; readonly url: string },
+): Promise<readonly NamedRun[]> {
   const continued = await continuedRuns(context, record);
-  const urls = [record.result?.pullRequest, record.follow?.url].filter((url) => url != null);
+  // The address changes when the repository is renamed.
+  const urls = [url, record.pulls ? undefined : record.result?.pullRequest];
   const keys = [record.key, ...journal.rounds.map(({ runKey }) => runKey)];
   const belongs = ({ record: { id, key, result } }: NamedRun): boolean =>
     keys.includes(key) || continued.includes(id) || urls.includes(result?.pullRequest ?? '');

@@ -59,12 +59,16 @@ export async function planRepairRun(
   const { context, record } = run;
   const { journal, pull } = facts;
   const { defaults = {}, worktrees } = settingsOf(context.project, record);
-  const runs = await runsOfPullRequest(run, journal);
+  const runs = await runsOfPullRequest(run, { journal, url: pull.url });
   const merged = await mergedTasksOf(runs);
   const specs = [...merged.values()].map(({ spec }) => spec);
   if (worktrees === undefined) throw new SwarmError('WRONG_STATE', 'the run has no worktrees');
   const backlog = findBacklogRun(runs);
-  const items = backlog?.record.goal?.items?.filter(({ state }) => state === 'done' || state === 'open') ?? [];
+  const own = record.pulls?.find(({ branch }) => branch === pull.branch)?.items;
+  const items =
+    backlog?.record.goal?.items?.filter(
+      ({ id, state }) => ['done', 'open'].includes(state) && (own?.includes(id) ?? true),
+    ) ?? [];
   const { answers, work } = chooseRound(request.work, { items, url: pull.url });
   // An agent would take a comment that waits for the next round for one that was ignored.
   const waiting = request.work.comments.filter((comment) => !work.comments.includes(comment));

@@ -91,7 +91,7 @@ export class Rounds {
   /** What the other runs have left of the budget. */
   #limitsOf(key: string): UsageLimits {
     const { ledger, run } = this.#options;
-    const others = ledger.journal.rounds.filter(({ runKey }) => runKey !== key);
+    const others = ledger.allRounds.filter(({ runKey }) => runKey !== key);
     return limitsLeft(ledger.journal.budget, usageWith(run.record, others));
   }
 
@@ -102,7 +102,7 @@ export class Rounds {
 
   checkBudget(): void {
     const { ledger, run } = this.#options;
-    const reached = exhaustion(usageWith(run.record, ledger.journal.rounds), ledger.journal.budget);
+    const reached = exhaustion(usageWith(run.record, ledger.allRounds), ledger.journal.budget);
     if (reached !== undefined) throw new SwarmError('BUDGET_EXHAUSTED', `the budget is exhausted: ${reached}`);
   }
 

@@ -7,7 +7,7 @@ import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import { MAX_INCIDENTS } from '#consensus/tasks/run/incidents.ts';
-import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, limitsOfRun, listPullRequests, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Forge } from '#integrations/forge.ts';
 import { forgeFor } from '#integrations/forges.ts';
@@ -22,7 +22,7 @@ import { takeRunLock } from '../host/lock.ts';
 import type { RunHost } from '../host/run-options.ts';
 import { stayAwake } from '../host/stay-awake.ts';
 import { notifyTargetIn } from '../prepare/file-options.ts';
-import { checkNoToken, pollIntervalOf } from '../prepare/follow-options.ts';
+import { checkNoToken, pollIntervalOf, writePauseOf } from '../prepare/follow-options.ts';
 import { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
 import { thenFollow } from '../read/following.ts';
@@ -33,10 +33,10 @@ import { checkOutsideRun } from '../record/own-work.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import { noteInterrupt, watchStopRequest } from '../record/stop-request.ts';
 import { checkUnattendedKeys } from '../record/unattended-keys.ts';
-import { isOutage, PullRequestFollower } from './follower.ts';
-import { Ledger } from './ledger.ts';
+import { followInTurns, isOutage, PullRequestFollower } from './follower.ts';
+import { LedgerBook, type LedgerEntry } from './ledger.ts';
 import { assess, bareFacts } from './policy.ts';
-import { Poller } from './poller.ts';
+import { Poller, shareRequests } from './poller.ts';
 import { observationOf } from './status.ts';
 
 /** The options for following a pull request. They are plain data, so that they can be passed to a detached process. */
@@ -62,9 +62,6 @@ export interface FollowHost extends RunHost {
   /** The forge that has the pull request. Default: GitHub, through the user's `gh`. */
   readonly forge?: Forge;
 }
-
-/** The pause that GitHub asks for between two writes. */
-const WRITE_PAUSE_MS = 1_000;
 
 /**
  * The run that keeps the record of the pull request of `run`: an earlier one, if `run` is a repair or a follow-up of a run that
@@ -103,8 +100,8 @@ export async function runToFollow(run: NamedRun): Promise<NamedRun> {
 }
 
 /**
- * Follows the pull request until it is merged or closed, following must stop for review, or it is stopped. Returns the last
- * status. After a stop for review, this counts as the user's decision to try again.
+ * Follows each pull request of a run until it is merged or closed, following must stop for review, or it is stopped. Returns
+ * the last status. After a stop for review, this counts as the user's decision to try again.
  *
  * @throws SwarmError as `runToFollow`; ALREADY_RUNNING; LEVEL_TOO_LOW; as `runGh` if the first reading fails; STALE_VERSION if
  *   another machine has taken over.
@@ -138,20 +135,28 @@ export async function followPullRequest(
       { show: (reason) => reason && context.warn(reason), signal: stop.signal },
       (error) => (options.isUnattended && isOutage(error) ? { cause: 'network', detail: messageOf(error) } : undefined),
     );
-    const { forge, intervalMs, ledger } = opened;
-    const id = ledger.journal.pullRequestId;
-    poller = new Poller({ folder, forge, id, intervalMs, now: Date.now, project: context.project });
-    const pauseMs = Math.min(intervalMs, WRITE_PAUSE_MS);
-    const follower = new PullRequestFollower({
-      ...opened,
-      host: { ...host, signal: stop.signal },
-      pauseMs,
-      poller,
+    const { book, intervalMs, pulls } = opened;
+    const ids = pulls.map(({ ledger }) => ledger.journal.pullRequestId);
+    const polling = { folder, intervalMs, now: Date.now, project: context.project };
+    let shared: ReturnType<typeof shareRequests> | undefined;
+    const followers = pulls.map(({ forge, ledger }) => {
+      shared ??= shareRequests(forge, { ...polling, ids });
+      poller = new Poller({ ...polling, forge: shared, id: ledger.journal.pullRequestId });
+      const pauseMs = writePauseOf(context.environment);
+      return new PullRequestFollower({
+        ...opened,
+        forge,
+        host: { ...host, signal: stop.signal },
+        ledger,
+        pauseMs,
+        poller,
+      });
     });
-    const last = await follower.follow().catch((error: unknown) => {
+    await followInTurns(followers, stop.signal).catch((error: unknown) => {
       keepsFolder = !hasCode(error, 'STALE_VERSION');
       throw error;
     });
+    const last = book.status;
     if (!isPullRequestOpen(last)) rmSync(hostLogOf(folder), { force: true });
     return last;
   } finally {
@@ -171,9 +176,8 @@ async function projectNotifyTarget(context: RunContext): Promise<string | undefi
     .catch(ifSwarmError);
 }
 
-/** Reads the pull request, and records that it is followed. */
+/** Reads the pull requests of a run, and records that they are followed. */
 async function recordStart(run: NamedRun, options: FollowOptions, host: FollowHost) {
-  const { onStatus, signal } = host;
   const { context, record } = run;
   const settings = settingsOf(context.project, record);
   const url = record.follow?.url ?? record.result?.pullRequest;
@@ -183,28 +187,44 @@ async function recordStart(run: NamedRun, options: FollowOptions, host: FollowHo
   if (options.replaces !== undefined && options.replaces !== (record.follower?.version ?? 0)) {
     throw new SwarmError('STALE_VERSION', 'another process follows the pull request');
   }
-  const earlier = journalOf(record);
-  const retry = { onRetry: context.warn, signal };
+  const remote = record.follow?.remote ?? pullRequest?.remote ?? (await pushRemoteOf(repository));
+  const read: (LedgerEntry & { readonly forge: Forge })[] = [];
+  for (const one of record.pulls === undefined ? [url] : listPullRequests(record))
+    read.push(await readAtStart(run, { host, options, remote, repository, settings, url: one }));
+  checkNoToken(await mergedSpecs(run));
+  const book = new LedgerBook(run, read, host.onStatus);
+  if (run.kind === 'archive') await book.write();
+  else await run.connect((client) => checkUnattendedKeys(client, [{ follow: true }]).then(() => book.write()));
+  const pulls = read.map(({ forge }, at) => ({ forge, ledger: book.ledger(at) }));
+  return { book, intervalMs, place: { repository, root, run: record.id }, pulls, run };
+}
+
+interface PullStart
+  extends Pick<JournalSources, 'options' | 'settings'>,
+    Record<'remote' | 'repository' | 'url', string> {
+  readonly host: FollowHost;
+}
+
+/** Reads one pull request of a run, and continues its record if it was followed before. */
+async function readAtStart(
+  { context, folder, record }: NamedRun,
+  { host, options, remote, repository, settings, url }: PullStart,
+): Promise<LedgerEntry & { readonly forge: Forge }> {
+  const stored = journalOf(record);
+  const shown = stored?.pulls === undefined && record.follow?.url === url ? record.follow : undefined;
+  const before = shown ? { ...shown, journal: stored } : stored?.pulls?.find((one) => one.url === url);
+  const { journal: earlier, repairRuns = [], state } = before ?? {};
+  const retry = { onRetry: context.warn, signal: host.signal };
   const forge = host.forge ?? (await forgeFor(repository, { url, id: earlier?.pullRequestId }, retry));
   const pull = await forge.read();
-  const isMember = record.sharing !== undefined && hasLiveNode(run.folder);
+  const isMember = record.sharing !== undefined && hasLiveNode(folder);
   const journal = {
-    ...journalAtStart({ earlier, options, pullRequestId: pull.id, run: record, settings }),
+    ...journalAtStart({ earlier, options, pullRequestId: pull.id, run: record, settings, state, stored }),
     ...(isMember && { machine: machineName() }),
-    ...present({ takeovers: takeoversAtStart(earlier, options) }),
+    ...present({ takeovers: takeoversAtStart(stored, options) }),
   };
-  checkNoToken(await mergedSpecs(run));
-  const status: FollowStatus = {
-    ...(record.follow ?? observationOf(pull, { ...assess(bareFacts(pull, journal)), comments: [] })),
-    state: 'following',
-    reason: '',
-    remote: record.follow?.remote ?? pullRequest?.remote ?? (await pushRemoteOf(repository)),
-    repairRuns: record.follow?.repairRuns ?? [],
-  };
-  const ledger = new Ledger(run, { journal, status }, onStatus);
-  if (run.kind === 'archive') await ledger.save({});
-  else await run.connect((client) => checkUnattendedKeys(client, [{ follow: true }]).then(() => ledger.save({})));
-  return { forge, intervalMs, ledger, place: { repository, root, run: record.id }, run };
+  const seen = shown ?? observationOf(pull, { ...assess(bareFacts(pull, journal)), comments: [] });
+  return { forge, journal, status: { ...seen, state: 'following', reason: '', remote, repairRuns } };
 }
 
 function takeoversAtStart(earlier: Journal | undefined, { replaces }: FollowOptions): Journal['takeovers'] {
@@ -214,7 +234,10 @@ function takeoversAtStart(earlier: Journal | undefined, { replaces }: FollowOpti
 }
 
 interface JournalSources {
+  /** The journal and the last state of this pull request, and the journal of the run. */
   readonly earlier: Journal | undefined;
+  readonly state: FollowStatus['state'] | undefined;
+  readonly stored: Journal | undefined;
   readonly options: FollowOptions;
   readonly pullRequestId: string;
   readonly run: RunJson;
@@ -222,19 +245,19 @@ interface JournalSources {
 }
 
 /** @throws SwarmError BAD_INPUT for a hard budget without a limit. */
-function journalAtStart({ earlier, options, pullRequestId, run, settings }: JournalSources): Journal {
-  const budget = { ...(earlier?.budget ?? limitsOfRun(run)), ...limitsOf(options.budget ?? {}) };
+function journalAtStart({ earlier, options, pullRequestId, run, settings, state, stored }: JournalSources): Journal {
+  const budget = { ...(stored?.budget ?? limitsOfRun(run)), ...limitsOf(options.budget ?? {}) };
   const error = hardBudgetError(budget);
   if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
   const { answers = {}, rounds = [], tries = NO_TRIES } = earlier ?? {};
-  const isRetry = run.follow?.state === 'needs-review';
+  const isRetry = state === 'needs-review';
   const open = new Set(rounds.flatMap(({ items }) => items.map(({ key }) => key)));
   const kept = Object.entries(answers).filter(([key]) => !isRetry || isCommentKey(key) || open.has(key));
   return {
     pullRequestId,
-    bots: options.followBots ?? earlier?.bots ?? settings.followBots ?? [],
+    bots: options.followBots ?? stored?.bots ?? settings.followBots ?? [],
     budget,
-    sharesBudget: options.sharesBudget ?? earlier?.sharesBudget ?? settings.sharesBudget ?? false,
+    sharesBudget: options.sharesBudget ?? stored?.sharesBudget ?? settings.sharesBudget ?? false,
     rounds,
     answers: Object.fromEntries(kept),
     tries: isRetry ? NO_TRIES : tries,

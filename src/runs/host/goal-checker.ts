@@ -54,7 +54,7 @@ export async function recordIssueChanges(
   const run = await store.run();
   const { goal, plannedGoal, reason = '' } = run;
   const dependencies = new Map((await store.tasks()).map(({ dependsOn, id }) => [bareId(id), dependsOn.map(bareId)]));
-  const known = { dependencies, earlier: goal?.issues, pullRequest: pullRequestOf(run) };
+  const known = { dependencies, earlier: goal?.issues, pullRequest: run.pulls ? undefined : pullRequestOf(run) };
   const read =
     goal?.items && plannedGoal && (await readIssues({ ...known, goal: wholeGoal(plannedGoal), items: goal.items }));
   if (read === undefined) return;

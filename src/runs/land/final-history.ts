@@ -68,7 +68,8 @@ interface Subject {
 /** The commits that may be rewritten, and their folds. Undefined if they are as they should be. */
 async function planFold(result: HeldResult, { backlog, head, remote, run }: Subject): Promise<FoldOrder | undefined> {
   const commits = new Map(listUnlandedCommits(backlog).map((one) => [one.commit, one]));
-  const delivered = [run.base ?? [], run.proposal?.commit ?? []].flat();
+  const copied = run.pulls?.flatMap((pull) => pull.commits.map(({ from }) => from)) ?? [];
+  const delivered = [run.base ?? [], run.proposal?.commit ?? [], copied].flat();
   const { all, free } = await listUndelivered(result.place, { delivered, head, own: new Set(commits.keys()), remote });
   const plan = (chain: readonly LogEntry[]): FoldOrder => {
     const work = chain.flatMap(({ id }) => commits.get(id) ?? []);

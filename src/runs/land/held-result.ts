@@ -183,11 +183,11 @@ export class HeldResult {
   }
 
   /**
-   * Verifies `commit` with the commands of `task`.
+   * Verifies `commit` with the commands of `task`. A `trial` is expected to fail at times, so its output is not shown.
    *
    * @throws SwarmError STOPPED after the signal.
    */
-  async verify(commit: string, task: TaskSpec): Promise<CommitVerdict> {
+  async verify(commit: string, task: TaskSpec, purpose: 'landing' | 'trial' = 'landing'): Promise<CommitVerdict> {
     const { environment, onEvent, place, stateDir, verifyJobs } = this.#options;
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);
@@ -205,7 +205,7 @@ export class HeldResult {
       task,
       verifyJobs,
     });
-    if (verdict.kind === 'failed') onEvent({ type: 'verify-failed', output: verdict.output });
+    if (verdict.kind === 'failed' && purpose === 'landing') onEvent({ type: 'verify-failed', output: verdict.output });
     return verdict;
   }
 

@@ -84,8 +84,14 @@ async function pullRequestRemains(
   { kind, target }: LandingOutcome,
   ending: RunEnding,
 ): Promise<readonly string[]> {
-  const { follow } = await store.run();
-  if (kind !== 'proposed' || ending !== 'complete' || follow !== undefined) return [];
+  const { follow, id, pulls } = await store.run();
+  if (kind !== 'proposed' || ending !== 'complete') return [];
+  // Git cannot tell from the parts that the whole result has been decided on.
+  if (pulls !== undefined)
+    return [
+      `to remove the branches once each pull request is merged or closed: raft-manager worktrees clean --run ${id} --force`,
+    ];
+  if (follow !== undefined) return [];
   return [
     `to remove the branches once the ${requestName(target.pullRequest)} is merged: git fetch --all && raft-manager worktrees clean`,
   ];

@@ -4,7 +4,7 @@ import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunResult } from '#consensus/tasks/run/run-result.ts';
 import type { LandingActor, LandingFacts, LandingOutcome, Refusal } from '#views/landing-outcome.ts';
-import { landingError, landingLines } from '#views/landing-text.ts';
+import { itemProposalError, landingError, landingLines } from '#views/landing-text.ts';
 import { resultBranch } from '#work/git/place.ts';
 import type { TaskArchive } from '#work/worktree/files/archive.ts';
 import { followCommandOf } from '../read/following.ts';
@@ -69,7 +69,7 @@ export function recordOf(outcome: LandingOutcome): RunResult | undefined {
     case 'already-landed':
       return outcome.isRecorded ? undefined : { into: outcome.into };
     case 'proposed':
-      return { pullRequest: outcome.url };
+      return { pullRequest: outcome.url, ...present({ error: itemProposalError(outcome) }) };
     case 'blocked':
     case 'mismatched':
       return { error: landingError(outcome) };

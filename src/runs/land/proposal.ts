@@ -1,24 +1,20 @@
 /** Delivers the result of a run as a new pull request, or as further commits of an open one. */
 
-import { SwarmError } from '#base/errors/errors.ts';
-import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { pullRequestOf } from '#consensus/tasks/run/run.ts';
-import { openerFor } from '#integrations/forges.ts';
-import type { Addition, Opener, PullRequest, PullRequestPlan } from '#integrations/pull-request/port.ts';
-import { isUnanswered } from '#swarm/client/lost-quorum.ts';
+import type { Addition, PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { readLog } from '#work/worktree/record/task-commits.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
-import { hostWaitOptions } from '../record/host-wait.ts';
 import { fetchBase, type NamedCommit } from '../result/landing-base.ts';
-import { continuedRuns, describedWork } from '../result/result-work.ts';
+import { continuedRuns, describedWork, describeItemPull, readResultWork } from '../result/result-work.ts';
 import { mayBeProposed, recordTarget, withoutReceivedItems } from './delivered-work.ts';
+import { proposeItems } from './item-proposal.ts';
 import type { RunEnding } from './landing-outcome.ts';
-import { proposalRefusal } from './landing-rule.ts';
 import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
+import { publish } from './publish.ts';
 import { catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
 const INTERRUPTED: Blocker = { kind: 'interrupted' };
@@ -41,8 +37,16 @@ export async function propose(
   const hasItems = (run.goal?.items ?? (await store.run()).droppedItems) !== undefined;
   if (!hasWork && !(hasItems && (await continuedRuns(options.context, run)).length > 0)) return undefined;
   const reason = by.kind === 'stand-in' ? await by.whyOtherLogin() : undefined;
-  if (reason === undefined) return isNew ? open(options, pullRequest, ending) : add(options, pullRequest);
-  return { notices: [], value: await failedAt(isNew ? 'open' : 'add', { kind: 'other-login', reason }, options) };
+  if (reason !== undefined)
+    return { notices: [], value: await failedAt(isNew ? 'open' : 'add', { kind: 'other-login', reason }, options) };
+  if (!isNew) return add(options, pullRequest);
+  const work = worktrees.prPerItem && (await describedWork(options.context, store));
+  if (work?.goal?.items === undefined) return open(options, pullRequest, ending);
+  return proposeItems(options, {
+    isFinal: ending === 'complete',
+    plan: pullRequest,
+    work: { ...work, goal: work.goal },
+  });
 }
 
 async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEnding): Promise<Noted<Delivery>> {
@@ -116,6 +120,10 @@ async function workToDescribe(options: StepOptions, plan: PullRequestPlan): Prom
   const { droppedItems } = await store.run();
   const continued =
     (revertsInOf(run) ?? run.goal?.items ?? droppedItems) === undefined ? [] : await continuedRuns(context, run);
+  const earlier = continued.length === 0 ? [] : (await readResultWork(context, store)).continued;
+  const pull = earlier.flatMap(({ pulls = [] }) => pulls).find(({ branch }) => branch === plan.branch);
+  if (pull !== undefined)
+    return { ...(await describedWork(context, store)), pull: await describeItemPull(worktrees, pull) };
   if (!continued.some((id) => resultBranch(id) === plan.branch)) return undefined;
   const base = await fetchBase(worktrees, plan, signal);
   const [baseCommits, commitCount] = [await baseLackedBy(options, base), await countCommits(options, base)];
@@ -129,29 +137,4 @@ async function countCommits(
 ): Promise<number | undefined> {
   const head = (await store.queue())?.head;
   return base && head !== undefined ? (await readLog(worktrees, [head, `^${base.commit}`])).length : undefined;
-}
-
-async function publish(
-  options: StepOptions,
-  push: (opener: Opener, confirm: () => Promise<void>) => Promise<PullRequest>,
-): Promise<Delivery> {
-  const { by, onEvent, run, signal, store, worktrees } = options;
-  let refusal: Blocker | undefined;
-  const confirm = async (): Promise<void> => {
-    refusal = proposalRefusal(by.kind, run.fence, await store.run());
-    if (refusal !== undefined) throw new SwarmError('STALE_FENCE', `this process no longer hosts run ${run.id}`);
-  };
-  const opener = await openerFor(worktrees, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
-  try {
-    const { change, url } = await waitOutOutage(() => push(opener, confirm), hostWaitOptions(options));
-    return { kind: 'proposed', change, url };
-  } catch (error) {
-    // A host that cannot reach the log leaves the run unfinished, so that its successor opens the pull request.
-    if (isUnanswered(error) || !(error instanceof SwarmError)) throw error;
-    return failedAt(
-      'push',
-      refusal ?? { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message },
-      options,
-    );
-  }
 }

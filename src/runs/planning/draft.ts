@@ -22,7 +22,12 @@ import { checkSpecOf } from '#definitions/task-file/checks.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
 import { readPlanId, withPlanId } from '#definitions/task-file/plan-id.ts';
 import { withoutFirstUse } from '#definitions/task-file/problems.ts';
-import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import {
+  keysForExecutor,
+  PROJECT_FILE_NAME,
+  type ProjectKeys,
+  wantsPullRequest,
+} from '#definitions/task-file/project-keys.ts';
 import { lostCriteria } from '#definitions/task-file/run-goal.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import {
@@ -109,7 +114,12 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     const projectKeys = keysForExecutor((await loadProjectFile(context))?.keys ?? {}, request.executor);
     checkCommandsKept(request, projectKeys);
     const fetched = await findPlanningBase(request, projectKeys, { cwd, warn });
-    backlog = await readBacklog({ ...pickFields(['trustLabel'], projectKeys), ...request }, { ...context, warn });
+    const prPerItem =
+      wantsPullRequest(request, projectKeys) === true && (request.prPerItem ?? projectKeys.prPerItem ?? false);
+    backlog = await readBacklog(
+      { ...pickFields(['trustLabel'], projectKeys), ...request, prPerItem },
+      { ...context, warn },
+    );
     if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
     return await plan({
       ...request,

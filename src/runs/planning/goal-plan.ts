@@ -30,6 +30,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly limit?: number;
   /** Whether the run will open a pull request, so that its target is fetched first. Default: the project's key. */
   readonly pr?: boolean;
+  /** Whether each issue will get a pull request, which lowers `limit`. Default: the project's key. */
+  readonly prPerItem?: boolean;
   /** The executor of the tasks, which the file then names. Default: the installed client. */
   readonly executor?: ExecutorName;
   /** The model of the tasks, and of a planner with the same executor. */

@@ -6,6 +6,7 @@ import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
 import { counted, listText, oneLine, shortened } from '#base/values/text.ts';
 import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
+import { ownPullsIn } from '#integrations/forges.ts';
 import { readSelectedIssues } from '#integrations/import/github.ts';
 import { nodesOf } from '#integrations/import/github-issues.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
@@ -62,8 +63,9 @@ async function selectBacklog(
   request: GoalRequest,
   context: Context,
 ): Promise<Omit<Backlog, 'claim'> & Pick<IssuePlanning, 'marks'>> {
-  const { goal = '', issue: named = [], label = [], limit = MAX_ITEMS, runOptions, signal, trustLabel } = request;
+  const { goal = '', issue: named = [], label = [], runOptions, signal, trustLabel } = request;
   const { cwd, warn } = context;
+  const { cause: whyLimited, limit } = await findLimit(request, cwd);
   const gh = toolNamed('gh', cwd, { ...present({ signal }), onRetry: warn });
   // `gh` takes a comma for the end of a label.
   const labels = label.flatMap((names) => names.split(','));
@@ -100,7 +102,10 @@ async function selectBacklog(
     issues.map(({ issue }) => issue),
     records,
   );
-  const remarks = [describeRest(candidates, { issues, limit }) ?? [], describeAssignees(issues) ?? []].flat();
+  const remarks = [
+    describeRest(candidates, { issues, limit, whyLimited }) ?? [],
+    describeAssignees(issues) ?? [],
+  ].flat();
   for (const line of [...returns, ...remarks]) warn(line);
   const planned = issues.flatMap(({ issue }) => records.get(issue.number) ?? []);
   return {
@@ -116,6 +121,30 @@ async function selectBacklog(
   };
 }
 
+/** The default limit with `prPerItem`: about as many pull requests as a team reviews in a day. */
+const DEFAULT_PULL_LIMIT = 10;
+
+/**
+ * The most issues of this plan. With `prPerItem`, our open pull requests count too, and `cause` says so.
+ *
+ * @throws SwarmError BAD_INPUT with `details.isEmpty` if they leave no room.
+ */
+async function findLimit(
+  request: GoalRequest,
+  cwd: string,
+): Promise<{ readonly limit: number; readonly cause: string }> {
+  const { prPerItem, limit = prPerItem ? DEFAULT_PULL_LIMIT : MAX_ITEMS, signal } = request;
+  const pulls = prPerItem
+    ? await ownPullsIn({ repository: await findRepository(cwd) }, present({ signal }))
+    : undefined;
+  const open = (await pulls?.listOwn())?.length ?? 0;
+  const fact = `--limit is ${limit}, and ${counted(open, 'pull request')} of earlier nights ${open === 1 ? 'is' : 'are'} open`;
+  if (open < limit) return { limit: limit - open, cause: open === 0 ? '' : ` (${fact})` };
+  throw new SwarmError('BAD_INPUT', `no issue is planned: ${fact}; merge or close some, or raise --limit`, {
+    isEmpty: true,
+  });
+}
+
 /** Says who besides the user the issues are assigned to. Undefined if there is no one. */
 function describeAssignees(issues: readonly ReadyIssue[]): string | undefined {
   const clauses = issues.flatMap(({ issue: { assignees, number } }) => {
@@ -128,7 +157,11 @@ function describeAssignees(issues: readonly ReadyIssue[]): string | undefined {
 /** Says how many `candidates` are not among the `issues`, and why. Undefined if there are none. */
 function describeRest(
   candidates: readonly ReadyIssue[],
-  { issues, limit }: { readonly issues: readonly ReadyIssue[]; readonly limit: number },
+  {
+    issues,
+    limit,
+    whyLimited,
+  }: { readonly issues: readonly ReadyIssue[]; readonly limit: number; readonly whyLimited: string },
 ): string | undefined {
   const rest = candidates
     .filter((one) => !issues.some(({ id }) => id === one.id))
@@ -136,7 +169,7 @@ function describeRest(
   if (rest.length === 0) return undefined;
   const size = issues.length < limit ? ` and ${MAX_BACKLOG_BYTES / KIB} KiB` : '';
   const count = `${counted(rest.length, 'issue')} ${rest.length === 1 ? 'is' : 'are'}`;
-  return `${count} left for the next night, because a plan takes at most ${counted(limit, 'issue')}${size}: ${listText(rest, 5)}`;
+  return `${count} left for the next night, because a plan takes at most ${counted(limit, 'issue')}${size}${whyLimited}: ${listText(rest, 5)}`;
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { ifBadInput } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { type ProjectKeys, wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { findForge } from '#integrations/forges.ts';
 import { commitOf } from '#work/git/place.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
@@ -20,7 +20,7 @@ export async function findPlanningBase(
   { cwd, warn }: Pick<RunContext, 'cwd' | 'warn'>,
 ): Promise<string | undefined> {
   if (revise?.plan.base !== undefined) return commitOf({ repository: await findRepository(cwd) }, revise.plan.base);
-  if (revise !== undefined || !(pr ?? keys.pr)) return undefined;
+  if (revise !== undefined || !(pr ?? wantsPullRequest(keys))) return undefined;
   const place = { repository: await findRepository(cwd) };
   // The run reports that the repository has no remote.
   const forge = await findForge({ ...place, forge: keys.forge }).catch(ifBadInput);

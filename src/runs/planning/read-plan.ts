@@ -4,7 +4,7 @@ import { present } from '#base/values/present.ts';
 import { isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
-import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys, wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { ownModelOf, searchFor } from '#work/executors/agent-files/named-agents.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
@@ -32,7 +32,7 @@ export async function readPlan(
 ): Promise<GoalPlan> {
   const project = (await loadProjectFile({ cwd, environment }))?.keys ?? {};
   const file = parseTaskFile(name, text, { project });
-  const { defaults, executor, into, pr, runGoal, tasks, warnings } = file;
+  const { defaults, executor, into, runGoal, tasks, warnings } = file;
   const budget = { hardBudget: file.hardBudget, limit: file.budgetUsd ?? file.budgetTokens };
   for (const warning of [...warnings, ...softBudgetWarnings(runGoal, budget)]) warn(warning);
   const choiceOf = (what: DetectedSetting['what'], value: string | null): DetectedSetting =>
@@ -53,7 +53,7 @@ export async function readPlan(
     stages: stagesOf(tasks),
     executor: executorOf(client) ?? null,
     choices: [client, choiceOf('setup', defaults.setup ?? null), choiceOf('verify', defaults.verify ?? null)],
-    ...present({ base, into, planner, pr, specification, usage }),
+    ...present({ base, into, planner, pr: wantsPullRequest(file), specification, usage }),
   };
 }
 

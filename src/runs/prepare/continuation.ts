@@ -6,8 +6,10 @@ import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { isItemAnswer } from '#consensus/tasks/goal/item.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import { limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { ownPullsIn } from '#integrations/forges.ts';
 import { readRejectedIssues } from '#integrations/import/proposal.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import { resultComments } from '#prompts/passages.ts';
@@ -33,12 +35,17 @@ import type { PlannedRun } from './plan.ts';
 
 /**
  * Plans a run in which the task `spec` continues the result of `run`. The new run has the settings of `run`, and keeps
- * its target unless that would deliver other work than the user expects.
+ * its target unless that would deliver other work than the user expects. With `pull`, it continues only that pull request.
  *
  * @throws SwarmError BAD_INPUT if the executor or a variable is not available, or the task is invalid; WRONG_STATE if
  *   the repository has no commit to start from; DISK_FULL; SANDBOX_UNAVAILABLE.
  */
-export async function planContinuation(context: RunContext, spec: TaskSpec, run: RunJson): Promise<PlannedRun> {
+export async function planContinuation(
+  context: RunContext,
+  spec: TaskSpec,
+  run: RunJson,
+  pull?: ItemPull,
+): Promise<PlannedRun> {
   const name = runName(`${spec.id}.yaml`, new Date());
   const planned = { ...(await planLaterRun(context, run, [spec])), name };
   if (spec.worktree === undefined) return { ...planned, tasks: validated([spec]) };
@@ -48,12 +55,19 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
     ...place
   } = settingsOf(context.project, run).worktrees ?? (await newPlace(context));
   await fetchRunResult(context, run);
-  const onForge = await baseOnForge(run, { ...place, run: run.id }, stored);
-  const later = onForge === undefined ? await findLaterProposal(context, run) : undefined;
+  const itemPlan = place.prPerItem && stored?.branch === undefined && run.result?.into == null ? stored : undefined;
+  const onForge = await (itemPlan
+    ? baseOfItem({ ...place, run: run.id }, { plan: itemPlan, pull, spec })
+    : baseOnForge(run, { ...place, run: run.id }, stored));
+  const later = (onForge ?? itemPlan) === undefined ? await findLaterProposal(context, run) : undefined;
   const latest = later ?? run;
   const { base, isResult } =
     onForge ??
-    (await baseAfterDecision(latest, { ...place, run: latest.id }, { pullRequest: stored, spec })) ??
+    (await baseAfterDecision(
+      latest,
+      { ...place, run: latest.id },
+      { pullRequest: itemPlan ? undefined : stored, spec },
+    )) ??
     (await baseAfter(latest, { ...place, run: later?.id ?? spec.worktree.run }));
   const pullRequest = onForge?.pullRequest ?? stored;
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
@@ -156,6 +170,35 @@ async function baseOnForge(
   if (tip !== undefined) return { base: tip.commit, isResult: true, pullRequest: { remote, base, branch } };
   const cause = `neither ${remote}/${base} nor HEAD has the work of its pull request`;
   throw new SwarmError('WRONG_STATE', `cannot continue run ${id}: ${cause}; check out a commit that has it`);
+}
+
+/**
+ * Chooses the base of a run that continues one with `prPerItem`: the branch of `pull` while that is open, and else the target,
+ * as for the answer to an item. Undefined for other work, such as a revert, which continues the whole result.
+ *
+ * @throws SwarmError WRONG_STATE if `pull` is closed, or its branch is gone.
+ */
+async function baseOfItem(
+  place: RunPlace,
+  {
+    plan,
+    pull,
+    spec,
+  }: { readonly plan: PullRequestPlan; readonly pull: ItemPull | undefined; readonly spec: TaskSpec },
+): ReturnType<typeof baseOnForge> {
+  if (pull === undefined && !isItemAnswer(spec)) return undefined;
+  const state = pull && (await (await ownPullsIn({ ...place, pullRequest: plan })).findLatest(pull.branch))?.state;
+  if (state === 'CLOSED')
+    throw new SwarmError(
+      'WRONG_STATE',
+      `${pull?.url} is closed; reopen it first, or comment on it to have the next night try again`,
+    );
+  const branch = state === 'OPEN' ? pull?.branch : undefined;
+  const tip = await (branch
+    ? fetchPullBranch(place, { ...plan, branch })
+    : fetchBase(place, plan, new AbortController().signal));
+  if (tip === undefined) throw new SwarmError('WRONG_STATE', `${plan.remote} has no branch ${branch ?? plan.base}`);
+  return { base: tip.commit, isResult: branch !== undefined, pullRequest: { ...plan, ...present({ branch }) } };
 }
 
 /**

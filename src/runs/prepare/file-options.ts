@@ -46,6 +46,7 @@ const REMEDIES: Readonly<Record<keyof StartFields, string>> = {
   budgetTokens: 'resume with --budget-tokens',
   budgetUsd: 'resume with --budget-usd',
   pr: 'resume with --pr or --no-pr',
+  prPerItem: 'start a new run',
   forge: 'set it in the project file, and resume with --pr',
   follow: 'resume with --follow or --no-follow',
   followBots: 'pass --follow-bot to "raft-manager runs follow"',

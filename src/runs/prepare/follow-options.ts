@@ -43,6 +43,17 @@ export function withFollow(stored: RunSettings, options: Pick<WorktreeOptions, '
   return { ...settings, follow: true };
 }
 
+/** Whether a run has `prPerItem` and continues no other, so that it begins by updating the pull requests of earlier nights. */
+export function isNewNight({
+  resumedIn,
+  settings,
+}: {
+  readonly resumedIn?: string;
+  readonly settings: RunSettings;
+}): boolean {
+  return settings.worktrees?.prPerItem === true && resumedIn === undefined && settings.messagesFrom === undefined;
+}
+
 function checkFollowable(worktrees: RunSettings['worktrees']): void {
   if (worktrees?.pullRequest?.forge !== 'gitlab') return;
   throw new SwarmError(
@@ -74,6 +85,14 @@ export function checkNoToken(tasks: readonly TaskSpec[]): void {
 }
 
 const DEFAULT_INTERVAL_MS: Millis = 30_000;
+
+/** The pause that GitHub asks for between two writes. It also keeps within its limit of 80 new things a minute. */
+const WRITE_PAUSE_MS: Millis = 1_000;
+
+/** @throws as `pollIntervalOf` */
+export function writePauseOf(environment: NodeJS.ProcessEnv): Millis {
+  return Math.min(pollIntervalOf(environment), WRITE_PAUSE_MS);
+}
 
 /** The shortest time between two polls. All other waits are multiples of it. @throws SwarmError BAD_INPUT */
 export function pollIntervalOf({ RAFT_MANAGER_POLL_INTERVAL: text }: NodeJS.ProcessEnv): Millis {

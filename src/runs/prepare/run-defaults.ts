@@ -23,7 +23,14 @@ export async function projectKeysForRun(context: RunContext): Promise<ProjectKey
   const parent = runs.find(({ run }) => run.id === parentId);
   const settings = parent && settingsOf(context.project, parent.run);
   if (settings !== undefined && repositoryOf(settings.roster.workspace) === repositoryOf(context.cwd)) {
-    const { into: _into, pr: _pr, follow: _follow, remote: _remote, ...keys } = settings.besides.project ?? {};
+    const {
+      into: _into,
+      pr: _pr,
+      prPerItem: _perItem,
+      follow: _follow,
+      remote: _remote,
+      ...keys
+    } = settings.besides.project ?? {};
     return settings.besides.project && keys;
   }
   const file = await loadProjectFile(context);
@@ -49,7 +56,7 @@ interface Sources {
  */
 export function overridesText(file: TaskFile, { options, project }: Sources): string | undefined {
   const removed = {
-    ...(options.noInto && { into: false, ...(!options.pr && { pr: false, follow: false }) }),
+    ...(options.noInto && { into: false, ...(!options.pr && { pr: false, prPerItem: false, follow: false }) }),
     ...(options.noRemote && { remote: false }),
   };
   const layers: readonly (readonly [string, Readonly<Record<string, unknown>>])[] = [

@@ -50,6 +50,7 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
       }),
     recordResult: (_runId, result) => save({ ...archive, run: { ...archive.run, result: resultJson(result) } }),
     recordTarget: (_runId, reading) => save({ ...archive, run: withReading(archive, reading) }),
+    recordPulls: (_runId, pulls) => save({ ...archive, run: { ...archive.run, pulls } }),
     recordFollow: (_runId, follow) => save({ ...archive, run: { ...archive.run, ...followJson(follow) } }),
   };
 }

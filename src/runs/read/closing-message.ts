@@ -2,10 +2,11 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { parseIssueSource } from '#base/values/issue-source.ts';
-import { oneLine } from '#base/values/text.ts';
+import { counted, oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { type ClosingMessage, writeClosingMessage } from '#views/closing/message.ts';
+import { nameItems } from '#views/closing/names.ts';
 import type { Markup } from '#views/markup.ts';
 import type { ReportList } from '#views/report.ts';
 import type { ReportedTask } from '#views/report-row.ts';
@@ -44,6 +45,12 @@ export function listClosingSections(run: RunJson, tasks: readonly ReportedTask[]
 function describePlace(run: RunJson): string {
   const { into, pullRequest } = run.result ?? {};
   if (into != null) return ` on the local branch ${into}.`;
+  if (run.pulls !== undefined) {
+    const done = run.goal?.items?.filter(({ state }) => state === 'done') ?? [];
+    const count = counted(new Set(done.flatMap((item) => item.pullRequest ?? [])).size, 'pull request');
+    const lacking = done.filter((item) => item.commits !== undefined && item.pullRequest === undefined);
+    return ` and ${count}.${lacking.length === 0 ? '' : ` There is none for ${nameItems(lacking, PLAIN)}.`}`;
+  }
   if (pullRequest != null) return `: ${pullRequest}`;
   if (run.landedPart === undefined) return ', which have not landed.';
   const hasRest = run.goal?.items?.some(({ delivery, state }) => state === 'done' && delivery !== 'landed');

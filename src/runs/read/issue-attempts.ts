@@ -2,7 +2,7 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { type IssueAttempt, listAttempts } from '#consensus/tasks/issue/attempt.ts';
-import { pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
+import { listPullRequests, type RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type IssuePlanning, readPlannings } from '#swarm/data-dir/plannings.ts';
@@ -64,7 +64,7 @@ export function toCloneHistory(
   const merged = new Set(records.flatMap(({ follow }) => (follow?.state === 'merged' ? follow.url : [])));
   return {
     attempts: [...attempts, ...plannings.flatMap(listPlannerAttempts)],
-    pulls: new Map(records.flatMap((run) => pullRequestOf(run) ?? []).map((url) => [url, merged.has(url)])),
+    pulls: new Map(records.flatMap(listPullRequests).map((url) => [url, merged.has(url)])),
     branches: new Set(records.map(({ id }) => resultBranch(id))),
     elsewhere: new Set(records.flatMap((run) => (hasLandedElsewhere(run) ? run.id : []))),
     planners: new Map(waiting.flatMap(({ marks, pid = 0 }) => Object.keys(marks).map((source) => [source, pid]))),
@@ -76,10 +76,11 @@ export function toCloneHistory(
  * repair has removed a part, as a reviewer has asked, counts as reverted.
  */
 function withOwnItems(run: RunJson, all: readonly RunJson[]): RunJson {
-  const { goal, result } = run;
+  const { goal } = run;
   if (goal?.items === undefined) return run;
   const isFollowUp = readOrigins(run).itemsOf !== undefined;
-  const repairs = result?.pullRequest ? all.filter((one) => one.result?.pullRequest === result.pullRequest) : [];
+  const urls = listPullRequests(run);
+  const repairs = all.filter(({ result }) => urls.includes(result?.pullRequest ?? ''));
   const dropped = repairs.flatMap(({ droppedItems = [] }) => droppedItems.map(({ id }) => id));
   const items = goal.items
     .filter(({ tasks }) => !isFollowUp || tasks.length > 0)

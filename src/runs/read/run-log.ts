@@ -4,6 +4,7 @@ import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts
 import type { QueueCommandFields, QueueFence } from '#consensus/tasks/commands/queue-command.ts';
 import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
 import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { type RunResult, TARGET_LEVEL, type TargetReading } from '#consensus/tasks/run/run-result.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
@@ -60,6 +61,7 @@ export interface RunLog {
   recordResult(runId: string, result: RunResult): Promise<void>;
   /** Does nothing below `TARGET_LEVEL`. */
   recordTarget(runId: string, reading: TargetReading): Promise<void>;
+  recordPulls(runId: string, pulls: readonly ItemPull[]): Promise<void>;
   /**
    * Stores the state of following the run's pull request.
    *
@@ -114,6 +116,7 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Cl
     async recordTarget(runId, reading) {
       if ((await level()) >= TARGET_LEVEL) await execute({ kind: 'record-target', runId, reading });
     },
+    recordPulls: (runId, pulls) => execute({ kind: 'record-pulls', runId, pulls }),
     recordFollow: (runId, follow) => execute({ kind: 'follow-run', runId, follow }),
   };
 }

@@ -3,6 +3,7 @@ import type { BareId, TaskId } from '#base/values/ids.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
 import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunResult, TargetReading } from '#consensus/tasks/run/run-result.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
@@ -28,6 +29,7 @@ export function storeOf(log: RunLog, runId: string) {
     hold: <T>(use: (queue: HeldQueue) => Promise<T>): Promise<T> => log.hold(runId, use),
     recordResult: (result: RunResult): Promise<void> => log.recordResult(runId, result),
     recordTarget: (reading: TargetReading): Promise<void> => log.recordTarget(runId, reading),
+    recordPulls: (pulls: readonly ItemPull[]): Promise<void> => log.recordPulls(runId, pulls),
     recordFollow: (follow: FollowRecord): Promise<void> => log.recordFollow(runId, follow),
   };
 }

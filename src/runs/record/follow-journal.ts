@@ -3,6 +3,7 @@
 import * as z from 'zod/mini';
 import { SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { FOLLOW_STATES } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
@@ -47,7 +48,7 @@ const tries = z.object({
 
 export const NO_TRIES: Tries = { counts: {}, head: '' };
 
-const schema = z.object({
+const pullJournal = z.object({
   /** The id of the pull request, which outlasts a renaming or transfer of the repository. */
   pullRequestId: z.string(),
   bots: z.readonly(z.array(z.string())),
@@ -74,6 +75,20 @@ const schema = z.object({
   tries: z._default(tries, NO_TRIES),
   /** The counts of release 0.4.0, which may take over on another machine and requires them. They are only passed on. */
   streaks: z.exactOptional(z.record(z.string(), z.unknown())),
+});
+
+const schema = z.extend(pullJournal, {
+  /** With `prPerItem`, the record of each pull request. `rounds` and `answers` of the run are then empty. */
+  pulls: z.exactOptional(
+    z.array(
+      z.object({
+        url: z.string(),
+        state: z.enum(FOLLOW_STATES),
+        repairRuns: z.readonly(z.array(z.string())),
+        journal: pullJournal,
+      }),
+    ),
+  ),
 });
 
 export type Journal = Readonly<z.output<typeof schema>>;
@@ -103,6 +118,11 @@ export function buildRevision(build: { readonly head: string; readonly isBaseFai
 /** The usage of the run and these rounds together. One budget covers them. */
 export function usageWith({ usage }: RunJson, rounds: readonly RepairRound[]): Usage {
   return rounds.map(usageOfRound).reduce(addUsage, usage);
+}
+
+/** The rounds of all pull requests of a run. */
+export function listRounds({ pulls = [], rounds }: Journal): readonly RepairRound[] {
+  return [...rounds, ...pulls.flatMap(({ journal }) => journal.rounds)];
 }
 
 export function usageOfRound({ used: { costMicros, tokens, usage } }: RepairRound): Usage {

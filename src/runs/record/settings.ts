@@ -161,6 +161,8 @@ const schema = z.object({
           branch: z.exactOptional(z.string()),
         }),
       ),
+      /** Set if each item gets a pull request of its own. */
+      prPerItem: z.exactOptional(z.literal(true)),
       /** False if the user's pre-push hook does not run for the pull request. */
       prePush: z.exactOptional(z.boolean()),
       withBase: z.exactOptional(
@@ -284,7 +286,15 @@ export function worktreesOf(project: Project, run: RunJson): RunWorktrees | unde
   const { worktrees } = settingsOf(project, run);
   if (worktrees === undefined) return undefined;
   // Earlier releases stored only the branch that was checked out.
-  const { branch, existingTarget = branch, prePush, pullRequest, repository, root, withBase } = worktrees;
-  const delivery = present({ branch, existingTarget, into: run.into ?? undefined, prePush, pullRequest, withBase });
+  const { branch, existingTarget = branch, prePush, prPerItem, pullRequest, repository, root, withBase } = worktrees;
+  const delivery = present({
+    branch,
+    existingTarget,
+    into: run.into ?? undefined,
+    prePush,
+    prPerItem,
+    pullRequest,
+    withBase,
+  });
   return { repository, root, run: run.id, ...delivery };
 }

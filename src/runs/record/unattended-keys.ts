@@ -11,6 +11,7 @@ import { EVIDENCE_LEVEL } from '#consensus/tasks/findings/finding.ts';
 import { areasOf } from '#consensus/tasks/goal/areas.ts';
 import { AREA_LEVEL, COVERAGE_LEVEL, hasItems, type RunGoal, SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { ITEM_LEVEL } from '#consensus/tasks/goal/item.ts';
+import { ITEM_PULL_LEVEL } from '#consensus/tasks/run/item-pulls.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
@@ -32,6 +33,7 @@ export interface UnattendedKeys extends Pick<RunGoal, 'planner' | 'tester'> {
   readonly criteria?: readonly unknown[];
   readonly follow?: boolean;
   readonly hardBudget?: boolean;
+  readonly prPerItem?: boolean;
   readonly review?: ReviewSpec;
   readonly setupInputs?: readonly string[] | false;
   readonly stallMs?: number;
@@ -60,6 +62,7 @@ export function unattendedKeyOf({
 export function requiredLevel(
   given: readonly (UnattendedKeys | undefined)[],
 ): { readonly key: string; readonly level: number } | undefined {
+  if (given.some((keys) => keys?.prPerItem)) return { key: 'prPerItem', level: ITEM_PULL_LEVEL };
   if (given.some(namesAcpAgent)) return { key: 'executor: acp: COMMAND', level: ACP_LEVEL };
   if (given.some((keys) => keys?.agentName !== undefined)) return { key: 'agent', level: NAMED_AGENT_LEVEL };
   const key = given.map(unattendedKeyOf).find((name) => name !== undefined);

@@ -31,6 +31,7 @@ interface RunStart extends Repository {
   readonly branch: string | undefined;
   readonly into: string | undefined;
   readonly pullRequest: PullRequestPlan | undefined;
+  readonly prPerItem?: true | undefined;
   /** The base branch of `pullRequest`, if it is known. */
   readonly pullTarget: NamedCommit | undefined;
   readonly withBase: boolean | undefined;
@@ -56,6 +57,7 @@ export async function reviewBase(
   const commits = await readLog(start, [base, `^${target.commit}`]);
   if (commits.length === 0) return {};
   const fact = `the run starts from ${branch ?? 'HEAD'}, which has ${lackedText(commits, target.name)}`;
+  if (start.prPerItem) return { warning: `${fact}. No pull request will have them; push them if the items need them` };
   if (pullRequest !== undefined)
     return { warning: `${fact}. The ${requestName(pullRequest)} will include and name these commits` };
   if (!withBase) return { warning: `${fact}. Only the tasks' commits will land; to land these too, pass --with-base` };

@@ -38,9 +38,12 @@ interface Request {
   readonly signal: AbortSignal;
 }
 
-/** The plan, if its pull request is the run's own. A branch on GitLab is never overwritten, so its parts stay in the result. */
-export function ownPullRequest({ pullRequest: plan }: Pick<RunWorktrees, 'pullRequest'>): PullRequestPlan | undefined {
-  return plan?.branch === undefined && plan?.forge !== 'gitlab' ? plan : undefined;
+/** The plan, if the run has one pull request of its own. A branch on GitLab is never overwritten, so its parts stay in the result. */
+export function ownPullRequest({
+  prPerItem,
+  pullRequest: plan,
+}: Pick<RunWorktrees, 'prPerItem' | 'pullRequest'>): PullRequestPlan | undefined {
+  return plan?.branch === undefined && plan?.forge !== 'gitlab' && !prPerItem ? plan : undefined;
 }
 
 /** Fetches the branch and the base of the pull request, and finds out which work they have. @throws SwarmError as `listRemote` */

@@ -8,14 +8,18 @@ import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
 import { checkKey } from '#consensus/tasks/queue/check-key.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { isInHistory } from '#consensus/tasks/task/division.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import { listPullRequests, type RunJson } from '#consensus/tasks/run/run.ts';
+import { isInHistory, listMergedCommits } from '#consensus/tasks/task/division.ts';
 import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
 import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
+import type { DescribedPull } from '#views/closing/item-message.ts';
+import type { RunPlace } from '#work/git/place.ts';
+import { readMessages } from '#work/worktree/record/task-commits.ts';
 import type { Authorship } from '#work/worktree/result/base-commits.ts';
 import { Catalog, type CatalogEntry } from '../read/catalog.ts';
 import { readItemSubjects } from '../read/closing-message.ts';
@@ -31,6 +35,8 @@ export interface ResultWork extends Authorship {
   readonly continued: readonly RunJson[];
   /** One task for each distinct `verify`, directory and environment. The task that was merged last comes first. */
   readonly checks: readonly TaskSpec[];
+  /** The same for the tasks that have added one of `commits`. */
+  checksOf(commits: readonly string[]): readonly TaskSpec[];
   /** Those of `checks` that only tasks of landed parts have. */
   readonly landedChecks: ReadonlySet<TaskSpec>;
   /** Whether an agent has adapted the result to new commits on its target. */
@@ -43,7 +49,10 @@ interface DoneTask {
   readonly spec: TaskSpec;
 }
 
-export async function readResultWork(context: ReadContext, store: RunStore): Promise<ResultWork> {
+export async function readResultWork(
+  context: ReadContext,
+  store: Pick<RunStore, 'run' | 'spec' | 'tasks'>,
+): Promise<ResultWork> {
   const run = await store.run();
   const continued = await continuedRuns(context, run);
   const entries = await entriesOf(context, continued);
@@ -64,6 +73,10 @@ export async function readResultWork(context: ReadContext, store: RunStore): Pro
     bases: new Set(onUserCommits.flatMap(({ spec }) => spec.worktree?.base ?? [])),
     landed: new Set(landed.flatMap((one) => [one.task.commit ?? [], one.run.landedPart?.commit ?? []].flat())),
     checks: distinctChecks([...merged, ...done].map(({ spec }) => spec)),
+    checksOf: (commits) =>
+      distinctChecks(
+        merged.flatMap(({ spec, task }) => (listMergedCommits(task).some((id) => commits.includes(id)) ? spec : [])),
+      ),
     landedChecks: new Set(landed.map(({ spec }) => spec)),
     isReconciled: done.some(({ task }) => isLandingTask(task) && !task.isLanded),
   };
@@ -89,11 +102,18 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   };
 }
 
+/** A pull request of items with the messages of its commits. */
+export async function describeItemPull(place: Pick<RunPlace, 'repository'>, pull: ItemPull): Promise<DescribedPull> {
+  const read = await readMessages(place, ['--no-walk', '--ignore-missing', ...pull.commits.map(({ to }) => to)]);
+  const messages = pull.commits.map(({ from, to }) => [from, read.find(({ id }) => id === to)?.message ?? ''] as const);
+  return { ...pull, messages: new Map(messages) };
+}
+
 /** The runs that `run` continues, and the other follow-ups and reverts of those that are in their pull request. Newest first. */
 async function describedRuns(context: ReadContext, run: RunJson): Promise<readonly CatalogEntry[]> {
   const continued = await continuedRuns(context, run);
   const all = continued.length === 0 ? [] : await new Catalog(context).runs();
-  const urls = all.flatMap(({ run: { id, result } }) => (continued.includes(id) && result?.pullRequest) || []);
+  const urls = all.flatMap(({ run: one }) => (continued.includes(one.id) ? listPullRequests(one) : []));
   const isSibling = (other: RunJson): boolean =>
     other.id !== run.id &&
     urls.includes(other.result?.pullRequest ?? '') &&

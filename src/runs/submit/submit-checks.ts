@@ -51,7 +51,7 @@ export async function projectKeysOf(run: SubmitTarget['run'], context: SubmitCon
 export function unusedKeyWarnings(keys: ProjectKeys, tasks: readonly TaskSpec[]): readonly string[] {
   const sharedIds = tasks.flatMap(({ id, worktree }) => (worktree === undefined ? id : []));
   const runKeys =
-    tasks.length === 0 ? '' : enabledKeysText(['into', 'pr', 'budgetUsd', 'budgetTokens', 'notify'], keys);
+    tasks.length === 0 ? '' : enabledKeysText(['into', 'pr', 'prPerItem', 'budgetUsd', 'budgetTokens', 'notify'], keys);
   const aboutRunKeys = runKeys === '' ? [] : [`tasks outside a run do not get ${runKeys} of ${PROJECT_FILE_NAME}`];
   return [...skippedCheckWarnings(keys, sharedIds), ...aboutRunKeys];
 }

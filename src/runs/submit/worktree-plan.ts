@@ -1,9 +1,10 @@
 /** Assigns branches to tasks that run in worktrees, before they are submitted. */
 
 import { basename, extname } from 'node:path';
-import { ifSwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
+import { hasItems } from '#consensus/tasks/goal/goal.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import {
   flagNeedsWorktrees,
@@ -13,6 +14,7 @@ import {
   WORKTREE_KEYS,
   writeKeys,
 } from '#definitions/task-file/fields.ts';
+import { wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { planPullRequest } from '#integrations/forges.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
@@ -44,6 +46,8 @@ export interface WorktreeOptions extends KeyOptions {
   readonly plannedBase?: string | undefined;
   /** The file from which `plan` has just read the goal. */
   readonly goalFile?: string | undefined;
+  /** Set if the file stands in for a plan that has yet to be written, and may have items. */
+  readonly isRehearsal?: true;
 }
 
 interface WorktreeRequest {
@@ -63,8 +67,8 @@ interface WorktreeRequest {
 
 /** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
 export function checkNoWorktrees(options: WorktreeOptions): void {
-  const { follow, into, pr, remote, setup, verify, withBase } = options;
-  const flags = { pr, follow, verify, setup, into, withBase, remote, ...mergeOptionsOf(options) };
+  const { follow, into, pr, prPerItem, remote, setup, verify, withBase } = options;
+  const flags = { pr, prPerItem, follow, verify, setup, into, withBase, remote, ...mergeOptionsOf(options) };
   const values = Object.entries({ ...flags, ...writeKeys(WORKTREE_KEYS, keyOptionsOf(options)) });
   // Tasks without worktrees have no reviewer, which is all that `--no-review` asks for.
   const [unused] = values.find(([, value]) => value !== undefined && value !== false) ?? [];
@@ -92,9 +96,11 @@ export async function planWorktrees(
   }
   const place = { repository: await findRepository(cwd) };
   const delivery = options.noInto ? undefined : file;
-  const { into = delivery?.into, pr = delivery?.pr } = options;
+  const { into = delivery?.into } = options;
+  const pr = wantsPullRequest(options, delivery);
   if (into !== undefined) await checkBranchName(place, into);
   const pullRequest = pr ? await planPullRequest({ ...place, forge: file.forge, into }) : undefined;
+  const prPerItem = choosePerItem(file, { options, pullRequest });
   const pullTarget = pullRequest && (await fetchTarget(place, pullRequest, { warn }));
   const start = pullTarget && (await chooseStart(place, pullTarget, options.plannedBase));
   if (start?.warning !== undefined) warn(start.warning);
@@ -117,6 +123,7 @@ export async function planWorktrees(
     base,
     branch,
     into,
+    prPerItem,
     pullRequest,
     pullTarget,
     repository,
@@ -134,10 +141,46 @@ export async function planWorktrees(
       repository,
       root,
       continues: [],
-      ...present({ branch, directory, existingTarget, prePush, pullRequest, remote, withBase: review.approval }),
+      ...present({
+        branch,
+        directory,
+        existingTarget,
+        prePush,
+        prPerItem,
+        pullRequest,
+        remote,
+        withBase: review.approval,
+      }),
     },
     ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
+}
+
+/** Whether each item gets a pull request. For a goal without items, only the key means one pull request. @throws SwarmError BAD_INPUT */
+function choosePerItem(
+  { prPerItem, runGoal }: TaskFile,
+  { options, pullRequest }: { readonly options: WorktreeOptions; readonly pullRequest: PullRequestPlan | undefined },
+): true | undefined {
+  const isBacklog = hasItems(runGoal) || (options.isRehearsal && options.prPerItem);
+  if (options.prPerItem && pullRequest === undefined)
+    throw new SwarmError('BAD_INPUT', '--pr-per-item and --no-pr exclude each other');
+  if (options.prPerItem && !isBacklog) throw noItemsError();
+  if (!(options.prPerItem ?? prPerItem) || pullRequest === undefined || !isBacklog) return undefined;
+  if (pullRequest.forge === 'gitlab')
+    throw new SwarmError('BAD_INPUT', '`prPerItem` works only on GitHub; for one merge request, use `pr` instead');
+  if (options.withBase)
+    throw new SwarmError(
+      'BAD_INPUT',
+      'the pull request of an item never includes the base; push that, and omit --with-base',
+    );
+  return true;
+}
+
+/** The refusal of `--pr-per-item` for a goal that is no backlog. */
+export function noItemsError(): SwarmError {
+  const remedy =
+    'plan issues with --label or --issue, or a file of tickets with --from; for one pull request, use --pr';
+  return new SwarmError('BAD_INPUT', `--pr-per-item requires a goal with items; ${remedy}`);
 }
 
 async function checkSharing(repository: string, remote: string, warn: (text: string) => void): Promise<void> {

@@ -9,6 +9,7 @@ import type { FollowOptions } from '#runs/follow/start.ts';
 import { detachRun, UNATTENDED } from '#runs/host/detach.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
 import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
+import { isNewNight } from '#runs/prepare/follow-options.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
 import type { RunContext } from '#runs/record/context.ts';
@@ -91,7 +92,9 @@ export class Hosting {
         };
         resolveId(event.runId);
       };
+      const updating = isNewNight(run) ? this.#updateEarlierPulls() : undefined;
       const execution: Promise<void> = executeRun(run, options, this.#host(onEvent), this.context)
+        .finally(() => updating)
         .then(async ({ reportFile, run: { id, key }, toFollow }) => {
           if (reportFile !== undefined) this.context.warn(`${reportFile} is not updated while a program hosts the run`);
           resolveId(id);
@@ -101,6 +104,14 @@ export class Hosting {
         .finally(() => this.#executions.delete(execution));
       this.#executions.add(execution);
     });
+  }
+
+  async #updateEarlierPulls(): Promise<void> {
+    const { updateEarlierPulls } = await import('#runs/follow/update-pulls.ts');
+    await updateEarlierPulls(
+      this.context,
+      this.#host((event) => this.#warnAbout(event)),
+    );
   }
 
   /** Starts to follow the pull request of a run, unless it is followed already. Returns the key of the run that has its record. */

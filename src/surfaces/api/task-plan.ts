@@ -124,6 +124,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly pushUnfinished?: boolean;
   /** Opens a pull request against `into` instead of updating that branch. */
   readonly pr?: boolean;
+  /** Opens a pull request on GitHub for each item of a backlog. Implies `pr`. */
+  readonly prPerItem?: boolean;
   /** The service on which `pr` opens its pull request. Default: `gitlab` for a host such as `gitlab.example.com`, otherwise `github`. */
   readonly forge?: 'github' | 'gitlab';
   /** Repairs and answers the pull request of `pr` until it is merged or closed; see `Run.follow`. */

@@ -3,12 +3,27 @@
 import { plain } from '#base/shell/plain-text.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { FollowHost } from '#runs/follow/start.ts';
+import type { RunContext } from '#runs/record/context.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import { followSummary } from '#views/follow.ts';
-import { EXIT, Interrupts } from './exit.ts';
+import { EXIT, Interrupts, warn } from './exit.ts';
 import { printLine } from './reach.ts';
 import { LogFilter } from './view/log-filter.ts';
 import { openRunDisplay, type RunDisplay } from './view/run-display.ts';
+
+/** Updates the pull requests of earlier nights that conflict, and reports that on standard error. */
+export async function updateInTerminal(
+  context: RunContext,
+  signal: AbortSignal,
+  show?: (event: RunEvent) => void,
+): Promise<void> {
+  const { updateEarlierPulls } = await import('#runs/follow/update-pulls.ts');
+  const onEvent = (event: RunEvent): void => {
+    if (event.type === 'warning') warn(event.text);
+    if (event.type === 'verify-output' && !event.isCheck) process.stderr.write(`${plain(event.text.trim())}\n`);
+  };
+  await updateEarlierPulls(context, { onEvent: show ?? onEvent, signal });
+}
 
 /** Calls `follow` with this process as the host, and prints a line for each change. Exit code 1 unless it was merged. */
 export async function followInTerminal(
@@ -19,7 +34,7 @@ export async function followInTerminal(
   const filter = new LogFilter(verbose ? 'all' : 'events');
   const interrupts = new Interrupts();
   let display: RunDisplay | undefined;
-  let shown: string | undefined;
+  const shown = new Map<string, string>();
   const onEvent = (event: RunEvent): void => {
     const origin = { swarm: 'repair', startedAt: Date.now(), withDefaultRetries: new Set<string>() };
     display ??= openRunDisplay({ ...origin, filter, quiet, fetchStatus: async () => undefined });
@@ -29,10 +44,10 @@ export async function followInTerminal(
   const onStatus = (status: FollowStatus): void => {
     const { head, reason, state, url } = status;
     const line = plain(`${head.slice(0, 8)} ${followSummary(status)}${reason && `; ${reason}`}`);
-    if (quiet || state !== 'following' || line === shown) return;
-    if (shown === undefined) printLine(`following ${plain(url)} until it is merged or closed; Ctrl-C stops`);
-    printLine(line);
-    shown = line;
+    if (quiet || (state !== 'following' && shown.size < 2) || line === shown.get(url)) return;
+    if (!shown.has(url) && state === 'following')
+      printLine(`following ${plain(url)} until it is merged or closed; Ctrl-C stops`);
+    printLine(`${shown.set(url, line).size > 1 ? `#${plain(url.replace(/.*\//, ''))} ` : ''}${line}`);
   };
   try {
     const status = await follow({

@@ -13,6 +13,7 @@ import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
 import type { UserDecisions } from '#runs/host/start.ts';
 import { readDelay } from '#runs/inspect/timing/delays.ts';
 import { agentFilesOfRun, reportFoundFiles } from '#runs/prepare/agent-files.ts';
+import { isNewNight } from '#runs/prepare/follow-options.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
 import { readItemSubjects } from '#runs/read/closing-message.ts';
@@ -21,7 +22,7 @@ import type { RunContext } from '#runs/record/context.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
-import { followInTerminal } from './follow-in-terminal.ts';
+import { followInTerminal, updateInTerminal } from './follow-in-terminal.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
 import { clusterStatusOf, printLine, printResult, screenOptions } from './reach.ts';
@@ -132,7 +133,13 @@ export async function hostInTerminal(
     display.onEvent(event);
   };
   try {
-    const report = await execute({ signal: interrupts.signal, haltSignal: halt.signal, onEvent });
+    // Beside the run, whose start a detached caller waits for.
+    const updating = isNewNight(run)
+      ? updateInTerminal(invocation.context, interrupts.signal, display.onEvent)
+      : undefined;
+    const report = await execute({ signal: interrupts.signal, haltSignal: halt.signal, onEvent }).finally(
+      () => updating,
+    );
     await printReport(report, invocation);
     if (!hasSucceeded(report)) process.exitCode = EXIT.failed;
     return report;

@@ -36,6 +36,8 @@ export interface RunWorktrees {
     readonly base: string;
     readonly branch?: string;
   };
+  /** Present if each item gets a pull request of its own. */
+  readonly prPerItem?: true;
   /** False if the user's pre-push hook does not run for the pull request. */
   readonly prePush?: boolean;
   /** The branch that was checked out when the run started. */

@@ -59,35 +59,71 @@ export function writeClosingMessage(backlog: ClosedBacklog, given: Markup): Clos
   ];
   const remarks = listRemarks(goal, tasks);
   const { minor, rows } = chooseRows(remarks, tasks);
-  const format = (row: RemarkRow): string => formatRemark(row, { items, markup });
-  const about = (topic: Topic): readonly string[] => rows.filter((row) => row.topic === topic).map(format);
+  const shown = rows.filter(({ topic }) => !(backlog.isPublic && topic === 'older-risk'));
+  const sections = listRemarkSections(shown, {
+    items,
+    markup,
+    risks: backlog.isPublic ? countOlderRisks(remarks) : [],
+    tests: listUnchecked(goal, markup),
+    unmet: listUnmet({ ...goal, items: wanted }, { markup, waiting }),
+  });
   const questions = listQuestions(wanted, { isOnPullRequest: backlog.isPublic, markup, runId: ownRun });
   const cost = isNothing(usage) || usage.costMicros === 0 ? '' : `Cost: ${markup.text(costText(usage))}. `;
   const more = minor.length === 0 ? 'Details' : counted(minor.length, 'smaller note');
-  const lists: readonly (readonly [string, readonly (ReportRow | string)[]])[] = [
+  const lists: readonly Section[] = [
     ['Waiting for you', listWaitRows(allWaits, markup)],
     ['Issues on GitHub', describeReading(goal.issues, items).map(markup.text)],
     ['Changed instructions for agents', listInstructions(backlog).map(markup.text)],
-    ['Security', [...about('new-risk'), ...(backlog.isPublic ? countOlderRisks(remarks) : about('older-risk'))]],
-    ['What worked before and now fails', about('regression')],
-    [
-      'Where issues are not fully met',
-      [...listUnmet({ ...goal, items: wanted }, { markup, waiting }), ...about('unmet')],
-    ],
-    ['For the release notes', about('change')],
-    ['Older faults', about('older')],
-    ['Tests', [...about('tests'), ...listUnchecked(goal, markup)]],
+    ...sections,
     ['Questions for you', questions.rows],
     ['', [...questions.advice, `${cost}${more}: ${markup.command(`raft-manager runs show ${ownRun}`)}`]],
   ];
   return {
     firstLines: listFirstLines({ dismissed: items.filter(isDismissed), goal, place, tasks, waiting }, markup),
-    lists: lists.flatMap(([heading, some]) =>
-      some.length === 0 ? [] : { heading, items: some.map((row) => (typeof row === 'string' ? { text: row } : row)) },
-    ),
-    notes: minor.map(format),
-    table: listIssueRows(items, { waits, subjects, marksLanded: run !== undefined && run.result?.into == null }),
+    lists: toLists(lists),
+    notes: minor.map((row) => formatRemark(row, { items, markup })),
+    table: listIssueRows(items, {
+      waits,
+      subjects,
+      pulls: run?.pulls,
+      marksLanded: run !== undefined && run.result?.into == null,
+    }),
   };
+}
+
+type Section = readonly [heading: string, rows: readonly (ReportRow | string)[]];
+
+/** The sections that have rows. */
+export function toLists(sections: readonly Section[]): readonly ReportList[] {
+  return sections.flatMap(([heading, some]) =>
+    some.length === 0 ? [] : { heading, items: some.map((row) => (typeof row === 'string' ? { text: row } : row)) },
+  );
+}
+
+interface Naming {
+  readonly items: readonly ItemJson[];
+  readonly markup: Markup;
+}
+
+/** The sections about remarks, three of which take further rows. */
+export function listRemarkSections(
+  rows: readonly RemarkRow[],
+  {
+    risks = [],
+    tests = [],
+    unmet = [],
+    ...naming
+  }: Naming & Partial<Record<'risks' | 'tests' | 'unmet', readonly string[]>>,
+): readonly Section[] {
+  const about = (topic: Topic) => rows.flatMap((row) => (row.topic === topic ? formatRemark(row, naming) : []));
+  return [
+    ['Security', [...about('new-risk'), ...about('older-risk'), ...risks]],
+    ['What worked before and now fails', about('regression')],
+    ['Where issues are not fully met', [...unmet, ...about('unmet')]],
+    ['For the release notes', about('change')],
+    ['Older faults', about('older')],
+    ['Tests', [...about('tests'), ...tests]],
+  ];
 }
 
 const LEADS: Partial<Record<Topic, readonly [alone: string, withItems: string]>> = {
@@ -96,10 +132,7 @@ const LEADS: Partial<Record<Topic, readonly [alone: string, withItems: string]>>
   older: ['', ''],
 };
 
-function formatRemark(
-  { isSuspected, items: ids, text, topic }: RemarkRow,
-  { items, markup }: { readonly items: readonly ItemJson[]; readonly markup: Markup },
-): string {
+export function formatRemark({ isSuspected, items: ids, text, topic }: RemarkRow, { items, markup }: Naming): string {
   const own = items.filter(({ id }) => ids.includes(id));
   const [alone, withItems] = LEADS[topic] ?? ['', '%'];
   const subject = own.length === 0 ? alone : withItems.replace('%', () => nameItems(own, markup));

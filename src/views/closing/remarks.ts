@@ -123,9 +123,21 @@ function listNotes({ evidence, id, result, secondPass }: ReportedTask, all: read
   const unsearched = secondPass?.state === 'done' ? secondPass.notSearched : undefined;
   return [
     ...(isEdited
-      ? [note(changed[tests.outcome], tests.outcome === 'passed' ? 'minor' : 'major', result?.testChanges)]
+      ? [
+          {
+            ...note(changed[tests.outcome], tests.outcome === 'passed' ? 'minor' : 'major', result?.testChanges),
+            ...findOwners(tests.failing, own),
+          },
+        ]
       : []),
     ...weakened.map(({ text }) => note(text, 'major', result?.testChanges)),
     ...(unsearched ? [note(`Not tried: ${unsearched}`, 'minor')] : []),
   ];
+}
+
+/** The items whose own tests have these `names`, which may begin with those of their suites. Undefined unless each name has one. */
+function findOwners(names: readonly string[], items: readonly ItemJson[]): Pick<Remark, 'items'> | undefined {
+  const owners = names.map((name) => items.filter(({ tests }) => tests?.names.some((own) => name.endsWith(own))));
+  const isKnown = owners.length > 0 && owners.every(({ length }) => length > 0);
+  return isKnown ? { items: items.flatMap((item) => (owners.flat().includes(item) ? item.id : [])) } : undefined;
 }

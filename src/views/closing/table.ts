@@ -1,6 +1,7 @@
 /** The table that goes with the closing message. Its texts are plain, because a cell has rules of its own. */
 
 import { type ItemJson, needsNoWork, type TestProof } from '#consensus/tasks/goal/item.ts';
+import { findProposedCommit, type ItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import { formatCommits, listItemRows } from '../item-report.ts';
 import type { ItemWait } from '../waiting-items.ts';
 import { withItemNames } from './names.ts';
@@ -30,26 +31,36 @@ const PROOFS: Readonly<Record<TestProof['outcome'], string>> = {
 interface TableContext {
   readonly waits: ReadonlyMap<ItemJson, ItemWait | undefined>;
   readonly marksLanded: boolean;
+  /** The pull requests of items, whose commits are named instead of those of the result. */
+  readonly pulls?: readonly ItemPull[] | undefined;
   /** The subjects of commits, by their ids. */
   readonly subjects: ReadonlyMap<string, string> | undefined;
 }
 
 /** One row for each item. The done ones come first. */
-export function listIssueRows(items: readonly ItemJson[], { subjects, ...context }: TableContext): readonly IssueRow[] {
+export function listIssueRows(
+  items: readonly ItemJson[],
+  { pulls, subjects, ...context }: TableContext,
+): readonly IssueRow[] {
   const rows = new Map(listItemRows(items, { ...context, runId: '' }).map((row) => [row.label, row]));
   const sorted = items.toSorted((one, other) => Number(other.state === 'done') - Number(one.state === 'done'));
   return sorted.map((item) => {
     const { commits: { list = [] } = {}, evidence, needsUser = false, outcome } = rows.get(item.id) ?? {};
     const isDone = item.state === 'done';
-    const reason =
-      context.waits.get(item)?.reason ?? (needsNoWork(item.state) ? item.reason : undefined) ?? evidence ?? '';
+    const reason = context.waits.get(item)?.reason ?? explainOutcome(item, evidence) ?? '';
     return {
       item,
-      commits: formatCommits(list),
+      commits: formatCommits(list.map((one) => ({ ...one, commit: findProposedCommit(pulls, one.commit) }))),
       change: (isDone && subjects?.get(list[0]?.commit ?? '')) || item.title,
       outcome: outcome?.text === 'done' ? '' : withItemNames(outcome?.text ?? '', items),
       evidence: isDone ? (item.tests ? PROOFS[item.tests.outcome] : '') : withItemNames(reason, items),
       needsUser,
     };
   });
+}
+
+/** Why an item is not done. What the tester saw of a reverted one no longer holds. */
+function explainOutcome({ reason, state }: ItemJson, evidence: string | undefined): string | undefined {
+  if (state === 'reverted') return reason;
+  return (needsNoWork(state) ? reason : undefined) ?? evidence;
 }

@@ -180,6 +180,7 @@ export function rootOf(model: GitHubModel): object {
       pullRequest: pull(model.open(headRefName, { base, body, title })),
     }),
     updatePullRequest: ({ input }: Input) => Object.assign(pullWithId(input.pullRequestId) ?? {}, { body: input.body }),
+    closePullRequest: ({ input }: Input) => ({ closed: model.close(pullWithId(input.pullRequestId)) }),
     addComment: (args: Input) => add(pullWithId(args.input.subjectId)?.comments, args),
     addPullRequestReviewThreadReply: (args: Input) =>
       add(threads.find(({ id }) => id === args.input.pullRequestReviewThreadId)?.comments, args),

@@ -15,6 +15,16 @@ const wrapping = tested('wrap', '(sum) => sum + 2', 'wrap(40), 42');
 /** What is opened on the day after the first run. */
 export const LATER_ISSUE = { number: 15, title: 'Print a receipt' };
 
+const SECOND_NIGHT = {
+  title: 'More issues of the shop',
+  criteria: [
+    item(12, ['second']),
+    item(14, [], { is: 'no-change', reason: 'price() shows them already.' }),
+    item(15, ['second']),
+  ],
+  tasks: [{ id: 'second', title: 'Add free shipping and a receipt', prompt: 'Do #12 and #15.' }],
+};
+
 export const BACKLOG = {
   issues: Object.entries(TITLES).map(([number, title]) => ({ number: Number(number), title })),
   plans: [
@@ -28,23 +38,18 @@ export const BACKLOG = {
       ],
       tasks: [{ id: 'pricing', title: 'Add discount codes and free shipping', prompt: 'Do #11 and #12.' }],
     },
-    {
-      title: 'More issues of the shop',
-      criteria: [
-        item(12, ['second']),
-        item(14, [], { is: 'no-change', reason: 'price() shows them already.' }),
-        item(15, ['second']),
-      ],
-      tasks: [{ id: 'second', title: 'Add free shipping and a receipt', prompt: 'Do #12 and #15.' }],
-    },
+    SECOND_NIGHT,
+    { ...SECOND_NIGHT, criteria: SECOND_NIGHT.criteria.filter(({ coveredBy }) => coveredBy.length > 0) },
   ],
   tasks: {
     pricing: [done('Add discount codes and free shipping', 'Added both.', { ...discount().files, ...SHIPPING.files })],
+    second: [done('Add free shipping and a receipt', 'Added both.', { ...SHIPPING.files, ...RECEIPT.files })],
     'item-13-follow-up': [done('Offer gift wrapping (#13)', 'It costs 2.', wrapping)],
   },
   commits: [
     { module: 'discount', message: 'Add discount codes (#11)', items: ['item-11'] },
     { module: 'shipping', message: 'Add free shipping (#12)', items: ['item-12'] },
+    { module: 'receipt', message: 'Print a receipt (#15)', items: ['item-15'] },
   ],
 };
 

@@ -65,8 +65,9 @@ function testItems(prompt) {
 /** Gives each commit of the cast the numbered lines of its module. */
 function divide(prompt) {
   const files = prompt.split(/^### /m);
-  const commits = cast.commits.map(({ module, ...commit }) => {
+  const commits = cast.commits.flatMap(({ module, ...commit }) => {
     const diffs = files.filter((diff) => diff.startsWith(`${module}.`));
+    if (diffs.length === 0) return [];
     return { ...commit, lines: diffs.flatMap((diff) => diff.match(/^\d+(?= [-+])/gm)).join() };
   });
   return { answer: { commits } };

@@ -1,4 +1,5 @@
 /** The nights of a backlog without processes: the selection of `plan`, a real repository, and GitHub's schema. */
+import { type ItemPull, withPullRequests } from '#consensus/tasks/run/item-pulls.ts';
 import { readSelectedIssues } from '#integrations/import/github.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { describeChanges } from '#runs/planning/earlier-change.ts';
@@ -147,6 +148,32 @@ export class IssueNights {
     this.#commits.set(pull, commits);
     const body = bodyOf({ goal, run, tasks, verify: [] }, 'acme/app', 'A template. Closes #1');
     return Object.assign(pull, { body, fields: { createdAt: this.githubTime() } });
+  }
+
+  /** Records a run with `prPerItem`. Returns the pull request of each done item, by its number. */
+  runPerItem(ends: Record<number, object>): ReadonlyMap<number, Pull> {
+    const alone = Object.entries(ends).map(([number, end]) => {
+      this.run({ [number]: end }, 'none');
+      return this.runs.pop();
+    });
+    const [{ run: first, tasks }] = alone;
+    const opened = new Map<number, Pull>();
+    const pulls: ItemPull[] = [];
+    const items = alone.flatMap(({ run }) => run.goal.items);
+    for (const { commits, id } of items.filter(({ state }) => state === 'done')) {
+      const [{ commit }] = commits;
+      const pull = this.model.open(`raft/${first.id}/item/${id}`, { fields: { createdAt: this.githubTime() } });
+      const url = `https://github.com/acme/app/pull/${pull.number}`;
+      pulls.push({ branch: pull.branch, items: [id], commits: [{ from: commit, to: commit }], url });
+      const described = { ...pulls.at(-1), messages: new Map([[commit, `Do ${id}`]]) };
+      pull.body = bodyOf({ goal: { ...first.goal, items }, pull: described, tasks, verify: [] }, 'acme/app');
+      this.#commits.set(pull, [commit]);
+      opened.set(Number(id.slice(5)), pull);
+    }
+    const result = pulls.length === 0 ? null : { into: null, pullRequest: pulls[0].url, error: null };
+    const goal = { ...first.goal, items: withPullRequests(items, pulls) };
+    this.runs.push({ run: { ...first, goal, result, ...(result && { pulls }) }, tasks });
+    return opened;
   }
 
   /** Gives a commit to each item that was built, and returns those of the done ones, which are one branch. */

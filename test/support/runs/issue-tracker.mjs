@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Stands in for gh, with the issues and the one pull request of acme/app in the file github.json beside it.
+// Stands in for gh, with the issues of acme/app, its one pull request and those of single items in the file github.json beside it.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -18,33 +18,38 @@ function issueNode({ comments = [], login = 'me', reopenedAt, ...issue }) {
   };
 }
 
-function pullNode() {
-  const { pull } = state;
-  if (pull === undefined) return undefined;
-  const headRefOid = execFileSync('git', ['ls-remote', 'origin', pull.headRefName], { encoding: 'utf8' }).slice(0, 40);
-  return { ...pull, id: 'PR', number: 1, url: `${SITE}/pull/1`, headRefOid, isCrossRepository: false };
+function listPulls() {
+  return [state.pull ?? [], state.itemPulls ?? []].flat().map((pull, at) => {
+    const headRefOid = execFileSync('git', ['ls-remote', 'origin', pull.headRefName], { encoding: 'utf8' }).slice(
+      0,
+      40,
+    );
+    return { ...pull, id: 'PR', number: at + 1, url: `${SITE}/pull/${at + 1}`, headRefOid, isCrossRepository: false };
+  });
 }
 
 function graphql({ query, variables: { head, input } }) {
-  if (query.includes('createPullRequest') && state.pull) return { errors: [{ message: 'a second pull request' }] };
-  if (query.startsWith('mutation')) state.pull = { state: 'OPEN', ...state.pull, ...input };
+  if (input?.headRefName?.includes('/item/'))
+    state.itemPulls = [...(state.itemPulls ?? []), { state: 'OPEN', ...input }];
+  else if (query.includes('createPullRequest') && state.pull) return { errors: [{ message: 'a second pull request' }] };
+  else if (query.startsWith('mutation')) state.pull = { state: 'OPEN', ...state.pull, ...input };
   const issues = [...query.matchAll(/(\w+): issue\(number: (\d+)/g)].map(([, alias, number]) => {
     const { comments, ...node } = issueNode(state.issues.find((one) => one.number === Number(number)));
     return [alias, query.includes('comments(') ? { ...node, comments } : node];
   });
-  const pullRequest = pullNode();
+  const all = listPulls();
+  const [pullRequest] = all;
   const pulls = [...query.matchAll(/(\w+): pullRequest\(/g)].map(([, alias]) => [alias, pullRequest ?? null]);
-  const nodes =
-    pullRequest?.state === 'OPEN' && (head ?? pullRequest.headRefName) === pullRequest.headRefName
-      ? [{ ...pullRequest, headRepositoryOwner: { login: 'acme' } }]
-      : [];
+  const nodes = all
+    .filter((pull) => pull.state === 'OPEN' && (head ?? pull.headRefName) === pull.headRefName)
+    .map((pull) => ({ ...pull, headRepositoryOwner: { login: 'acme' } }));
   const repository = {
     id: 'R',
     defaultBranchRef: { name: 'main' },
     pullRequest,
     pullRequests: { nodes, pageInfo: {} },
   };
-  const changes = { createPullRequest: { pullRequest }, updatePullRequest: { clientMutationId: null } };
+  const changes = { createPullRequest: { pullRequest: all.at(-1) }, updatePullRequest: { clientMutationId: null } };
   return { data: { repository: { ...repository, ...Object.fromEntries([...issues, ...pulls]) }, ...changes } };
 }
 

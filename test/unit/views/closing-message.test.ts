@@ -207,3 +207,20 @@ test('a finding about an issue that is not finished says so', () => {
   const goal = { ...log.goal, items: log.goal.items.map((item) => ({ ...item, state: 'pending' })) };
   expect(bodyFor(log, { goal })).toContain('- New with #1 (suspected, in unfinished work): A long code');
 });
+
+test.each([
+  { failing: ['cart > adds'], row: /^#2: Tests that would now fail/ },
+  { failing: ['cart > adds', 'cart > of no item'], row: /^Tests that would now fail/ },
+])('the changed tests $failing are shown with their item only if each has one', ({ failing, row }) => {
+  const log = checked([]);
+  const run = log.run('r');
+  const proof = { outcome: 'fail-without', names: ['adds'] };
+  const items = run.goal.items.map((item) => ({ ...item, ...(item.id === 'i2' && { tests: proof }) }));
+  const earlierTests = { outcome: 'failed', files: ['cart.test.js'], failing };
+  const tasks = log.tasks.map((task) => ({
+    ...task,
+    evidence: { approvals: [], holds: [], reviews: [], earlierTests },
+  }));
+  const { lists } = closingMessageOf({ ...run, goal: { ...run.goal, items } }, tasks);
+  expect(lists.find(({ heading }) => heading === 'Tests').items[0].text).toMatch(row);
+});

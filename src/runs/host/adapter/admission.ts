@@ -47,7 +47,7 @@ export async function checkRunLevel(
 ): Promise<void> {
   const given = [
     { ...limitsAtStart(run, options.budget), ...run.goal, ...present({ attachments: run.attachments }) },
-    present({ follow: run.settings.follow }),
+    present({ follow: run.settings.follow, prPerItem: run.settings.worktrees?.prPerItem }),
     ...run.tasks.flatMap((task) => [task, task.worktree]),
   ];
   if (!options.startsSwarm) return checkUnattendedKeys(client, given);

@@ -57,7 +57,11 @@ export function definePlan(command: Command): void {
     )
     .option('--trust-label', "take anyone's issue if a person with write access has set the label")
     .option('--issue <number>', 'work on this GitHub issue, regardless of its author (repeatable)', collectIssueNumbers)
-    .option('--limit <n>', `maximum number of issues, oldest first (default: ${MAX_ITEMS})`, parseInteger(1, MAX_ITEMS))
+    .option(
+      '--limit <n>',
+      `maximum number of issues, oldest first (default: ${MAX_ITEMS}; with --pr-per-item 10, less our open pull requests)`,
+      parseInteger(1, MAX_ITEMS),
+    )
     .option('--allow-empty', 'exit with 0 if no issue is left to plan')
     .option('--out <file>', 'task file to write', 'plan.yaml')
     .option('--force', 'overwrite the task file if it exists')

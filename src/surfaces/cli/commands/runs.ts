@@ -203,7 +203,7 @@ async function deleteAction(name: string, options: ReachOptions): Promise<void> 
   printResult(options, publicRun(run), () => [`run ${run.id} is deleted`, ...remainsOf(run)]);
 }
 
-function remainsOf({ branch, follow, id, result }: RunJson): readonly string[] {
-  if (branch === null || result?.into != null || follow?.state === 'merged') return [];
+function remainsOf({ branch, follow, id, pulls, result }: RunJson): readonly string[] {
+  if (branch === null || result?.into != null || (follow?.state === 'merged' && !pulls)) return [];
   return [`its branches and worktrees stay; to remove them: ${ownCommand()} worktrees clean --run ${id} --force`];
 }

@@ -74,7 +74,11 @@ async function rehearse(
   try {
     // The overview has what `inform` would say.
     const quiet: RunContext = { ...context, inform: () => undefined, warn: onWarning };
-    return await planRun({ name: flags.out, text }, { ...runOptionsOf(flags), plannedBase: base }, quiet);
+    return await planRun(
+      { name: flags.out, text },
+      { ...runOptionsOf(flags), plannedBase: base, isRehearsal: true },
+      quiet,
+    );
   } catch (error) {
     if (!hasCode(error, 'BAD_INPUT') || !Array.isArray(error.details.problems)) throw error;
     // Positions in a text that no one has seen would mean nothing.

@@ -1,9 +1,10 @@
 /** The steps of `plan`: check everything that can be checked for free, plan, save, and ask. */
 
-import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { hasCode, ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { keysOf, pickFields } from '#definitions/task-file/fields.ts';
+import { wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { projectForge } from '#runs/config/forge.ts';
 import { loadProjectFile } from '#runs/config/project-file.ts';
 import { defaultTarget } from '#runs/planning/delivery.ts';
@@ -11,7 +12,10 @@ import type { GoalRequest } from '#runs/planning/goal-plan.ts';
 import { agentFilesOfRun } from '#runs/prepare/agent-files.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import type { RunContext } from '#runs/record/context.ts';
+import { noItemsError } from '#runs/submit/worktree-plan.ts';
 import { checkHardBudget } from '#swarm/hosting/bootstrap.ts';
+import { Interrupts } from '../exit.ts';
+import { updateInTerminal } from '../follow-in-terminal.ts';
 import { askToTrustProject } from '../project-trust.ts';
 import { printResult, tableOptions } from '../reach.ts';
 import { offlineContext, runContext } from '../run-context.ts';
@@ -26,6 +30,7 @@ import { askForChecks } from './project-checks.ts';
 export async function planGoal(goal: string | undefined, given: PlanFlags): Promise<void> {
   const context = given.run ? await runContext(given) : offlineContext(given);
   checkUsage(goal, given);
+  if (given.prPerItem && (given.from ?? given.label ?? given.issue) === undefined) throw noItemsError();
   await askToTrustProject();
   checkHardBudget({ ...(await loadProjectFile(context))?.keys, ...given, hardBudget: given.hardBudget === true });
   const file = await PlanOutput.choose({ context, flags: given });
@@ -33,18 +38,34 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   if (checks === undefined) return;
   const into = await targetOf(file.invocation);
   const keys = pickFields(keysOf('plan'), present({ ...given, ...checks, into }));
-  const { from, issue, label, limit, trustLabel } = given;
-  const pr = given.pr ?? (given.into === false ? false : undefined);
-  const request = present({ goal, from, issue, label, limit, pr, trustLabel, ...keys });
+  const { from, issue, label, limit, prPerItem, trustLabel } = given;
+  const pr = wantsPullRequest(given) ?? (given.into === false ? false : undefined);
+  const request = present({ goal, from, issue, label, limit, pr, prPerItem, trustLabel, ...keys });
   const claims: (() => void)[] = [];
   try {
     await (given.run ? planAndRun : planAndSave)({ ...request, onClaim: (release) => claims.push(release) }, file);
   } catch (error) {
-    if (!given.allowEmpty || !hasCode(error, 'BAD_INPUT') || !error.details.isEmpty) throw error;
-    printResult(given, { file: null, reason: error.message }, () => [plain(error.message)]);
+    await endWithoutPlan(error, file.invocation);
   } finally {
     for (const release of claims) release();
   }
+}
+
+/** Throws `error`, unless it says that no issue is left and the user allows that. */
+async function endWithoutPlan(error: unknown, invocation: Invocation): Promise<void> {
+  const { flags } = invocation;
+  const isEmpty = hasCode(error, 'BAD_INPUT') && Boolean(error.details.isEmpty);
+  if (isEmpty || hasCode(error, 'PLANNING_FAILED')) await updateWithoutRun(invocation);
+  if (!flags.allowEmpty || !isEmpty) throw error;
+  printResult(flags, { file: null, reason: messageOf(error) }, () => [plain(messageOf(error))]);
+}
+
+/** A night that starts no run still updates the pull requests of earlier ones. Without `--yes`, the user has confirmed nothing. */
+async function updateWithoutRun({ context, flags }: Invocation): Promise<void> {
+  const project = flags.into === false ? undefined : (await loadProjectFile(context))?.keys;
+  if (!flags.run || !flags.yes || !wantsPullRequest(flags, project) || !(flags.prPerItem ?? project?.prPerItem)) return;
+  const interrupts = new Interrupts();
+  await updateInTerminal(context, interrupts.signal).finally(() => interrupts.close());
 }
 
 async function planAndSave(request: GoalRequest, file: PlanOutput): Promise<void> {
@@ -101,8 +122,9 @@ function checkUsage(goal: string | undefined, flags: PlanFlags): void {
  * project file sets `into`, or for a pull request, where the current branch is no better a base than the default
  * branch.
  */
-async function targetOf({ context, flags: { into, pr } }: Invocation): Promise<string | undefined> {
+async function targetOf({ context, flags }: Invocation): Promise<string | undefined> {
+  const { into } = flags;
   if (into !== undefined) return into === false ? undefined : into;
   const project = (await loadProjectFile(context))?.keys ?? {};
-  return project.into !== undefined || (pr ?? project.pr) ? undefined : defaultTarget(context.cwd);
+  return project.into !== undefined || wantsPullRequest(flags, project) ? undefined : defaultTarget(context.cwd);
 }

@@ -31,7 +31,7 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
     ['review', reviewText(run)],
     ['sandbox', await sandboxText(run, environment)],
     ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
-    targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }, worktrees?.pullRequest),
+    targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }, { ...worktrees?.pullRequest, ...worktrees }),
     ...(run.goal?.unfinished ? [['backlog', 'finished issues land, even if others fail or need you'] as const] : []),
     ...(run.settings.follow ? [['follow', followText(run)] as const] : []),
   ];

@@ -149,9 +149,13 @@ export function roleSettings({ text }: { readonly text: string | undefined }): r
 
 export function targetSetting(
   { into, pr }: Pick<GoalPlan, 'into' | 'pr'>,
-  plan?: { readonly forge?: string },
+  plan?: { readonly forge?: string; readonly prPerItem?: boolean },
 ): Setting {
-  if (pr) return ['into', `a ${requestName(plan)} for ${into ?? 'the default branch'}`];
+  if (pr)
+    return [
+      'into',
+      `a ${requestName(plan)}${plan?.prPerItem ? ' of each issue' : ''} for ${into ?? 'the default branch'}`,
+    ];
   return ['into', into ?? 'none; the result stays on its branch until "raft-manager land"'];
 }
 

@@ -160,9 +160,12 @@ class Weeks {
     const items = Object.fromEntries(numbers.map((number) => [number, ENDS[ends.get(number)]]));
     if (awaiting) items[awaiting] = { ...ENDS.asked, of: `item-${asked}` };
     if (this.random() < 0.15) return void this.nights.run(items, 'none', { state: 'cancelled' });
-    const pull = this.nights.run(items, this.setting.delivery);
+    const { delivery } = this.setting;
+    const own = delivery === 'per-item' ? this.nights.runPerItem(items) : [];
+    for (const [number, one] of own) this.pulls.push({ pull: one, all: [number], fixed: [number] });
+    const pull = delivery === 'per-item' ? undefined : this.nights.run(items, delivery);
     if (pull) this.pulls.push({ pull, all: numbers, fixed: numbers.filter((number) => ends.get(number) === 'fixed') });
-    const fixed = pull ? 'in-review' : 'delivered';
+    const fixed = delivery === 'land' ? 'delivered' : 'in-review';
     // A description does not name the commits that were taken out.
     const change = this.setting.isFresh ? '' : 'git show';
     for (const [number, end] of ends) {
@@ -176,6 +179,7 @@ class Weeks {
 test.each([
   { why: "pull requests, while GitHub's clock is ahead", delivery: 'pr', skewMs: DAY },
   { why: "pull requests, while GitHub's clock lags", delivery: 'pr', skewMs: -DAY },
+  { why: 'a pull request for each issue', delivery: 'per-item', skewMs: DAY },
   { why: 'a local branch', delivery: 'land', skewMs: -DAY },
   { why: 'a fresh clone on every night', delivery: 'pr', isFresh: true },
 ])('each night takes exactly the issues that are due, with $why', { timeout: 120_000 }, async (setting) => {

@@ -1,0 +1,64 @@
+/** Updates the pull request of an item with its base, as far as that needs no agent. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import { lackingVariable } from '#definitions/hooks/environment.ts';
+import type { PullRequestState } from '#integrations/forge.ts';
+import { publish } from '#integrations/pull-request/push.ts';
+import type { RunPlace } from '#work/git/place.ts';
+import { mergeNeighbours } from '#work/worktree/result/commit-copies.ts';
+import type { NamedRun } from '../project/run.ts';
+import { settingsOf } from '../record/settings.ts';
+import { readResultWork } from '../result/result-work.ts';
+import { verifyCommit } from '../result/verify-commit.ts';
+
+interface BaseMerge {
+  readonly place: RunPlace;
+  readonly remote: string;
+  /** The repository has its head and the tip of its base. */
+  readonly pull: PullRequestState;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Merges the base into a pull request of `run` that conflicts, verifies the merge and pushes it. It `needs-agent` if both have
+ * changed the same lines, or if `verify` fails.
+ *
+ * @throws SwarmError as `publish` and `verifyCommit`; BAD_INPUT if a variable of `verify` is missing.
+ */
+export async function mergeBaseInto(
+  run: NamedRun,
+  { place, pull, remote, signal }: BaseMerge,
+): Promise<'merged' | 'needless' | 'needs-agent'> {
+  const { context, record } = run;
+  const { base, branch, head } = pull;
+  const message = `Merge branch '${base.name}' into ${branch}\n`;
+  const merge = await mergeNeighbours(place, { base: base.commit ?? head, head, message });
+  // GitHub finds conflicts that git does not, because it ignores merge drivers.
+  if (merge === undefined || !(merge.isConflict || pull.mergeability === 'conflicting')) return 'needless';
+  const { commit } = merge;
+  if (commit === undefined) return 'needs-agent';
+  const { environment, project } = context;
+  const { roster, worktrees } = settingsOf(project, record);
+  const work = await readResultWork(context, {
+    run: async () => record,
+    spec: (id) => run.spec(id),
+    tasks: () => run.tasks(),
+  });
+  const own = record.pulls?.find((one) => one.branch === branch)?.commits.map(({ from }) => from);
+  const check = { environment, place, signal, stateDir: project.state, verifyJobs: roster.verifyJobs };
+  for (const task of work.checksOf(own ?? [])) {
+    const lacking = lackingVariable(environment, task.envFrom ?? []);
+    if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the merge: ${lacking}`);
+    if ((await verifyCommit(commit, { ...check, task, onOutput: () => undefined })).kind === 'failed')
+      return 'needs-agent';
+  }
+  await publish(place, {
+    commit,
+    expected: head,
+    prePush: worktrees?.prePush,
+    ref: `refs/heads/${branch}`,
+    remote,
+    signal,
+  });
+  return 'merged';
+}

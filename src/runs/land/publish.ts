@@ -1,0 +1,37 @@
+/** The step of a landing that others can see on a forge. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import { waitOutOutage } from '#base/time/outage-wait.ts';
+import { openerFor } from '#integrations/forges.ts';
+import type { Opener, PullRequest } from '#integrations/pull-request/port.ts';
+import { isUnanswered } from '#swarm/client/lost-quorum.ts';
+import type { Blocker, Delivery } from '#views/landing-outcome.ts';
+import { hostWaitOptions } from '../record/host-wait.ts';
+import { proposalRefusal } from './landing-rule.ts';
+import { failedAt, type StepOptions } from './landing-steps.ts';
+
+/** Calls `push`, again after an outage. `confirm` throws if this process may no longer publish the result. */
+export async function publish(
+  options: StepOptions,
+  push: (opener: Opener, confirm: () => Promise<void>) => Promise<PullRequest>,
+): Promise<Delivery> {
+  const { by, onEvent, run, signal, store, worktrees } = options;
+  let refusal: Blocker | undefined;
+  const confirm = async (): Promise<void> => {
+    refusal = proposalRefusal(by.kind, run.fence, await store.run());
+    if (refusal !== undefined) throw new SwarmError('STALE_FENCE', `this process no longer hosts run ${run.id}`);
+  };
+  const opener = await openerFor(worktrees, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
+  try {
+    const { change, url } = await waitOutOutage(() => push(opener, confirm), hostWaitOptions(options));
+    return { kind: 'proposed', change, url };
+  } catch (error) {
+    // A host that cannot reach the log leaves the run unfinished, so that its successor opens the pull request.
+    if (isUnanswered(error) || !(error instanceof SwarmError)) throw error;
+    return failedAt(
+      'push',
+      refusal ?? { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message },
+      options,
+    );
+  }
+}

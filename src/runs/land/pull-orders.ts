@@ -1,0 +1,118 @@
+/** Compares a result with the pull requests of its items, and prepares what they lack. The caller holds the merge queue. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import { type OwnPulls, ownPullsIn } from '#integrations/forges.ts';
+import type { Work } from '#integrations/pull-request/description.ts';
+import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
+import type { PullChange } from '#views/landing-outcome.ts';
+import { itemBranch, resultBranch } from '#work/git/place.ts';
+import { readLog } from '#work/worktree/record/task-commits.ts';
+import { fetchBase } from '../result/landing-base.ts';
+import { fetchPullBranch } from '../result/pull-branch.ts';
+import type { HeldResult } from './held-result.ts';
+import { openTrials } from './item-trials.ts';
+import type { StepOptions } from './landing-steps.ts';
+import { nameGroups, settleGroups, type TriedGroup } from './needed-groups.ts';
+import { groupWork, type ResultFacts } from './work-groups.ts';
+
+export interface ProposedBacklog extends Pick<ResultFacts, 'isFinal'> {
+  readonly plan: PullRequestPlan;
+  readonly work: Work & Pick<ResultFacts, 'goal'>;
+}
+
+/** A change to a pull request. `pull` is its record after that. */
+export interface PullOrder extends Pick<PullChange, 'change'> {
+  readonly pull: ItemPull;
+}
+
+export interface PullOrders {
+  readonly kind: 'ordered';
+  /** The pull requests so far, with those of the runs that this one continues. */
+  readonly known: readonly ItemPull[];
+  readonly orders: readonly PullOrder[];
+  /** One line for each group that cannot be proposed. */
+  readonly failures: readonly string[];
+}
+
+/** Copies and verifies the new work. Nothing is pushed. @throws SwarmError as `HeldResult.verify`; BAD_INPUT if GitHub or git fails. */
+export async function planPullOrders(
+  options: StepOptions,
+  held: HeldResult,
+  { isFinal, plan, work }: ProposedBacklog,
+): Promise<PullOrders> {
+  const { signal, store, worktrees } = options;
+  if (held.edit !== undefined) held.notify(`your changes to ${resultBranch(worktrees.run)} are in no pull request`);
+  if (worktrees.withBase === true)
+    held.notify('ignoring --with-base: the pull request of an item never includes the base');
+  const [run, { continued, origin }, { head }] = [await store.run(), await held.work(), await held.read()];
+  const recorded = [run, ...continued].reverse().flatMap((one) => one.pulls ?? []);
+  const pulls = await readStates([...new Map(recorded.map((pull) => [pull.branch, pull])).values()], {
+    ...options,
+    plan,
+  });
+  const chain = await readLog(worktrees, ['--first-parent', '--reverse', head, `^${origin.base}`]);
+  const facts = { ...work, chain: chain.map(({ id }) => id), isFinal, pulls, runId: run.id };
+  const { groups, withdrawn } = groupWork(facts);
+  const known = [...pulls.keys()].filter((pull) => pull.url !== undefined || !withdrawn.includes(pull));
+  if (recorded.length > 0) await store.recordPulls(known);
+  const target = await fetchBase(worktrees, plan, signal);
+  if (target === undefined) throw new SwarmError('BAD_INPUT', `${plan.remote} has no branch ${plan.base}`);
+  const trials =
+    groups.some(({ isDue }) => isDue) && (await openTrials(held, { chain, plan, pulls: known, signal, target }));
+  const tried = trials ? await settleGroups(groups, trials) : [];
+  const orders = new Map<string, PullOrder>();
+  const add = (order: PullOrder | undefined) => order && orders.set(order.pull.branch, order);
+  for (const pull of known) {
+    if (withdrawn.includes(pull)) add({ change: 'closed', pull: { ...pull, isWithdrawn: true } });
+    else if (pull.url === undefined) add({ change: 'opened', pull });
+  }
+  for (const group of tried)
+    add(toOrder(group, { ...facts, taken: [...pulls.keys()].map(({ branch }) => branch).concat([...orders.keys()]) }));
+  const behind = tried.filter(({ pulls: own, start = target.commit }) => own.length === 0 && start !== target.commit);
+  if (behind.length > 0)
+    held.notify(
+      `${nameGroups(behind)} did not work with the new commits of ${target.name}, so that branch starts before them`,
+    );
+  const failures = tried.flatMap(({ trial, ...group }) =>
+    trial && 'failure' in trial ? `${nameGroups([group])}: ${trial.failure}` : [],
+  );
+  return { kind: 'ordered', known, orders: [...orders.values()], failures };
+}
+
+/** The state of each pull request. One that was only pushed counts as open, and one that was not even pushed is left out. */
+async function readStates(
+  pulls: readonly ItemPull[],
+  { plan, signal, worktrees }: StepOptions & Pick<ProposedBacklog, 'plan'>,
+): Promise<ResultFacts['pulls']> {
+  const states = new Map<ItemPull, 'CLOSED' | 'MERGED' | 'OPEN'>();
+  let forge: OwnPulls | undefined;
+  for (const pull of pulls) {
+    forge ??= await ownPullsIn(worktrees, { signal });
+    const found = await forge.findLatest(pull.branch);
+    if (found !== undefined) states.set({ url: found.url, ...pull }, found.state);
+    else if (pull.url ?? (await fetchPullBranch(worktrees, { ...plan, ...pull }, signal))) states.set(pull, 'OPEN');
+  }
+  return states;
+}
+
+/** The order for a group that has passed. `taken`: the branches that are in use. */
+function toOrder(
+  { names, pulls: [before], reasons = [], trial }: TriedGroup,
+  { goal, runId, taken }: ResultFacts & { readonly taken: readonly string[] },
+): PullOrder | undefined {
+  if (trial === undefined || !('copies' in trial)) return undefined;
+  const items = goal.items?.flatMap(({ id }) => (names.includes(id) ? id : [])) ?? [];
+  const stem = itemBranch(runId, items[0] ?? names[0] ?? '');
+  let branch = stem;
+  for (let number = 2; taken.includes(branch); number += 1) branch = `${stem}-${number}`;
+  const reason = shortened([before?.reason ?? [], ...reasons].flat().join(' '), MAX_LINE_CHARS) || undefined;
+  const commits = [...(before?.commits ?? []), ...trial.copies];
+  return {
+    change: before?.url ? 'updated' : 'opened',
+    pull: { branch, ...before, items, commits, ...present({ reason }) },
+  };
+}

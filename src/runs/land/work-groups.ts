@@ -1,0 +1,128 @@
+/** Divides the commits of a result into the groups that cannot be told apart, and decides which are to be proposed. Pure. */
+
+import { listParts } from '#consensus/tasks/goal/folds.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
+import { isFixedItem } from '#consensus/tasks/issue/fixed.ts';
+import type { PastPullFacts } from '#consensus/tasks/issue/record.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import { isRevert, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+
+/** Commits that go into one pull request. */
+export interface WorkGroup {
+  /** What the commits are for: the ids of items, or else of their task. */
+  readonly names: readonly string[];
+  /** Oldest first. */
+  readonly commits: readonly string[];
+  readonly tasks: readonly TaskJson[];
+  /** The open pull requests that have some of them. */
+  readonly pulls: readonly ItemPull[];
+  /** Why they must not be proposed, as in `is not done`. */
+  readonly obstacle?: string | undefined;
+  /** Whether they undo merged work. The branch of another pull request may lack that, and would then get nothing. */
+  readonly undoesMerged?: boolean;
+  /** Whether they have something to propose. Other commits are proposed only with those that need them. */
+  readonly isDue: boolean;
+}
+
+export interface ResultFacts {
+  readonly runId: string;
+  /** The goal and the tasks of the run, and of those that it continues. */
+  readonly goal: GoalJson;
+  readonly tasks: readonly TaskJson[];
+  /** The commits of the result, oldest first. */
+  readonly chain: readonly string[];
+  readonly pulls: ReadonlyMap<ItemPull, PastPullFacts['state']>;
+  /** Whether the run has ended, so that nothing more will be judged. */
+  readonly isFinal: boolean;
+}
+
+/** The groups of the commits that are not merged, and the open pull requests whose work has all been undone. */
+export function groupWork(facts: ResultFacts): {
+  readonly groups: readonly WorkGroup[];
+  readonly withdrawn: readonly ItemPull[];
+} {
+  const { chain, pulls, runId } = facts;
+  const work = describeCommits(facts);
+  const namesIn = (pull: ItemPull) => pull.commits.flatMap(({ from }) => work.get(from)?.names ?? []);
+  const inState = (wanted: string) => [...pulls].flatMap(([pull, state]) => (state === wanted ? pull : []));
+  const isGone = (name: string): boolean => findStanding(name, facts) === 'gone';
+  const hasWork = ({ commits }: ItemPull): boolean =>
+    commits.map(({ from }) => work.get(from)).some((one) => one !== undefined && !isRevert(one.task));
+  const withdrawn = inState('OPEN').filter((pull) => hasWork(pull) && namesIn(pull).every(isGone));
+  const open = inState('OPEN').filter((pull) => !withdrawn.includes(pull));
+  const rejected = inState('CLOSED').filter(({ isWithdrawn }) => !isWithdrawn);
+  const merged = inState('MERGED');
+  const left = chain.flatMap((id) => (merged.some((pull) => hasCommit(pull, id)) ? [] : (work.get(id) ?? [])));
+  const groups = joinOverlapping([...left.map(({ names }) => names), ...open.map(namesIn)]).map((names): WorkGroup => {
+    const concerns = (others: readonly string[]): boolean => others.some((name) => names.includes(name));
+    const own = left.filter((one) => concerns(one.names));
+    const homes = open.filter((pull) => concerns(namesIn(pull)));
+    const added = own.filter(({ id, task }) => task.runId === runId && !homes.some((pull) => hasCommit(pull, id)));
+    const refusal = rejected.find((pull) => concerns(namesIn(pull)));
+    const standings = names.map((name) => findStanding(name, facts));
+    const undoesMerged = added.some(({ task }) => isRevert(task)) && merged.some((pull) => concerns(namesIn(pull)));
+    const isNew = added.some(({ id }) => refusal === undefined || !hasCommit(refusal, id));
+    const isWithheld = standings.includes('withheld');
+    return {
+      ...{ names, commits: own.map(({ id }) => id), tasks: own.map(({ task }) => task), pulls: homes, undoesMerged },
+      obstacle: refusal ? `was rejected in ${refusal.url}` : isWithheld ? 'is not done' : undefined,
+      isDue: isNew && !isWithheld && (standings.includes('wanted') || undoesMerged),
+    };
+  });
+  return { groups: groups.filter(({ commits }) => commits.length > 0), withdrawn };
+}
+
+export function hasCommit({ commits }: ItemPull, id: string): boolean {
+  return commits.some(({ from }) => from === id);
+}
+
+/** The commits that tasks have added, by their ids, each with what it is for. A revert or a removal is for what it undoes. */
+function describeCommits({ goal: { items = [] }, tasks }: ResultFacts) {
+  const namesOf = (task: TaskJson, ids: readonly string[]): readonly string[] => {
+    if (!isRevert(task)) return task.takesOut ?? (ids.length > 0 ? ids : [bareId(task.id)]);
+    const [source, item] = task.source?.split('#') ?? [];
+    const undone = tasks.filter((other) => revertSourceOf(other) === source && other !== task);
+    if (item !== undefined || undone.length === 0) return [item ?? bareId(task.id)];
+    return undone.flatMap((other) => listParts(other, items).flatMap((part) => namesOf(other, part.items)));
+  };
+  const work = new Map<string, { readonly id: string; readonly names: readonly string[]; readonly task: TaskJson }>();
+  for (const task of tasks.filter(({ merged }) => merged)) {
+    for (const { commit: id, items: ids } of listParts(task, items).filter(({ isRemoved }) => !isRemoved)) {
+      // After a fold, the commit of an item is also that of its repairs.
+      const earlier = work.get(id);
+      work.set(id, {
+        id,
+        names: earlier ? [...earlier.names, ...ids] : namesOf(task, ids),
+        task: earlier?.task ?? task,
+      });
+    }
+  }
+  return work;
+}
+
+/** Whether the work of an item or a task is to be proposed, is no longer in the result, or must wait. */
+function findStanding(name: string, { goal, isFinal, tasks }: ResultFacts): 'gone' | 'idle' | 'wanted' | 'withheld' {
+  const item = goal.items?.find(({ id }) => id === name);
+  if (item === undefined) {
+    const isUndone = tasks.some(({ id, revertedBy }) => bareId(id) === name && revertedBy !== undefined);
+    return isUndone ? 'gone' : isFinal ? 'wanted' : 'idle';
+  }
+  if (item.state === 'reverted' || listKeptCommits(item, tasks).length === 0) return 'gone';
+  return isFixedItem(item, goal) || (isFinal && item.state === 'done') ? 'wanted' : 'withheld';
+}
+
+/** The unions of the lists that have a name in common, directly or through others. */
+function joinOverlapping(lists: readonly (readonly string[])[]): readonly (readonly string[])[] {
+  let unions: (readonly string[])[] = [];
+  for (const list of lists.filter(({ length }) => length > 0)) {
+    const [first, ...others] = unions.filter((union) => union.some((name) => list.includes(name)));
+    const joined = [...new Set([...(first ?? []), ...others.flat(), ...list])];
+    unions = first
+      ? unions.flatMap((one) => (others.includes(one) ? [] : [one === first ? joined : one]))
+      : [...unions, joined];
+  }
+  return unions;
+}

@@ -1,0 +1,99 @@
+/** The message for the reviewer of one item, or of a few that share a pull request. */
+
+import { counted, shortened } from '#base/values/text.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import { listMergedCommits } from '#consensus/tasks/task/division.ts';
+import type { Markup } from '../markup.ts';
+import { proofText } from '../proof-text.ts';
+import { type ClosedBacklog, type ClosingMessage, formatRemark, listRemarkSections, toLists } from './message.ts';
+import { nameItems, withItemNames } from './names.ts';
+import { chooseRows, listRemarks } from './remarks.ts';
+import { listIssueRows } from './table.ts';
+
+/** A pull request of items, with the messages of its commits by the ids that they have in the result. */
+export interface DescribedPull extends ItemPull {
+  readonly messages: ReadonlyMap<string, string>;
+}
+
+const MAX_BODY_CHARS = 1_200;
+const MAX_EVIDENCE_CHARS = 300;
+const TRAILERS = /^(?:[\w-]+: .*\n?)+$/;
+
+export function writeItemMessage(
+  { goal, pull, tasks }: Pick<ClosedBacklog, 'goal' | 'tasks'> & { readonly pull: DescribedPull },
+  given: Markup,
+): ClosingMessage {
+  const { items: all = [] } = goal;
+  const markup = { ...given, text: (words: string) => given.text(withItemNames(words, all)) };
+  const items = all.filter(({ id }) => pull.items.includes(id));
+  const remarks = listRemarks(goal, tasks).filter(({ topic }) => topic !== 'older-risk');
+  const { minor, rows } = chooseRows(
+    remarks.filter((remark) => remark.items.some((id) => pull.items.includes(id))),
+    tasks,
+  );
+  const unnamed = remarks.filter((one) => one.items.length === 0 && !one.isMinor && one.topic !== 'older');
+  const done = items.filter(({ state }) => state === 'done');
+  const tests = listChecks(done, {
+    markup,
+    tasks: tasks.filter((task) => listMergedCommits(task).some((id) => pull.messages.has(id))),
+  });
+  const others = `The night also has ${counted(unnamed.length, 'finding')} about no single issue; see ${markup.command('raft-manager runs show')}.`;
+  const subjects = new Map([...pull.messages].map(([id, message]) => [id, message.split('\n', 1).join('')]));
+  return {
+    firstLines: [
+      ...done.map((item) => `${nameItems([item], markup)}: ${given.text(item.title)}`),
+      ...[...[...pull.messages.values()].flatMap(listParagraphs), ...explainSharing(pull, done.length)].map(
+        markup.text,
+      ),
+    ],
+    lists: toLists([
+      ...listRemarkSections(rows, { items: all, markup, tests }),
+      ['', unnamed.length === 0 ? [] : [others]],
+    ]),
+    notes: minor.map((row) => formatRemark(row, { items: all, markup })),
+    table: listIssueRows(items, { marksLanded: false, pulls: [pull], subjects, waits: new Map() }),
+  };
+}
+
+/** What has checked the `done` items of a pull request, whose commits are from `tasks`. */
+function listChecks(
+  done: readonly ItemJson[],
+  { markup, tasks }: Pick<ClosedBacklog, 'tasks'> & { readonly markup: Markup },
+): readonly string[] {
+  const commands = [...new Set(tasks.flatMap(({ evidence }) => evidence?.verification?.command ?? []))].map(
+    markup.code,
+  );
+  const isJudged = done.length > 0 && done.every(({ evidence }) => evidence !== undefined);
+  const lead = (item: ItemJson): string => (done.length > 1 ? `${nameItems([item], markup)}: ` : '');
+  return [
+    ...done.flatMap((item) => (item.tests ? lead(item) + markup.text(proofText(item.tests)) : [])),
+    ...done.flatMap((item) =>
+      item.evidence ? `${lead(item)}The tester saw: ${markup.text(shortened(item.evidence, MAX_EVIDENCE_CHARS))}` : [],
+    ),
+    commands.length === 0
+      ? 'It is not verified: no verify command was set.'
+      : `${commands.join(' and ')} passes with this change alone, in a clean checkout.`,
+    isJudged
+      ? 'The tester judged it together with the other work of the night, and not alone.'
+      : 'No tester has judged it.',
+  ];
+}
+
+function explainSharing({ commits, reason }: ItemPull, count: number): readonly string[] {
+  const cause = reason ?? (commits.length < count ? 'One commit has the work of several.' : undefined);
+  return cause === undefined || (count < 2 && reason === undefined)
+    ? []
+    : [`These changes are proposed together. ${cause}`];
+}
+
+/** The start of the body of a commit message, without its trailers. */
+function listParagraphs(message: string): readonly string[] {
+  const [, ...paragraphs] = message.split(/\n{2,}/);
+  const body = paragraphs.filter((text, at) => at < paragraphs.length - 1 || !TRAILERS.test(text)).join('\n\n');
+  return body === ''
+    ? []
+    : shortened(body, MAX_BODY_CHARS)
+        .split('\n\n')
+        .map((text) => text.replaceAll('\n', ' '));
+}

@@ -1,0 +1,188 @@
+import { expect, test } from 'vitest';
+import { FollowedProject } from '../../support/forge/followed-project.ts';
+import { eventually } from '../../support/process/harness.ts';
+
+/**
+ * Plans a task for each issue, in order. A coder writes the file of its item, adds a line to the changelog, and runs the line
+ * `do: SCRIPT` of its issue or of a follow-up. A repair keeps both sides of a conflict. An issue that says "Ask" stays open.
+ */
+const AGENT = String.raw`const fs = require('fs'), { execSync } = require('child_process'), [here, file] = process.argv.slice(2);
+  const prompt = fs.readFileSync(file, 'utf8'), { RAFT_REVIEW_ID: review, TASK_ID: task = 'plan' } = process.env;
+  const issue = (id) => (prompt.split('## ' + id + ':')[1] ?? '').split('## ')[0];
+  const run = (text) => execSync(/do: (.*?) end\b/.exec(text)?.[1] ?? 'true');
+  fs.appendFileSync(here + '/calls', task + '\n');
+  if (task === 'plan') {
+    const ids = [...new Set([...prompt.matchAll(/## (item-\d+): /g)].map(([, id]) => id))];
+    const todo = ids.filter((id) => !issue(id).includes('Ask'));
+    const open = { coveredBy: [], outcome: { is: 'open', reason: 'How many days?' } };
+    const criteria = ids.map((id) => ({ id, text: id, item: true, ...(todo.includes(id) ? { coveredBy: ['do-' + id] } : open) }));
+    const tasks = todo.map((id, at) => ({ id: 'do-' + id, prompt: 'Do it.', dependsOn: at ? ['do-' + todo[at - 1]] : [] }));
+    console.log(JSON.stringify({ criteria, tasks }));
+  } else if (task.startsWith('check')) {
+    const items = prompt.match(/(?<=^item: ).*/gm).map((line) => JSON.parse(line));
+    const criteria = items.map(({ id, claim }) => ({ id, status: 'met', evidence: 'ran ls', outcome: { is: fs.existsSync(id) ? 'done' : claim.is } }));
+    console.log('VERDICT ' + review + ': ' + JSON.stringify({ criteria }));
+  } else if (task.startsWith('repair') || /^do-.*follow-up/.test(task)) {
+    for (const path of execSync('git diff --name-only --diff-filter=U').toString().match(/.+/g) ?? [])
+      fs.writeFileSync(path, fs.readFileSync(path, 'utf8').replace(/^\|{7}[^]*?^(?==)/gm, '').replace(/^[<=>]{7}.*\n/gm, ''));
+    run(/^task: .*/m.exec(prompt)[0]);
+    console.log('[1] changed: As asked.\nDONE');
+  } else {
+    const [, id] = /^items: .*?(item-\d+)/m.exec(prompt);
+    if (issue(id).includes('Block') && !prompt.includes('Go on')) console.log('BLOCKED: May I?'), process.exit();
+    fs.writeFileSync(id, task);
+    fs.appendFileSync('CHANGELOG.md', '\n- ' + id + '\n  (new)\n');
+    run(issue(id));
+    console.log('DONE\nCOMMIT: Add ' + id + '\n\nIt was missing, @eve.');
+  }`;
+
+/** A file that says "needs NAME" fails `verify` without the file NAME. */
+const VERIFY = `for name in $(cat item-* 2>/dev/null | sed -n 's/.*needs //p'); do test -e $name || exit 1; done`;
+
+async function nights(bodies: readonly string[]) {
+  const files = { 'CHANGELOG.md': '# Changes\n\n- first\n', 'rate.txt': 'one\n' };
+  const it = await FollowedProject.open({ files, host: 'git.example.test' });
+  const { model, project } = it;
+  model.issues.push(...bodies.map((body, at) => ({ number: 101 + at, body })));
+  model.permissions.me = 'write';
+  const executor = `exec: node ${project.write('agent.cjs', AGENT)} ${project.folder} {promptFile}`;
+  const flags = ['--label', 'ready', '--executor', executor, '--verify', VERIFY, '--no-review', '--force', '--run'];
+  const plan = (...more: readonly string[]) => ['plan', ...flags, '--yes', '--agents', '1', '--pr-per-item', ...more];
+  const pullOf = (number: number) => model.pulls.findLast(({ body }) => body.includes(`#${number} |`));
+  return {
+    ...{ it, model, plan, project, pullOf },
+    night: (...more: readonly string[]) => project.run(plan(...more)),
+    /** For each open pull request, the issues that it closes and the files that it changes. */
+    listOpen: () =>
+      model.pulls
+        .filter(({ state }) => state === 'OPEN')
+        .map(({ body, branch }) =>
+          [body.match(/(?<=Closes )#\d+/g), model.git('diff', '--name-only', `main...${branch}`).split('\n')]
+            .flat()
+            .join(' ')
+            .trim(),
+        ),
+    async followUp(name: string, text: string) {
+      const { stderr, stdout } = await project.run(['task', 'follow-up', name, text, '--json']);
+      expect(stdout, stderr).toContain('runId');
+      return project.run(['runs', 'watch', JSON.parse(stdout).runId]);
+    },
+  };
+}
+
+test('each issue is proposed alone unless it needs another, and is then decided on by itself', async () => {
+  const { followUp, it, listOpen, model, night, project, pullOf } = await nights([
+    ...['', 'do: echo two > rate.txt end', 'do: echo three > rate.txt end'],
+    ...['', 'do: echo needs item-104 > item-105 end', '', 'Ask'],
+  ]);
+  let refusals = 1;
+  it.github.intercept = async ({ name, variables }, execute) =>
+    name === 'createPullRequest' && variables.input.title === 'Add item-106' && refusals-- > 0
+      ? { status: 200, body: { errors: [{ type: 'UNPROCESSABLE', message: 'A rule forbids this branch' }] } }
+      : execute();
+  const first = await night();
+  const [{ id }] = await it.runs();
+  expect(first.exitCode, first.stderr).toBe(1);
+  expect(first.stdout).toMatch(
+    /#101 +https:\S+\/pull\/1 +Add item-101.*There is none for #106.*forbids.*Answer on the issue/s,
+  );
+  expect((await project.run(['land', id])).stdout).toContain('pull/4 for item-106');
+  expect((await project.run(['land', id])).stdout).toContain('no pull request needed a change');
+  expect(listOpen()).toEqual([
+    '#101 CHANGELOG.md item-101',
+    '#102 #103 CHANGELOG.md item-102 item-103 rate.txt',
+    '#104 #105 CHANGELOG.md item-104 item-105',
+    '#106 CHANGELOG.md item-106',
+  ]);
+  expect(model.read(pullOf(106).branch, 'CHANGELOG.md')).toBe('# Changes\n\n- first\n\n- item-106\n  (new)');
+  expect(pullOf(101)).toMatchObject({
+    title: 'Add item-101',
+    body: expect.stringMatching(/#101: .*missing, @\u200Beve.*The tester saw: ran ls.*judged it together/s),
+  });
+  expect([pullOf(103).body, pullOf(105).body].join().replaceAll('\u200B', '')).toMatch(
+    /#103 changes lines of #102.*#105 fails verify without #104/s,
+  );
+  const [{ goal }] = await it.runs();
+  expect(goal.items.map(({ pullRequest }) => pullRequest?.at(-1)).join('')).toBe('122334');
+
+  expect(pullOf(102).title).toBe('Add item-102; Add item-103');
+
+  model.squash(pullOf(106));
+  const revert = async (item: string) => (await project.run(['task', 'revert', item])).stdout;
+  await revert('item-106');
+  expect(await revert('item-101')).toContain('closed pull request');
+  await revert('item-105');
+  await followUp('item-102', 'do: touch more end');
+  await followUp('item-107', 'Ten.');
+  expect(listOpen()).toEqual([
+    '#102 #103 CHANGELOG.md item-102 item-103 more rate.txt',
+    '#104 CHANGELOG.md item-104',
+    'CHANGELOG.md item-106',
+    '#107 CHANGELOG.md item-107',
+  ]);
+});
+
+test('the next night updates those that conflict, counts the open ones, and takes only a rejected issue again', async () => {
+  const { it, listOpen, model, night, project, pullOf } = await nights(['', '', 'do: echo two > rate.txt end', '', '']);
+  expect((await night('--limit', '4')).exitCode).toBe(0);
+  model.squash(pullOf(101));
+  it.pushAsOther('main', { 'rate.txt': 'uno\n' });
+  Object.assign(model.post(pullOf(104).comments, 'ann', 'Use cents.'), { createdAt: '2999-01-01T00:00:00Z' });
+  model.close(pullOf(104));
+  const heads = () => [102, 103].map((number) => model.headOf(pullOf(number)));
+  const before = heads();
+  project.write('calls', '');
+
+  const full = await night('--limit', '2', '--allow-empty');
+  expect(full.stdout, full.stderr).toContain('--limit is 2, and 2 pull requests of earlier nights are open');
+  expect(project.read('calls')).toBe('repair-1\n');
+  expect(heads().map((head) => model.git('rev-parse', `${head}^1`))).toEqual(before);
+  expect(model.read(heads()[0], 'CHANGELOG.md')).toBe(
+    '# Changes\n\n- first\n\n- item-101\n  (new)\n\n- item-102\n  (new)',
+  );
+
+  model.squash(pullOf(103));
+  const { stderr } = await night('--limit', '2');
+  expect(stderr).toMatch(/planned again: #104.*1 issue is left for the next night.*#105/s);
+  expect(listOpen()).toEqual(['#102 CHANGELOG.md item-102', '#104 CHANGELOG.md item-104']);
+  expect(model.mergedTree(pullOf(102))).toBeDefined();
+});
+
+test('a follower keeps each one mergeable and answered, until all are decided', async () => {
+  const { it, model, plan, project, pullOf } = await nights(['', '', '']);
+  const follower = project.start(plan('--follow'));
+  await it.status('following', ({ state }) => state === 'following');
+  project.write('calls', '');
+  model.squash(pullOf(102));
+  await eventually('the updates', () => [101, 103].every((number) => model.mergedTree(pullOf(number))));
+  expect(project.read('calls')).toBe('');
+  await it.reply(model.post(pullOf(103).comments, 'ann', 'do: touch more end'), /addressed/);
+  expect([101, 103].map((number) => model.read(pullOf(number).branch, 'more'))).toEqual([undefined, '']);
+  model.close(pullOf(101));
+  model.squash(pullOf(103));
+  const { exitCode, stdout } = await follower.ended;
+  expect(exitCode, stdout).toBe(1);
+  expect(model.git('branch', '--list', '--format=%(refname:lstrip=-1)', 'raft/*')).toBe('item-101');
+});
+
+test('a run that waits proposes what is finished, and later adds to the right one', async () => {
+  const { followUp, it, listOpen, model, night, project, pullOf } = await nights(['', '', 'Block']);
+  await night();
+  const [{ id }] = await it.runs();
+  expect(listOpen()).toEqual(['#101 CHANGELOG.md item-101', '#102 CHANGELOG.md item-102']);
+  model.squash(pullOf(101));
+  await followUp('item-102', 'do: touch more end');
+  await project.run(['task', 'answer', `${id}/do-item-103`, 'Go on.']);
+  await project.run(['runs', 'watch', id]);
+  expect(listOpen()).toEqual(['#102 CHANGELOG.md item-102 more', '#103 CHANGELOG.md item-103']);
+});
+
+test('for a goal without items, the flag is refused and the key gives one pull request', async () => {
+  const it = await FollowedProject.open({ host: 'git.example.test', plan: { prPerItem: true } });
+  const run = it.runArguments().filter((word) => word !== '--pr');
+  for (const args of [run, ['plan', 'Add an export', '--run', '--yes']])
+    expect((await it.project.run([...args, '--pr-per-item'])).stderr).toContain('requires a goal with items');
+  expect(await it.runs()).toEqual([]);
+  expect((await it.project.run(run)).exitCode).toBe(0);
+  expect(it.model.pulls.map(({ branch }) => branch)).toEqual([expect.stringMatching(/result$/)]);
+});

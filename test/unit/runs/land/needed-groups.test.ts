@@ -1,0 +1,88 @@
+import { expect, test } from 'vitest';
+import { createRandom } from '#consensus/raft/random.ts';
+import { settleGroups } from '#runs/land/needed-groups.ts';
+import { SEED } from '../../../support/seed.ts';
+
+/** Settles groups of one commit each. `needs` and `lines` name what a commit fails or conflicts without; `broken` fail on the tip. */
+async function settle(names, { broken = [], fields = {}, lines = {}, needs = {} }) {
+  const tried: string[][] = [];
+  const given = names.map((name) => ({
+    names: [name],
+    commits: [name],
+    tasks: [],
+    pulls: [],
+    isDue: true,
+    ...fields[name],
+  }));
+  const groups = await settleGroups(given, {
+    starts: ['tip', 'base'],
+    withChangedLines: async (commits) => commits.flatMap((id) => [id, ...(lines[id] ?? [])]),
+    async attempt({ commits }, start) {
+      tried.push(commits);
+      const lacks = commits.some((id) => needs[id]?.some((other) => !commits.includes(other)));
+      const fails = lacks || (start === 'tip' && commits.some((id) => broken.includes(id)));
+      return fails ? { failure: 'it fails' } : { copies: commits.map((id) => ({ from: id, to: id })) };
+    },
+  });
+  const shown = groups.map(({ commits, start, trial }) => `${commits.toSorted().join('')} ${trial.failure ?? start}`);
+  return { groups, shown, tried };
+}
+
+const pulls = (url) => ({ pulls: [{ url }], isDue: false });
+
+test.each([
+  { why: 'none needs another', shown: ['a tip', 'b tip', 'c tip', 'd tip'], runs: 4 },
+  { why: 'one needs its neighbour', needs: { c: ['b'] }, shown: ['a tip', 'bc tip', 'd tip'], runs: 5 },
+  { why: 'one changes the lines of another', lines: { d: ['a'] }, shown: ['ad tip', 'b tip', 'c tip'], runs: 4 },
+  { why: 'two need each other', needs: { a: ['d'], d: ['a'] }, shown: ['ad tip', 'b tip', 'c tip'] },
+  { why: 'one needs two', needs: { d: ['a', 'c'] }, shown: ['acd tip', 'b tip'] },
+  { why: 'one fails on the new target', broken: ['b'], needs: { c: ['b'] }, shown: ['a tip', 'bc base', 'd tip'] },
+  {
+    why: 'one always fails',
+    needs: { c: ['x'] },
+    lines: { c: ['a'] },
+    shown: ['a tip', 'b tip', 'c it fails', 'd tip'],
+  },
+  {
+    why: 'one builds on work that must wait',
+    ...{ lines: { b: ['a'] }, fields: { a: { obstacle: 'is not done', isDue: false } } },
+    shown: ['b it needs a, which is not done', 'c tip', 'd tip'],
+  },
+  {
+    why: 'one needs two open pull requests',
+    ...{ needs: { c: ['a', 'b'] }, fields: { a: pulls('A'), b: pulls('B') } },
+    shown: ['c it needs the work of B and A; merge those first', 'd tip'],
+  },
+  {
+    why: 'the revert of merged work changes lines of an open pull request',
+    ...{ lines: { c: ['a'] }, fields: { a: pulls('A'), c: { undoesMerged: true } } },
+    shown: ['b tip', 'c it needs the work of A; merge that first', 'd tip'],
+  },
+])('groups are as small as they can be if $why', async ({ runs, shown, ...world }) => {
+  const found = await settle([...'abcd'], world);
+  expect(found.shown).toEqual(shown);
+  expect(found.tried.length).toBeLessThanOrEqual(runs ?? 16);
+});
+
+test.each([0, 1, 2, 3, 4])(
+  'of 100 groups, exactly those that need each other are joined, with few runs: seed + %i',
+  async (offset) => {
+    const random = createRandom(SEED + offset);
+    const names = Array.from({ length: 100 }, (_, at) => `g${at}`);
+    const pick = () => names[Math.floor(random() * names.length)];
+    const edges = Array.from({ length: 8 }, () => [pick(), pick()]);
+    const needs = Object.fromEntries(
+      edges.map(([name]) => [name, edges.flatMap(([one, other]) => (one === name ? other : []))]),
+    );
+    const { groups, tried } = await settle(names, { needs });
+    const reach = (name) => {
+      const found = new Set([name]);
+      for (const one of found) for (const edge of edges) if (edge.includes(one)) for (const end of edge) found.add(end);
+      return [...found].sort();
+    };
+    for (const { commits, trial } of groups)
+      expect([commits.toSorted(), trial.failure]).toEqual([reach(commits[0]), undefined]);
+    expect(groups.flatMap(({ commits }) => commits)).toHaveLength(names.length);
+    expect(tried.length).toBeLessThanOrEqual(names.length + 11 * edges.length);
+  },
+);
