@@ -16,7 +16,7 @@ import { markdownProse } from './text.ts';
 
 const TABLE_HEAD = ['| issue | commit | change | evidence |', '|---|---|---|---|'];
 const MAX_CHANGE_CHARS = 160;
-/** GitHub's limit for a title is 256 characters. */
+/** The longest subject in a title, for which GitHub allows 256 characters. */
 const MAX_SUBJECT_CHARS = 200;
 
 /** The blocks of the message, and those that are folded below it. The table takes its room first, because it closes the issues. */

@@ -44,7 +44,7 @@ export interface Work {
   readonly planning?: readonly Usage[];
   /** Whether the level of the log admits a release that knows a description only by its headings. */
   readonly hasEarlierReleases?: boolean;
-  /** Present if only the items of this pull request are to be described. */
+  /** The pull request whose items alone are to be described. */
   readonly pull?: DescribedPull | undefined;
 }
 

@@ -87,7 +87,7 @@ async function followItem(project: Project, found: FoundItem, request: FollowUpR
   }
 }
 
-/** `request.item`: the one of the task's items that the user has named. */
+/** Adds the follow-up of a task. `request.item` is the one of its items that the user has named. */
 async function followTask(
   project: Project,
   found: FoundTask,

@@ -14,7 +14,7 @@ import { verifyCommit } from '../result/verify-commit.ts';
 interface BaseMerge {
   readonly place: RunPlace;
   readonly remote: string;
-  /** The repository has its head and the tip of its base. */
+  /** The pull request. The repository has its head and the tip of its base. */
   readonly pull: PullRequestState;
   readonly signal: AbortSignal;
 }

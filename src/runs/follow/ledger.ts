@@ -27,7 +27,7 @@ export interface Ledger extends LedgerEntry {
   save(change: { readonly status?: Partial<FollowStatus>; readonly journal?: Partial<Journal> }): Promise<void>;
 }
 
-/** Most urgent first. */
+/** The states of a followed pull request, the most urgent first. */
 const STATES: readonly FollowStatus['state'][] = ['needs-review', 'following', 'stopped', 'closed', 'merged'];
 
 export class LedgerBook {

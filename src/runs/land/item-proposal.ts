@@ -24,7 +24,7 @@ export async function proposeItems(
   return delivery && { notices, value: delivery };
 }
 
-/** An order that fails does not stop the others. An interrupt does, and so does the loss of the run. */
+/** Carries out the orders. One that fails does not stop the others. An interrupt does, and so does the loss of the run. */
 async function sendAll(
   options: StepOptions,
   planned: PullOrders,

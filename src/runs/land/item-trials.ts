@@ -25,8 +25,8 @@ interface Setting {
 }
 
 /**
- * A branch starts at the tip of the target. If it does not work there, it starts where the run did, so that the work is
- * delivered, and can be updated like any pull request.
+ * The trials of a result's groups. A branch starts at the tip of the target. If it does not work there, it starts where the run
+ * did, so that the work is delivered, and can be updated like any pull request.
  */
 export async function openTrials(
   held: HeldResult,

@@ -14,7 +14,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 export interface WorkGroup {
   /** What the commits are for: the ids of items, or else of their task. */
   readonly names: readonly string[];
-  /** Oldest first. */
+  /** The ids of the commits, oldest first. */
   readonly commits: readonly string[];
   readonly tasks: readonly TaskJson[];
   /** The open pull requests that have some of them. */

@@ -89,7 +89,7 @@ const DEFAULT_INTERVAL_MS: Millis = 30_000;
 /** The pause that GitHub asks for between two writes. It also keeps within its limit of 80 new things a minute. */
 const WRITE_PAUSE_MS: Millis = 1_000;
 
-/** @throws as `pollIntervalOf` */
+/** The pause between two writes to GitHub. @throws as `pollIntervalOf` */
 export function writePauseOf(environment: NodeJS.ProcessEnv): Millis {
   return Math.min(pollIntervalOf(environment), WRITE_PAUSE_MS);
 }

@@ -16,7 +16,7 @@ export interface ItemPull {
   readonly items: readonly string[];
   /** The commits of the result that it has, each with its copy on the branch. Oldest first. */
   readonly commits: readonly Rewrite[];
-  /** Absent until it is known to be open. */
+  /** Its address. Absent until it is known to be open. */
   readonly url?: string;
   /** Why its items share it. */
   readonly reason?: string;

@@ -60,7 +60,7 @@ async function endWithoutPlan(error: unknown, invocation: Invocation): Promise<v
   printResult(flags, { file: null, reason: messageOf(error) }, () => [plain(messageOf(error))]);
 }
 
-/** A night that starts no run still updates the pull requests of earlier ones. Without `--yes`, the user has confirmed nothing. */
+/** Updates the pull requests of earlier nights in one that starts no run. Without `--yes`, the user has confirmed nothing. */
 async function updateWithoutRun({ context, flags }: Invocation): Promise<void> {
   const project = flags.into === false ? undefined : (await loadProjectFile(context))?.keys;
   if (!flags.run || !flags.yes || !wantsPullRequest(flags, project) || !(flags.prPerItem ?? project?.prPerItem)) return;

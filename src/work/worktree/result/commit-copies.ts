@@ -15,7 +15,7 @@ export interface ReadChain {
   readonly steps: readonly Step[];
 }
 
-/** @throws SwarmError BAD_INPUT if copies would lose their signatures; the errors of `runGit`. */
+/** Reads the changes of `chain`. @throws SwarmError BAD_INPUT if copies would lose their signatures; the errors of `runGit`. */
 export function readChain(place: RunPlace, chain: readonly LogEntry[]): Promise<ReadChain> {
   return withMerger(place, async (tools) => {
     if (await tools.merger.losesSignature(chain.at(-1)?.id ?? 'HEAD'))
@@ -41,7 +41,7 @@ export async function isolateSteps(steps: readonly Step[], commits: ReadonlySet<
 
 interface CopyOrder {
   readonly commits: ReadonlySet<string>;
-  /** It must have the work of the other commits whose lines they change. */
+  /** The commit that gets the copies. It must have the work of the other commits whose lines they change. */
   readonly onto: string;
   /** Earlier copies, which the message of a revert is to name. */
   readonly copied: readonly Rewrite[];
