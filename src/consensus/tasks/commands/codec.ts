@@ -1,9 +1,5 @@
 import { Packr } from 'msgpackr/pack';
 import type { FullId } from '#base/values/ids.ts';
-import type { Digest, DigestRow } from '../goal/digest.ts';
-import type { IssueChange, IssueReading } from '../goal/issue-reading.ts';
-import type { ItemPull } from '../run/item-pulls.ts';
-import type { LandedPart, RunResult, TargetReading } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
 import type { FoldedWork, ItemDivision, LineDraft, MergedPart, PlannedPart } from '../task/division.ts';
@@ -25,6 +21,7 @@ import {
   testCounts,
 } from './evidence-codec.ts';
 import { followRecord } from './follow-codec.ts';
+import { digest, issueReading, itemPull, rewrite, runResult, targetReading } from './outcome-codec.ts';
 import type { RequestId, StackedWork } from './queue-command.ts';
 import {
   type BaseOutcome,
@@ -39,6 +36,7 @@ import {
   type FieldShapes,
   integer,
   isObject,
+  isTrue,
   list,
   natural,
   oneOf,
@@ -65,7 +63,6 @@ export function decodeEnvelope(bytes: Uint8Array): command.Envelope | undefined 
   return isEnvelope(value) ? value : undefined;
 }
 
-const isTrue = (value: unknown): value is true => value === true;
 const texts = list(text);
 const fenced = { taskId: text, fence: positive };
 const taskFence = record<command.TaskFence>(fenced);
@@ -182,26 +179,9 @@ const runPlan = record<command.RunPlan>(
     sharing,
   },
 );
-const part = record<Omit<LandedPart, 'machine'>>({ into: text, commit: text });
-const runResult = record<RunResult>(
-  {},
-  { into: text, pullRequest: text, error: text, setup: text, machine: text, part },
-);
-
-const merged = record<NonNullable<TargetReading['merged']>>({ commit: text, upTo: positive });
-const digest = record<Digest>({ verdict: natural, rows: list(record<DigestRow>({ text, covers: texts })) });
-const targetReading = record<TargetReading>({ goneItems: list(text) }, { merged });
-
-const issueChange = record<IssueChange>({ item: text, text }, { isNotPlanned: isTrue });
-const issueReading = record<IssueReading>({ changes: list(issueChange) }, { defaultBranch: text, error: text });
 
 const queueFence = { queue: text, fence: positive };
 const requestId = { taskId: text, index: positive };
-const rewrite = { from: text, to: text };
-const itemPull = record<ItemPull>(
-  { branch: text, items: texts, commits: list(record<Rewrite>(rewrite)) },
-  { url: text, reason: text, isWithdrawn: isTrue },
-);
 const requested = record<RequestedWork>(
   { commit: text, start: text },
   {

@@ -11,6 +11,8 @@ export const integer: Shape<number> = (value): value is number => Number.isSafeI
 
 export const truth: Shape<boolean> = (value) => typeof value === 'boolean';
 
+export const isTrue: Shape<true> = (value): value is true => value === true;
+
 export const natural: Shape<number> = (value): value is number => integer(value) && value >= 0;
 
 /** Accepts an integer of at least 1: a log index, or a count that cannot be zero. */

@@ -20,7 +20,7 @@ import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../que
 import { updateRepairTurns } from '../queue/repair-turns.ts';
 import { type BudgetLeft, hardBudgetLeft } from '../run/hard-budget.ts';
 import { trackOutages } from '../run/incidents.ts';
-import { recordPulls } from '../run/item-pulls.ts';
+import { recordPulls } from '../run/record-pulls.ts';
 import { updateReserves } from '../run/reserve.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from '../run/run.ts';
 import {

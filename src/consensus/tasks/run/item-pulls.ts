@@ -1,10 +1,7 @@
 /** The pull requests of a run with `prPerItem`. The log has each before it is pushed, so that none is opened twice. */
 
-import type { CommandOf } from '../commands/command.ts';
 import type { Rewrite } from '../commands/queue-command.ts';
-import type { TaskResult } from '../commands/result.ts';
 import type { ItemJson } from '../goal/item.ts';
-import { accept, type Change, putRun, refuse } from '../machine/change.ts';
 
 /** First level with `record-pulls`. */
 export const ITEM_PULL_LEVEL = 14;
@@ -22,14 +19,6 @@ export interface ItemPull {
   readonly reason?: string;
   /** Present if we have closed it, because its items were reverted or taken out. */
   readonly isWithdrawn?: true;
-}
-
-/** Replaces the pull requests of a run. */
-export function recordPulls(change: Change, { pulls, runId }: CommandOf<'record-pulls'>): TaskResult<'record-pulls'> {
-  const run = change.state.runs.get(runId);
-  if (run === undefined) return refuse('UNKNOWN_RUN', `there is no run ${runId}`);
-  putRun(change, { ...run, pulls }, 'reported');
-  return accept({ runId });
 }
 
 /** The latest pull request that was opened for the item `id`. */
