@@ -98,10 +98,11 @@ type Page = { readonly markup: Markup; readonly room: Room };
 
 /** The closing message. For an earlier release, it stands between the headings by which that knows a description. */
 function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room }: Page): readonly string[] {
-  const { hasEarlierReleases, notices = [], tasks } = work;
+  const { goal, hasEarlierReleases, notices = [], pull, run, subjects, tasks } = work;
   const usage = sumOf([...tasks.flatMap((task) => task.usage ?? []), ...(work.planning ?? [])]);
-  if (work.pull !== undefined) {
-    const { folded, message } = describeBacklog({ ...work, usage }, { markup, room });
+  const backlog = { goal, pull, run, subjects, tasks, usage };
+  if (pull !== undefined) {
+    const { folded, message } = describeBacklog(backlog, { markup, room });
     return [MESSAGE_MARKER, ...message, ...folded];
   }
   const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined && !task.takesOut);
@@ -117,7 +118,7 @@ function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room 
   const {
     folded,
     message: [first, ...rest],
-  } = describeBacklog({ ...work, usage }, { markup, room });
+  } = describeBacklog(backlog, { markup, room });
   return [
     `${hasEarlierReleases ? '### Result' : MESSAGE_MARKER}\n${first}`,
     ...warnings,
