@@ -1,10 +1,10 @@
-/** Recognizes a resolution of conflicts that has changed only documentation. */
+/** Conflicts in documentation: those that need no agent, and resolutions that have changed nothing else. */
 
 import { posix } from 'node:path';
 import { Objects } from '../git/objects.ts';
 import { excludingOmitted } from '../git/omitted-paths.ts';
 import { gitIn, type Worktree } from '../git/place.ts';
-import { TreeMerger } from '../git/tree-merger.ts';
+import { type Merged, TreeMerger } from '../git/tree-merger.ts';
 import { CLIENT_FILES } from '../worktree/checkout/instruction-files.ts';
 import type { Range } from '../worktree/diff/review-diff.ts';
 import { findInstructions } from '../worktree/open/changed-instructions.ts';
@@ -49,6 +49,12 @@ export async function findResolvedDocuments(
   } finally {
     await merger.close();
   }
+}
+
+/** Resolves the last merge of `merger` if it conflicts only in documentation, and there only between neighbouring lines. */
+export async function joinDocuments(merger: TreeMerger, merged: Merged): Promise<Merged> {
+  const tree = 'conflicts' in merged && merged.conflicts.every(isDocumentPath) && (await merger.resolveNeighbours());
+  return tree ? { tree } : merged;
 }
 
 function isDocumentPath(path: string): boolean {

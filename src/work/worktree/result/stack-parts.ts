@@ -3,6 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { ItemDivision, MergedPart, PlannedPart } from '#consensus/tasks/task/division.ts';
+import { joinDocuments } from '../../checks/documentation.ts';
 import type { AbortOptions, Worktree } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { finalMessage } from '../commit/commit-message.ts';
@@ -34,7 +35,10 @@ export async function stackParts(
   const { commit, division } = work;
   const trees: string[] = [];
   for (const [at, tree] of (await writePartTrees(checkout, work)).slice(0, -1).entries()) {
-    const merged = await merger.apply(parent, work.start, { ...commit, id: tree, tree, parents: [] });
+    const merged = await joinDocuments(
+      merger,
+      await merger.apply(parent, work.start, { ...commit, id: tree, tree, parents: [] }),
+    );
     if ('conflicts' in merged) throw refusal(`commit ${at + 1} alone conflicts with the result`);
     trees.push(merged.tree);
   }

@@ -2,6 +2,7 @@ import type { BareId } from '#base/values/ids.ts';
 import type { Rewrite, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { ItemDivision } from '#consensus/tasks/task/division.ts';
 import { listMergedCommits, rewriteWork, undividedReason } from '#consensus/tasks/task/division.ts';
+import { joinDocuments } from '../../checks/documentation.ts';
 import { type AbortOptions, isMergedInto, type Worktree } from '../../git/place.ts';
 import { type Commit, type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { quotingSubject } from '../commit/commit-message.ts';
@@ -131,7 +132,8 @@ async function stackOne(context: Context, tip: Tip, submission: Submission): Pro
   const isApplied = history !== 'merge' && commit.parents.join() !== tip.id;
   const merged = await (isApplied ? merger.apply(tip, start, commit) : merger.merge(tip, commit));
   if (merged === undefined) return { tip, commit: commit.id };
-  return 'tree' in merged ? addWork(context, submission, { parent: tip, tree: merged.tree }) : merged;
+  const joined = await joinDocuments(merger, merged);
+  return 'tree' in joined ? addWork(context, submission, { parent: tip, tree: joined.tree }) : joined;
 }
 
 /** Moves the result onto `onto` and adds the work, which has resolved any conflicts between the two. */

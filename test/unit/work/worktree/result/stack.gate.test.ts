@@ -67,6 +67,19 @@ describe('stackWork', () => {
     expect(git('diff', `${stack.commit}^!`)).toBe('');
   });
 
+  test.each([
+    { file: 'NOTES.md', later: 'old\nb\n', merged: 'old\na\nb\n' },
+    { file: 'NOTES.md', earlier: 'a\n', later: 'b\n' },
+    { file: 'CLAUDE.md', later: 'old\nb\n' },
+    { file: 'notes.js', later: 'old\nb\n' },
+  ])('joins only neighbouring lines, and only in documentation: %j', async (row) => {
+    const { earlier = 'old\na\n', file, later, merged } = row;
+    const { base, checkout, show, work } = await setUp({ [file]: 'old\n' });
+    const batch = [work('a', { [file]: earlier }), work('b', { [file]: later })];
+    const { commit, conflicts } = await stackWork(checkout, batch, { parent: base });
+    expect([show(commit, file), conflicts.length]).toEqual([merged ?? earlier, merged ? 0 : 1]);
+  });
+
   const CONFLICTS: readonly { why: string; ours: Files; theirs: Files; file: string }[] = [
     { why: 'content', ours: { 'a.txt': 'x' }, theirs: { 'a.txt': 'y' }, file: 'a.txt' },
     { why: 'binary', ours: { 'é "*': '\0x' }, theirs: { 'é "*': '\0y' }, file: 'é "*' },
