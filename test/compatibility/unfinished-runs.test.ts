@@ -6,7 +6,7 @@ import { locateProject } from '#base/state/state-layout.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { isUnedited } from '#runs/planning/plan-path.ts';
 import type { RunContext } from '#runs/record/context.ts';
-import { haveChecksPassed, takePass } from '#work/merge-queue/passes.ts';
+import { haveChecksPassed, takeOutcome } from '#work/merge-queue/passes.ts';
 import { pathsIn } from '#work/worktree/setup/store-directory.ts';
 import { git } from './git-repository.ts';
 import { asStored, releasesWith, unpack } from './recording.ts';
@@ -44,7 +44,7 @@ describe.each(releasesWith('unfinished-runs'))('the unfinished backlog of releas
     // A pass expires after an hour.
     for (const path of pathsIn(join(repository, '.git/raft-manager/passes'))) utimesSync(path, new Date(), new Date());
     const commit = git(repository, 'rev-parse', 'main').trim();
-    const pass = await takePass({ repository }, { commit, task });
+    const pass = await takeOutcome({ repository }, { commit, task });
     expect(pass).toMatchObject({ kind: 'passed', durationMs: expect.any(Number) });
   });
 });

@@ -10,7 +10,7 @@ import { isPerTask } from '#consensus/tasks/queue/check-key.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import { haveChecksPassed, leavePass } from '#work/merge-queue/passes.ts';
+import { haveChecksPassed, leaveOutcome } from '#work/merge-queue/passes.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
 import { type DetectedSetting, toCommandKeys } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
@@ -157,7 +157,7 @@ async function tryAndLeavePass(subject: Subject, options: CheckTrialOptions, con
   const outcome = await tryChecks(subject, options, context);
   if (outcome.kind === 'failed') return outcome;
   options.onPhase('passed');
-  await leavePass(subject, { commit: subject.base, task: checkedTaskOf(subject) }, outcome);
+  await leaveOutcome(subject, { commit: subject.base, task: checkedTaskOf(subject) }, outcome);
   return outcome;
 }
 

@@ -52,8 +52,7 @@ function runRounds(attempt: ActiveAttempt, agent: Agent, preface: string | undef
   const prefaces = [preface];
   const revert = attempt.spec.reverts === undefined ? undefined : new RevertRounds(attempt);
   const isRequested = async (commit: string) => (await revert?.isUnedited(commit)) === true;
-  const divider = new Divider(attempt, agent.coder);
-  const steps = new WorktreeSteps({ ...attempt, isRequested }, RESERVED_TIMEOUT_MS, divider);
+  const steps = new WorktreeSteps({ ...attempt, isRequested }, RESERVED_TIMEOUT_MS, new Divider(attempt, agent.coder));
   const runRound = async (message: string | undefined): Promise<ExecutionResult> => {
     const round = message === undefined && revert !== undefined ? await revert.start() : { message };
     if ('result' in round) return round.result;
@@ -66,7 +65,7 @@ function runRounds(attempt: ActiveAttempt, agent: Agent, preface: string | undef
     .then((recovered) => readFacts(recovered, { kind: 'run', last: agent.last }, agent.submitted))
     .then((facts) => runToEnd({ ...facts, passObstacle, hasRetryLeft: agent.hasRetryLeft }, steps, runRound))
     .then((outcome) => steps.noteRefusal(outcome).then(() => outcome))
-    .finally(() => divider.stop());
+    .finally(() => steps.stop());
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The repository of a merge queue on this machine. */
 
+import { existsSync } from 'node:fs';
 import { ifSwarmError, isTransient } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { timelineIn } from '#base/state/timeline.ts';
@@ -13,6 +14,7 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
 import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import { confinementOf } from '../executors/trust/task-confinement.ts';
+import { lockOneOf } from '../git/locks.ts';
 import { type RunPlace, treeOf, type Worktree } from '../git/place.ts';
 import { markBuildOutput, missingFrom } from '../worktree/commit/ignored-files.ts';
 import { recordVerifyOutput } from '../worktree/commit/verify-output.ts';
@@ -25,7 +27,7 @@ import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import { judgedWork, passesEarlierTests } from './added-tests.ts';
 import { explainBaseFailure } from './base-failure.ts';
-import { recordPassedChecks, takePass } from './passes.ts';
+import { earlyLockOf, leaveOutcome, recordPassedChecks, takeOutcome } from './passes.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { commitWithoutSuite, countDeclaredTests } from './suite-files.ts';
@@ -47,6 +49,9 @@ export interface GitWorkspaceOptions {
   readonly remote?: string | undefined;
 }
 
+type Order = Parameters<MergeWorkspace['stack']>[0];
+/** Who verifies a batch: the holder of its queue, or before that the attempt of its last task. */
+type Turn = 'early' | 'queue';
 type Stacked = Omit<Candidate, 'release' | 'verify'>;
 type Options<Name extends 'commitWithoutSuite' | 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
 
@@ -70,7 +75,24 @@ export class GitWorkspace implements MergeWorkspace {
     return lackingVariable(this.#options.environment, envFrom);
   }
 
-  async stack({ batch, parent, signal }: Parameters<MergeWorkspace['stack']>[0]): Promise<Candidate> {
+  stack(order: Order): Promise<Candidate> {
+    return this.#stack(order, 'queue');
+  }
+
+  /** Verifies a batch before its last task is submitted, and leaves the outcomes to the queue. @throws SwarmError DATA_LOCKED */
+  async verifyEarly(order: Order): Promise<void> {
+    const { batch, signal } = order;
+    const unlock = await lockOneOf([earlyLockOf(await this.#open(), batch.task)], { hasHeartbeat: true, timeoutMs: 0 });
+    try {
+      const candidate = await this.#stack(order, 'early');
+      if (candidate.conflicts.length > 0) candidate.release();
+      else await candidate.verify({ signal, onOutput: () => undefined }).finally(candidate.release);
+    } finally {
+      unlock();
+    }
+  }
+
+  async #stack({ batch, parent, signal }: Order, turn: Turn): Promise<Candidate> {
     const place = { ...(await this.#open()), head: parent };
     const { onto = parent, requests, task } = batch;
     if (task.sandbox === 'strict') await requireConfinement(this.#options.environment, place.repository);
@@ -80,7 +102,7 @@ export class GitWorkspace implements MergeWorkspace {
     try {
       const stacked = await stack(checkout, batch, { parent, signal });
       const verify: Candidate['verify'] = (options) =>
-        this.#verifyBatch(checkout, { ...stacked, batch, parent }, options);
+        this.#verifyBatch(checkout, { ...stacked, batch, parent, turn }, options);
       return { ...stacked, verify, release: () => checkout.release() };
     } catch (error) {
       checkout.release();
@@ -90,29 +112,38 @@ export class GitWorkspace implements MergeWorkspace {
 
   async #verifyBatch(
     checkout: Worktree,
-    { batch, parent, ...candidate }: Stacked & { readonly batch: Batch; readonly parent: string },
+    { batch, parent, turn, ...candidate }: Stacked & Omit<Order, 'signal'> & { readonly turn: Turn },
     options: Parameters<Candidate['verify']>[0],
   ): Promise<CheckOutcome> {
-    const { isFresh = false, task } = batch;
+    const [{ isFresh = false, task }, { place }, { signal }] = [batch, checkout, options];
     const taskIds = candidate.stacked.map(({ taskId }) => taskId);
     const requests = batch.requests.filter(({ taskId }) => taskIds.includes(taskId));
     const isBase = batch.requests.length === 0 && candidate.commit === parent && !isFresh;
-    const pass = isBase ? await takePass(checkout.place, { commit: parent, task }) : undefined;
+    const pass = isBase ? await takeOutcome(place, { commit: parent, task }) : undefined;
     if (pass !== undefined) {
       options.onOutput(`${parent.slice(0, 12)} has passed verify just before the run\n`);
       return pass;
     }
-    if (!requests.some(hasAddedTests)) return this.#verify(checkout, { ...candidate, isFresh, task }, options);
-    const base = await stack(checkout, judgedWork({ ...batch, requests }), { parent, signal: options.signal });
-    const verify = (commit: string): Promise<CheckOutcome> => {
-      options.onOutput(ANNOUNCEMENTS.earlier);
-      return this.#verify(checkout, { ...base, commit, stacked: [], task }, { ...options, taskIds });
+    const takesEarly = turn === 'queue' && requests.length > 0 && !isFresh && existsSync(earlyLockOf(place, task));
+    if (takesEarly) (await lockOneOf([earlyLockOf(place, task)], { hasHeartbeat: true, signal }))();
+    const verify = async (part: 'earlier' | 'own', stacked: Stacked): Promise<CheckOutcome> => {
+      const check = async () => ({ commit: await treeOf(place, stacked.commit), part, task });
+      if (part === 'earlier') options.onOutput(ANNOUNCEMENTS.earlier);
+      const known = takesEarly ? await takeOutcome(place, await check()) : undefined;
+      if (known !== undefined) options.onOutput((known.kind === 'passed' ? known : known.failure).output);
+      const order = { ...stacked, isFresh: isFresh && part === 'own', task };
+      const outcome = known ?? (await this.#verify(checkout, order, { taskIds, ...options }));
+      if (turn === 'early') await leaveOutcome(place, await check(), outcome);
+      return outcome;
     };
+    if (!requests.some(hasAddedTests)) return verify('own', candidate);
+    const base = await stack(checkout, judgedWork({ ...batch, requests }), { parent, signal });
+    const earlier = (commit: string) => verify('earlier', { ...base, commit, stacked: [] });
     const commits = { baseline: base.commit, commit: candidate.commit };
-    const order = { ...commits, batch: { ...batch, requests }, history: this.tests, verify };
+    const order = { ...commits, batch: { ...batch, requests }, history: this.tests, verify: earlier };
     if (base.conflicts.length > 0 || !(await passesEarlierTests(checkout, order)))
       return { kind: 'failed', failure: UNCHECKED };
-    const outcome = await this.#verify(checkout, { ...candidate, isFresh, task }, options);
+    const outcome = await verify('own', candidate);
     return outcome.kind === 'passed' ? { ...outcome, passesEarlierTests: true } : outcome;
   }
 

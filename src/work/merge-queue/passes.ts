@@ -11,11 +11,11 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdir, rm, writeFile } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { present } from '#base/values/present.ts';
+import { REJECTION_CODES } from '#consensus/tasks/commands/queue-command.ts';
 import { checkKey, isPerTask } from '#consensus/tasks/queue/check-key.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { gitFolder, type RunPlace } from '../git/place.ts';
-import type { Checked, PassedCheck } from './port.ts';
+import type { Checked, CheckOutcome } from './port.ts';
 import { ifUnusable, storedResults } from './test-history.ts';
 import { mayDependOnTasks } from './test-references.ts';
 
@@ -24,11 +24,27 @@ type Repository = Pick<RunPlace, 'repository'>;
 /** How long a pass waits for its run. One whose run never started says little about the machine on another day. */
 const MAX_PASS_AGE_MS: Millis = 60 * 60_000;
 
-const passSchema = z.object({
+const outcomeSchema = z.object({
   commit: z.string(),
   durationMs: z.int().nonnegative().exactOptional(),
   tests: storedResults.exactOptional(),
+  isSetupReused: z.boolean().exactOptional(),
+  notice: z.string().exactOptional(),
+  output: z.string().default(''),
+  failure: z
+    .object({
+      code: z.enum(REJECTION_CODES),
+      reason: z.string(),
+      output: z.string(),
+      ignored: z.array(z.string()).exactOptional(),
+    })
+    .exactOptional(),
 });
+
+/** A check whose outcome is left to a merge queue: that of its base, or of a batch with its earlier tests or its own. */
+export interface LeftCheck extends Checked {
+  readonly part?: 'earlier' | 'own';
+}
 
 /** Records that the `setup` and `verify` of a task have passed on some commit. */
 export async function recordPassedChecks(place: Repository, task: CheckedTask): Promise<void> {
@@ -41,29 +57,38 @@ export function haveChecksPassed(place: Repository, task: CheckedTask): boolean 
   return existsSync(fileOf(place, task));
 }
 
-/** Leaves the pass of a commit to the run that is about to start on it. */
-export async function leavePass(place: Repository, { commit, task }: Checked, pass: PassedCheck): Promise<void> {
-  const { durationMs, tests } = pass;
-  if (tests?.isPartial) return;
-  await write(`${fileOf(place, task)}.json`, JSON.stringify({ format: 1, commit, ...present({ durationMs, tests }) }));
+/** Leaves the outcome for a commit or a tree to the merge queue that is about to verify it. It replaces the one before. */
+export async function leaveOutcome(place: Repository, check: LeftCheck, outcome: CheckOutcome): Promise<void> {
+  if (outcome.tests?.isPartial) return;
+  await write(outcomeFileOf(place, check), JSON.stringify({ format: 1, commit: check.commit, ...outcome }));
 }
 
 /**
- * The pass that `leavePass` has left for this commit and these checks; undefined if there is none. It is returned only
- * once, because a queue verifies its base again to learn whether the machine still works.
+ * What `leaveOutcome` has left for this commit and these checks; undefined if there is nothing. It is returned only
+ * once, because a queue verifies the same files again to confirm a failure, or to learn whether the machine still works.
  */
-export async function takePass(place: Repository, { commit, task }: Checked): Promise<PassedCheck | undefined> {
-  if (mayDependOnTasks(task)) return undefined;
-  const file = `${fileOf(place, task)}.json`;
-  const take = async (): Promise<PassedCheck | undefined> => {
+export async function takeOutcome(place: Repository, check: LeftCheck): Promise<CheckOutcome | undefined> {
+  if (mayDependOnTasks(check.task)) return undefined;
+  const file = outcomeFileOf(place, check);
+  const take = async (): Promise<CheckOutcome | undefined> => {
     const [text, { mtimeMs }] = await Promise.all([readFile(file, 'utf8'), stat(file)]);
-    const stored = passSchema.safeParse(parseJson(text, file)).data;
-    if (stored?.commit !== commit) return undefined;
+    const stored = outcomeSchema.safeParse(parseJson(text, file)).data;
+    if (stored?.commit !== check.commit) return undefined;
     await rm(file);
     if (Date.now() - mtimeMs > MAX_PASS_AGE_MS) return undefined;
-    return { kind: 'passed', output: '', ...present({ durationMs: stored.durationMs, tests: stored.tests }) };
+    const { commit: _commit, failure, ...rest } = stored;
+    return failure === undefined ? { ...rest, kind: 'passed' } : { ...rest, kind: 'failed', failure };
   };
   return take().catch(ifUnusable);
+}
+
+/** The lock that an early verification holds, so that the merge queue waits for its outcomes. */
+export function earlyLockOf(place: Repository, task: CheckedTask): string {
+  return `${fileOf(place, task)}-early`;
+}
+
+function outcomeFileOf(place: Repository, { part, task }: LeftCheck): string {
+  return `${fileOf(place, task)}${part === undefined ? '' : `-${part}`}.json`;
 }
 
 function write(file: string, text: string): Promise<void> {

@@ -54,6 +54,11 @@ export class Divider {
     return true;
   }
 
+  /** Whether `commit` has a division, which may still be under way. */
+  isDividing(commit: string): boolean {
+    return this.#current?.commit === commit;
+  }
+
   /** Waits for the division of `commit`. Undefined if there is none; if one was needed, a note says why. */
   async finish(commit: string): Promise<ItemDivision | undefined> {
     const outcome = this.#current?.commit === commit ? await this.#current.outcome : undefined;

@@ -50,6 +50,7 @@ import { reportOfRound } from '../outcome.ts';
 import { keepAgentMs } from '../policy.ts';
 import type { AttemptEffect, AttemptSteps, CommittedChange, RoundReport } from '../steps.ts';
 import { Divider } from './divider.ts';
+import { EarlyVerification } from './early-verification.ts';
 import { runChecks } from './findings.ts';
 import { holdBack, missingApproval } from './hold-back.ts';
 import { recordKeptWork } from './kept-work.ts';
@@ -65,6 +66,7 @@ export class WorktreeSteps implements AttemptSteps {
   readonly #attempt: ActiveAttempt;
   readonly #reservedTimeoutMs: Millis;
   readonly #divider: Divider;
+  readonly #early: EarlyVerification;
   /** What was corrected after the agent's git commands. The next feedback begins with it. */
   #correction: string | undefined;
   /** The latest note about ignored files, which is not repeated. */
@@ -76,8 +78,14 @@ export class WorktreeSteps implements AttemptSteps {
   /** `reservedTimeoutMs`: how long to wait for files that another agent has reserved. */
   constructor(attempt: ActiveAttempt, reservedTimeoutMs: Millis, divider = new Divider(attempt, undefined)) {
     this.#divider = divider;
+    this.#early = new EarlyVerification(attempt);
     this.#attempt = attempt;
     this.#reservedTimeoutMs = reservedTimeoutMs;
+  }
+
+  /** Ends what runs beside the steps. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#divider.stop(), this.#early.stop()]);
   }
 
   checkApprovedCommit() {
@@ -302,6 +310,9 @@ export class WorktreeSteps implements AttemptSteps {
     invariant(reviewer !== undefined, 'only a task with a reviewer is reviewed');
     const [{ acceptance, checked, details, holds }, { output, result, usage }] = [findings, round];
     const order = { start, commit, acceptance, checked, holds, details, output, result, scope, usage };
+    const edits = findings.earlierTests && { tests: 'may-rename' as const };
+    if (commit !== start)
+      await this.#early.start({ start, commit, ...edits, ...present({ addedTests: findings.addedTests }) });
     const outcome = await reviewer.review(order);
     if (outcome.kind === 'approved' && outcome.review.index === acceptance?.index) {
       const kept = `The reviewer's acceptance of the holds of ${acceptance.commit.slice(0, 12)} stays`;
@@ -317,9 +328,11 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   async prepareSubmission({
-    requested: { commit },
+    requested,
   }: AttemptEffect<'prepareSubmission'>): ReturnType<AttemptSteps['prepareSubmission']> {
     const { capacity, lease, signal, spec, worktree } = this.#attempt;
+    const { commit } = requested;
+    if (this.#divider.isDividing(commit)) await this.#early.start(requested);
     await this.#divider.finish(commit);
     await capacity.release();
     const files = () => changedPaths(worktree, commit);
@@ -410,7 +423,7 @@ export class WorktreeSteps implements AttemptSteps {
     const { capacity, report, spec, worktree } = this.#attempt;
     const rejection = cause.kind === 'retry' ? cause.rejection : undefined;
     if (notice !== undefined) report(notice);
-    await this.#divider.stop();
+    await this.stop();
     if (rejection) await this.awaitQueueTurn();
     await capacity.acquire('round');
     const conflicts = (rejection && (await this.#mergeHead(rejection))) || [];
