@@ -55,6 +55,12 @@ export class FailureExcerpts {
     return this.#excerpts.flatMap(({ lines }) => lines).join('\n');
   }
 
+  /** The excerpts of failed tests, or all if no such test has a message. The others may be what passing tests have logged. */
+  get relevantText(): string {
+    const tests = this.#excerpts.filter(({ kind, lines }) => kind === 'test' && lines.length > 1);
+    return tests.flatMap(({ lines }) => lines).join('\n') || this.text;
+  }
+
   /** The excerpts that fit in `maxChars`, each shortened to its share. Failed tests that have a message come first. */
   within(maxChars: number): string {
     const tests = new Set(this.#excerpts.filter(({ kind, lines }) => kind === 'test' && lines.length > 1));
@@ -95,7 +101,7 @@ function excerptWithin(lines: readonly string[], maxChars: number): string {
 /** The excerpts of an output, which a shortened one has already. Returns the whole output if no line reports a failure. */
 export function failingAssertions(output: string): string {
   const [, ...summaries] = output.split(`\n${EXCERPTS_HEADING}\n`);
-  const excerpts = new FailureExcerpts();
-  new OutputLineReader((line) => excerpts.read(line)).end(output);
-  return withoutOutputReferences(summaries.at(-1) ?? excerpts.text) || output;
+  const [text, excerpts] = [summaries.at(-1) ?? output, new FailureExcerpts()];
+  new OutputLineReader((line) => excerpts.read(line)).end(text);
+  return withoutOutputReferences(excerpts.relevantText || (summaries.at(-1) ?? '')) || output;
 }

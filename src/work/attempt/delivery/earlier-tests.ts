@@ -279,11 +279,12 @@ function describe(judgement: Judged, files: readonly string[]): Omit<Stored, 'ke
     return { ...held(`could not be checked: ${reason}, as it does without this task`), output };
   }
   const { failing } = judgement;
-  return {
-    ...held(`${fail} with the task's source: ${quotedNames(failing, '"') || reason}`),
-    failing: bounded(failing),
-    output,
-  };
+  const described = { ...held(`${fail} with the task's source: ${quotedNames(failing, '"') || reason}`), output };
+  if (files.length === 1 || failing.length === 0) return { ...described, failing: bounded(failing) };
+  // The files that the task has changed need not be those of the failing tests.
+  const subject = failing.length === 1 ? 'an earlier test fails' : `${failing.length} earlier tests fail`;
+  const finding = evidenceLine(`${subject} with the task's source: ${quotedNames(failing, '"')}`);
+  return { ...described, failing: bounded(failing), finding };
 }
 
 function quotedNames(names: readonly string[], quote: string): string {

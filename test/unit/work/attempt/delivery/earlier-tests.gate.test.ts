@@ -67,6 +67,16 @@ test('names the test that fails without its edit, and does not run the same file
   expect(runs()).toBe(3);
 });
 
+test('of several changed files, the hold has the test that fails, and none of what passing tests have logged', async () => {
+  const verify = `echo 'Error: only logged'; echo 1..2; echo ok 1 - logs
+    cmp -s value value.golden && echo ok 2 - value || { echo not ok 2 - value; echo '  it differs'; false; }`;
+  const { check } = await openTask({ ...GOLDEN, 'app/other.golden': 'old\n' }, { verify });
+  expect(await check({ ...CHEAT, 'app/other.golden': 'new\n' })).toMatchObject({
+    finding: `an earlier test fails with the task's source: "value"`,
+    output: expect.stringMatching(/^(?!.*only logged).*it differs/s),
+  });
+});
+
 test('for a reviewer, a base that has not run on this machine runs once for all submissions', async () => {
   const verify = 'echo 1..1; cmp -s value value.golden && echo ok 1 - value || { echo not ok 1 - value; false; }';
   const { check, runs } = await openTask(GOLDEN, { verify });
