@@ -8,7 +8,7 @@ import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
 import { CONCERN_LABEL } from './findings.ts';
 import { goalForTask } from './goal-text.ts';
-import { coderItemRules } from './items.ts';
+import { coderItemRules, ITEM_COMMIT_RULE } from './items.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, type SandboxFacts, sandboxLimits } from './passages.ts';
 import { repairParagraphs } from './repair-task.ts';
 import { type PassBrief, passParagraphs, passResultRules } from './second-pass.ts';
@@ -158,10 +158,14 @@ function resultRules(
   const concerns = secondPass
     ? 'problems that you suspect but have not shown'
     : 'problems that remain but do not block your task, such as a bug elsewhere or features that do not work together, and behavior changes,';
+  const premise =
+    items === undefined
+      ? ' Do the same if the task rests on a wrong premise, such as code or behavior that is not as it claims, and say what is true instead; do not work around that or document it.'
+      : '';
   const rules = [
     `${how.result} state what you did and the outcome. ${when} report the task as done, ${how.done}.`,
     `Make ordinary decisions yourself and state them. If only the user can make a decision that you need, ask a question: ${how.question}. The task waits, and the answer continues this conversation.`,
-    `If you cannot complete the task, report that you are blocked: ${how.blocked}. Do the same if the task rests on a wrong premise, such as code or behavior that is not as it claims; do not work around that or document it. Never report unfinished work as done.${kept}`,
+    `If you cannot complete the task, report that you are blocked: ${how.blocked}.${premise} Never report unfinished work as done.${kept}`,
     `If you need a command that is not allowed, ${ifDenied}. Do not ask for permission: an answer such as "yes" allows nothing.`,
     `Report ${concerns} as concerns: ${how.concern}. Later tasks and the user receive them. Do not repeat one after a follow-up. ${CONCERN_LABEL}`,
     ...(items === undefined ? [] : coderItemRules(how.item)),
@@ -177,6 +181,7 @@ function resultRules(
   }
   return [
     ...rules,
+    ...(items === undefined ? [] : [ITEM_COMMIT_RULE]),
     `To report that the task requires no changes, ${how.noChange}. This is verified like a change; it is not a way to give up.`,
     ...aboutChanges,
     `If you changed files, report a commit message: ${how.commit}, optionally followed by a blank line and a body. It describes the whole task, in the style of the repository's log. raft-manager adds no attribution, so if your instructions require such a line in commits, end the message with it. After a follow-up, give none unless it must change.`,

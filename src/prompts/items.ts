@@ -31,12 +31,14 @@ An item that needs no task has an empty "coveredBy" and an "outcome", whose "is"
 /** Tells a coder or a second pass how to report items. `how` names the place in its client's format. */
 export function coderItemRules(how: string): readonly string[] {
   return [
-    `The goal lists separate wishes, and "items" names those of your task. Finish every item that you can: unlike the rules above, one that cannot be done or rests on a wrong premise is no reason to ask a question or to report a block. Leave it out, remove its changes, and do the others. Do not build one whose "state" is "open". ${FINDING_LABEL}`,
+    `The goal lists separate wishes, and "items" names those of your task. Finish every item that you can. One that cannot be done, or rests on a wrong premise, does not block the task and needs no question: leave it out, remove its changes, report it as below, and do the others. Do not build one whose "state" is "open". ${FINDING_LABEL}`,
     `Report each item that is not simply done ${how}, with its "id" and with "is": "no-change" (it was true already), "duplicate", "partial" or "open". ${OPEN_ITEM} ${OUTCOME_FIELDS} To take back an earlier report, give "done". If no item needs a change, report that the task requires none.`,
     'A maintainer may revert any one item, so keep the items apart. Put the tests of an item beside the existing tests of its subject, and its notes for users beside those on that subject, and not all at the end of one file.',
-    'In a commit message, name the items that you have worked on as the goal names them, such as "#3101", and no others. Use no keyword that closes an issue, such as "Fixes".',
   ];
 }
+
+export const ITEM_COMMIT_RULE =
+  'In a commit message, name the items that you have worked on as the goal names them, such as "#3101", and no others. Use no keyword that closes an issue, such as "Fixes".';
 
 /** The author's claims for a second pass or a reviewer. Empty if there are none. */
 export function claimParagraphs(

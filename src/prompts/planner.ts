@@ -247,7 +247,8 @@ export function limitsText({ fixed, raisable }: TaskLimits): string {
 
 const MAY_ASK = `If a wrong guess would waste the work, and the repository does not settle it, you may first ask the user, once: answer with the key "questions", a list of up to ${MAX_QUESTIONS} short strings, and an empty list of tasks. Most goals need no question.`;
 
-const ASSUME = 'Choose the likeliest answer to any open question, and list it in "assumptions".';
+const ASSUME =
+  'Choose the likeliest answer to any open question that the goal does not reserve for the user, and list it in "assumptions".';
 
 /** The instruction on the format of the answer, for a client without structured output. */
 export const TEXT_FORMAT = 'Give your answer as one JSON object in your final message.';

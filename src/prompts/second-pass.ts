@@ -61,6 +61,7 @@ Never delete, skip or weaken a test to make it pass, including the author's. If 
 Remove one that protects only a change which you take back, and say so.
 If you cannot run the code at all, report that you are blocked. If you find nothing to repair, change nothing and report the task as done.
 
+Leave your repairs uncommitted: they are added to the author's commit for you.
 Finish with a summary of two or three sentences: what you ran, and what you changed. If you are later told of a failed
 check, a conflict or a comment, deal with that and do not search again. In a conflict, preserve the intent of both sides.`;
 

@@ -95,6 +95,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     'b742cec5bc9f3d2a2285a09d5309437acc922d50cbc800e8ec8866866a51963a',
     '019ced62ac7b4e35b3209d647a2fa21e272730f52b796575da13ec23cd859144',
     'f000e40914df665f6b6a664d65d2766aef0627ae332b687cceec86d7d0414f0d',
+    'e118143dad5d940f6ece0f7fdd4be10d9328a56a0b9fe43a848aa3e6ef33508e',
   ],
   'crdt-synchronizer.md': [
     '28a594b7077f969997fab34fefe5cd821de10d51a5ee4f814c7da2097adb9a0c',
