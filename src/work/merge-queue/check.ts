@@ -2,6 +2,7 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { stepReason } from '#base/errors/reasons.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { changedFilesNotice } from '#consensus/tasks/queue/queue-record.ts';
@@ -28,6 +29,7 @@ export interface CheckOptions extends TurnOptions, Pick<Step, 'confinement' | 'i
   readonly report?: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
+  readonly verifyTimeoutMs?: Millis;
   onOutput(text: string): void;
   /** Receives what `setup` prints. `onOutput` gets only a line that names the command. */
   onSetupOutput?(text: string): void;
@@ -95,9 +97,9 @@ export async function checkVerify(
     if (text !== VERIFY_WAITING_LINE) reader.write(text);
     options.onOutput(text);
   };
-  const startedAt = Date.now();
+  const [startedAt, timeoutMs] = [Date.now(), Math.min(options.verifyTimeoutMs ?? Infinity, STEP_TIMEOUT_MS)];
   const result = await guardSharedState(worktree, 'command', () =>
-    runVerify(worktree, { ...options, command, onOutput, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) }),
+    runVerify(worktree, { ...options, command, onOutput, timeoutMs, ...present({ jobs }) }),
   );
   options.signal.throwIfAborted();
   const tests = present({ tests: result.tests });

@@ -121,6 +121,8 @@ export interface Candidate {
     onPhase?(phase: CheckPhase): void;
     readonly onWait?: WaitListener | undefined;
     readonly onTurn?: WaitListener | undefined;
+    /** Shortens the time limit of `verify`, which begins with its turn. */
+    readonly verifyTimeoutMs?: Millis;
     /** The value of `TASK_IDS`. Default: the stacked tasks. */
     readonly taskIds?: readonly FullId[];
   }): Promise<CheckOutcome>;

@@ -2,6 +2,7 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { ItemJson, ItemProof } from '#consensus/tasks/goal/item.ts';
@@ -12,10 +13,14 @@ import { commitTree } from '../../checks/earlier-tests/earlier-tree.ts';
 import { readItemTests, writeBaseWithTests } from '../../checks/proof/item-tests.ts';
 import { findUnrunTests, type ItemTests, judgeProofs } from '../../checks/proof/judge-proof.ts';
 import type { TestResults } from '../../checks/test-results/results.ts';
+import { lastVerifyTime } from '../../checks/verify-time.ts';
 import { Objects } from '../../git/objects.ts';
 import type { Worktree } from '../../git/place.ts';
 import type { MergeWorkspace } from '../../merge-queue/port.ts';
 import { findAddition, WHOLE } from '../../worktree/record/task-commits.ts';
+
+/** The time limit of `verify` on the base's source, relative to its usual time. The test of a hang or a slowdown may never end there. */
+const BASE_LIMIT = { factor: 4, extraMs: 10_000 } as const;
 
 interface ProofOrder {
   /** The tester's checkout, in which only git objects are written. */
@@ -70,8 +75,10 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
   );
   const prove: ProofTrial['prove'] = async (signal) => {
     const tree = result && (await writeBaseWithTests(checkout, { base, head }).catch(ifSwarmError));
+    const usualMs = await lastVerifyTime(checkout.place, task.worktree);
+    const limit = present({ verifyTimeoutMs: usualMs && usualMs * BASE_LIMIT.factor + BASE_LIMIT.extraMs });
     const without = tree
-      ? await obtainResults(await commitTree(checkout, tree, head), { ...order, signal })
+      ? await obtainResults(await commitTree(checkout, tree, head), { ...order, signal }, limit)
       : undefined;
     return [...judgeProofs(backlog, { result, unrun, without })].map(([item, { names, outcome }]) => ({
       item,
@@ -86,12 +93,13 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
 async function obtainResults(
   commit: string,
   { isFirst, onOutput, signal, task, workspace }: ProofOrder,
+  limit: { readonly verifyTimeoutMs?: Millis } = {},
 ): Promise<TestResults | undefined> {
   const known = (await workspace.tests.read({ commit, task })).at(-1);
   if (known !== undefined || !isFirst) return known?.tests;
   const run = async (): Promise<TestResults | undefined> => {
     const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [] }, signal });
-    const { kind, tests } = await candidate.verify({ onOutput, signal }).finally(() => candidate.release());
+    const { kind, tests } = await candidate.verify({ onOutput, signal, ...limit }).finally(() => candidate.release());
     // With a subject, the merge queue does not take it for a run of its own.
     await workspace.tests.add(
       { commit, task },

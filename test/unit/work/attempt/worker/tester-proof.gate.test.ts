@@ -68,3 +68,27 @@ test.each([
     ]);
   },
 );
+
+test('a new test that never ends on the base does not hold up the verdict', async () => {
+  const criteria = [{ id: 'hang', text: 'It ends.', coveredBy: ['hang'], item: {} }];
+  const run = await mergedRun({
+    ...{ executors: ['exec: agent'], tasks: {}, goal: { criteria, assumptions: [], tester: {} } },
+    verify: `'${process.execPath}' --test *.test.js`,
+    before: (repository) =>
+      void repository.commit({
+        'hang.js': 'setInterval(() => {}, 1000);\n',
+        'old.json': '1',
+        'old.test.js': testOf('old'),
+      }),
+  });
+  await run.work({ id: 'hang', prompt: 'End.', worktree: run.worktree() }, ({ cwd }) => {
+    write(cwd, { 'hang.js': '', 'hang.test.js': "require('node:test')('ends', () => require('./hang.js'));\n" });
+    return 'DONE';
+  });
+  await run.work(
+    { id: 'check', prompt: 'Check.', role: { name: 'tester' }, sandbox: 'off', worktree: run.worktree() },
+    () => ({ structured: { criteria: [{ id: 'hang', status: 'met', evidence: 'Ran it.' }] } }),
+  );
+  const { goal } = await run.store.run();
+  expect([goal.status, goal.items[0].tests.outcome]).toEqual(['met', 'inconclusive']);
+});
