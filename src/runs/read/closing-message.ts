@@ -63,7 +63,7 @@ export async function readItemSubjects(
   run: RunJson,
   goal: GoalJson | undefined = run.goal,
 ): Promise<ReadonlyMap<string, string>> {
-  const ids = goal?.items?.flatMap(({ commits = [] }) => commits[0]?.commit ?? []) ?? [];
+  const ids = goal?.items?.flatMap(({ commits = [] }) => commits.map(({ commit }) => commit)) ?? [];
   const read = async () => {
     const place = ids.length === 0 ? undefined : worktreesOf(project, run);
     return place && readMessages(place, ['--no-walk', '--ignore-missing', ...ids]);

@@ -10,7 +10,7 @@ export interface IssueRow {
   readonly item: ItemJson;
   /** The abbreviated ids of its commits in the result. */
   readonly commits: string;
-  /** The subject of its first commit, or else its title. */
+  /** The subject of the first of its commits that the fewest items share, or else its title. */
   readonly change: string;
   /** What has become of it. Empty if it is simply done. */
   readonly outcome: string;
@@ -44,14 +44,18 @@ export function listIssueRows(
 ): readonly IssueRow[] {
   const rows = new Map(listItemRows(items, { ...context, runId: '' }).map((row) => [row.label, row]));
   const sorted = items.toSorted((one, other) => Number(other.state === 'done') - Number(one.state === 'done'));
+  const sharers = new Map<string, number>();
+  for (const { commit } of items.flatMap(({ commits = [] }) => commits))
+    sharers.set(commit, (sharers.get(commit) ?? 0) + 1);
   return sorted.map((item) => {
     const { commits: { list = [] } = {}, evidence, needsUser = false, outcome } = rows.get(item.id) ?? {};
+    const [own] = list.toSorted((one, other) => (sharers.get(one.commit) ?? 0) - (sharers.get(other.commit) ?? 0));
     const isDone = item.state === 'done';
     const reason = context.waits.get(item)?.reason ?? explainOutcome(item, evidence) ?? '';
     return {
       item,
       commits: formatCommits(list.map((one) => ({ ...one, commit: findProposedCommit(pulls, one.commit) }))),
-      change: (isDone && subjects?.get(list[0]?.commit ?? '')) || item.title,
+      change: (isDone && subjects?.get(own?.commit ?? '')) || item.title,
       outcome: outcome?.text === 'done' ? '' : withItemNames(outcome?.text ?? '', items),
       evidence: isDone ? (item.tests ? PROOFS[item.tests.outcome] : '') : withItemNames(reason, items),
       needsUser,

@@ -5,6 +5,7 @@ import { listDescribedAttempts } from '#integrations/pull-request/described-atte
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { writeDueDigest } from '#runs/host/digest.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
+import { listIssueRows } from '#views/closing/table.ts';
 import { BacklogLog } from '../../support/tasks/backlog-log.ts';
 
 const CONCERNS = [
@@ -58,6 +59,17 @@ const merging = (id) => ({
       { section: 'older', text: 'A tab in a name is dropped.', ids: [id('Tabs')] },
     ],
   },
+});
+
+test('the table describes an item by its own commit, not by groundwork that it shares', () => {
+  const commits = { a: ['ground', 'pair'], b: ['ground', 'own b', 'repair b'], c: ['pair', 'own c'], d: ['ground'] };
+  const items = Object.entries(commits).map(([id, ids]) => ({
+    ...{ id, title: id, state: 'done', tasks: ['t'] },
+    commits: ids.map((commit) => ({ commit, task: 't' })),
+  }));
+  const subjects = new Map(Object.values(commits).flatMap((ids) => ids.map((id) => [id, id])));
+  const rows = listIssueRows(items, { marksLanded: false, subjects, waits: new Map() });
+  expect(rows.map(({ change }) => change)).toEqual(['pair', 'own b', 'own c', 'ground']);
 });
 
 test('without a digest, the sections have the words of the findings, and the minor ones are counted', () => {
