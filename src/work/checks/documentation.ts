@@ -1,20 +1,16 @@
-/** Conflicts in documentation: those that need no agent, and resolutions that have changed nothing else. */
+/** Recognizes the resolution of a conflict that has changed nothing but documentation. */
 
 import { posix } from 'node:path';
 import { Objects } from '../git/objects.ts';
 import { excludingOmitted } from '../git/omitted-paths.ts';
 import { gitIn, type Worktree } from '../git/place.ts';
-import { type Merged, TreeMerger } from '../git/tree-merger.ts';
-import { CLIENT_FILES } from '../worktree/checkout/instruction-files.ts';
+import { TreeMerger } from '../git/tree-merger.ts';
+import { isDocumentPath, PROSE } from '../worktree/conflicts/documents.ts';
 import type { Range } from '../worktree/diff/review-diff.ts';
+import { isTestFile } from '../worktree/files/test-files.ts';
 import { findInstructions } from '../worktree/open/changed-instructions.ts';
 import { readTexts } from './earlier-tests/earlier-tree.ts';
-import { isTestFile } from './earlier-tests/test-files.ts';
 
-/** Formats of prose. `.txt` also has lists of packages and build scripts, and MDX has code. */
-const PROSE = /\.(?:md|markdown|rst)$/i;
-/** Where other tools, plugins and products keep texts for models, and the guidelines that coders are told to follow. */
-const FOR_MODELS = /(?:^|\/)(?:(?:\.[^/]+|agents|prompts|rules|skills)\/|(?:SKILL|CONTRIBUTING)\.\w+$)/i;
 /** Manifests and settings, which name documents to package them. */
 const SETTINGS = /(?:\.(?:json|toml|ya?ml|cfg|in|gemspec)|(?:^|\/)(?:\.\w+ignore|\.gitattributes|CODEOWNERS))$/;
 const DOCTEST = /^\s*>>> /m;
@@ -49,16 +45,6 @@ export async function findResolvedDocuments(
   } finally {
     await merger.close();
   }
-}
-
-/** Resolves the last merge of `merger` if it conflicts only in documentation, and there only between neighbouring lines. */
-export async function joinDocuments(merger: TreeMerger, merged: Merged): Promise<Merged> {
-  const tree = 'conflicts' in merged && merged.conflicts.every(isDocumentPath) && (await merger.resolveNeighbours());
-  return tree ? { tree } : merged;
-}
-
-function isDocumentPath(path: string): boolean {
-  return PROSE.test(path) && !isTestFile(path) && !CLIENT_FILES.test(path) && !FOR_MODELS.test(path);
 }
 
 /** Whether a test, other code or a setting for tests has the name of one of the files, before or after the change. */

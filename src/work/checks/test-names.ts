@@ -1,6 +1,6 @@
 /** Matches the names of tests in two runs. Names need not be unique, so every list is a multiset. */
 import { posix } from 'node:path';
-import { testFileKind } from './earlier-tests/test-files.ts';
+import { testFileKind } from '../worktree/files/test-files.ts';
 import { SEPARATOR, type TestResults } from './test-results/results.ts';
 
 type Names = readonly string[];

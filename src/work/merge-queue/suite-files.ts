@@ -2,11 +2,11 @@
 
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import { commitTree, readTexts } from '../checks/earlier-tests/earlier-tree.ts';
-import { isTestFile } from '../checks/earlier-tests/test-files.ts';
 import { mayHaveTests, testsIn } from '../checks/weakened/test-cases.ts';
 import { isFile, Objects } from '../git/objects.ts';
 import type { RunPlace, Worktree } from '../git/place.ts';
 import { editTree } from '../git/versions.ts';
+import { isTestFile } from '../worktree/files/test-files.ts';
 import { type DeclaredTests, suiteOf } from './test-suites.ts';
 
 /** Counts the declarations of tests in the files that the work changes, before and after it. */

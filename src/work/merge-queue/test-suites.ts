@@ -6,7 +6,7 @@
  */
 
 import { posix } from 'node:path';
-import { isTestDirectory } from '../checks/earlier-tests/test-files.ts';
+import { isTestDirectory } from '../worktree/files/test-files.ts';
 
 /** The number of test declarations that one task adds, for each suite. It is negative if the task removes more than it adds. */
 export type DeclaredTests = ReadonlyMap<string, number>;

@@ -1,11 +1,11 @@
 /** Selects the changed files that a reviewer may skip, and those that it needs for the holds. */
 
-import { isTestFile } from '../../checks/earlier-tests/test-files.ts';
 import { readBlobHeads } from '../../git/blobs.ts';
 import { isFile, Objects } from '../../git/objects.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import { isLockFile } from '../../worktree/conflicts/lock-tools.ts';
 import type { Range } from '../../worktree/diff/review-diff.ts';
+import { isTestFile } from '../../worktree/files/test-files.ts';
 import type { ReviewOrder } from './port.ts';
 
 const GENERATED_NAME = /\.(?:min\.(?:js|css)|(?:js|css)\.map)$/;

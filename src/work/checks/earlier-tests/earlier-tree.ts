@@ -4,9 +4,9 @@ import { type Entry, isPresent, Objects } from '../../git/objects.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { editTree, isFile, modeOf, objectOf, readBlob, type Version } from '../../git/versions.ts';
 import { baselineOf } from '../../worktree/commit/baseline.ts';
+import { isTestFile, testFileKind } from '../../worktree/files/test-files.ts';
 import { readRecord } from '../../worktree/record/record.ts';
 import { withEarlierModules } from './rust-modules.ts';
-import { isTestFile, testFileKind } from './test-files.ts';
 import { testPlaces } from './test-places.ts';
 
 /** A path that differs between two trees. `from` and `to` differ for a rename. */

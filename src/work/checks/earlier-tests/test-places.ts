@@ -3,7 +3,7 @@
  *
  * A test that has moved with its source imports that source relative to its new place, and may be run only there.
  */
-import { isTestFile } from './test-files.ts';
+import { isTestFile } from '../../worktree/files/test-files.ts';
 
 /** A changed file. Its paths differ if it was renamed, and a version is undefined where the file does not exist. */
 interface Change {

@@ -3,9 +3,9 @@
 import type { Objects } from '../../git/objects.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { type Change, changesBetween, editTree, isFile, modeOf, objectOf, type Version } from '../../git/versions.ts';
+import { isTestFile } from '../../worktree/files/test-files.ts';
 import { readTexts } from '../earlier-tests/earlier-tree.ts';
 import { withEarlierModules } from '../earlier-tests/rust-modules.ts';
-import { isTestFile } from '../earlier-tests/test-files.ts';
 import { mayHaveTests, type TestCase, testsIn } from '../weakened/test-cases.ts';
 import type { ChangedTest, ItemTests } from './judge-proof.ts';
 

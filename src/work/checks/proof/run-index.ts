@@ -2,7 +2,7 @@
 
 import { posix } from 'node:path';
 import { matchesStars } from '#base/values/wildcard.ts';
-import { testFileKind } from '../earlier-tests/test-files.ts';
+import { testFileKind } from '../../worktree/files/test-files.ts';
 import { SEPARATOR, type TestResults, type TestStatus } from '../test-results/results.ts';
 
 /** A test as its source declares it. */

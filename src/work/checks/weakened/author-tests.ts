@@ -2,7 +2,7 @@
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { shortened } from '#base/values/text.ts';
 import { commitOf, isAncestor, type RunPlace } from '../../git/place.ts';
-import { isTestFile } from '../earlier-tests/test-files.ts';
+import { isTestFile } from '../../worktree/files/test-files.ts';
 import { finding } from './finding.ts';
 import { mayHaveTests, testsIn } from './test-cases.ts';
 import { findUndoneTests } from './tests.ts';

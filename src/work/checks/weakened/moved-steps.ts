@@ -1,7 +1,7 @@
 /** Follows the steps of `verify` through a move of the files that they check, as when a package becomes a workspace. */
 import { posix } from 'node:path';
 import { Pauses } from '../../git/changes.ts';
-import { isTestFile } from '../earlier-tests/test-files.ts';
+import { isTestFile } from '../../worktree/files/test-files.ts';
 import { argumentsOf, selectedBy } from './arguments.ts';
 import { countedFiles, roleOf } from './programs.ts';
 import { isForeign } from './source-text.ts';

@@ -2,7 +2,7 @@
  * Finds replaced Python tests. In Python a test is a variable, so an added line can replace it without changing the
  * names or counts of a run.
  */
-import { isTestFile } from '../earlier-tests/test-files.ts';
+import { isTestFile } from '../../worktree/files/test-files.ts';
 import { finding, quoted } from './finding.ts';
 import { isForeign, scan } from './source-text.ts';
 import type { FileChange } from './trees.ts';

@@ -1,7 +1,7 @@
 /** Compares what `verify` runs before and after the work on a task. */
 import { posix } from 'node:path';
 import { Pauses } from '../../git/changes.ts';
-import { isTestFile } from '../earlier-tests/test-files.ts';
+import { isTestFile } from '../../worktree/files/test-files.ts';
 import { loosenedArguments } from './arguments.ts';
 import { finding, type Location, quoted } from './finding.ts';
 import type { StepMove, StepMoves } from './moved-steps.ts';

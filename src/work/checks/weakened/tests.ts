@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { listText } from '#base/values/text.ts';
 import { Pauses } from '../../git/changes.ts';
-import { testFileKind } from '../earlier-tests/test-files.ts';
+import { testFileKind } from '../../worktree/files/test-files.ts';
 import { finding, quoted } from './finding.ts';
 import { constraintOf } from './go-constraints.ts';
 import { findReplacedTests } from './replaced-tests.ts';

@@ -65,7 +65,7 @@ export class RunFiles {
     if (lost.length === 0) return new Map(versions);
     return withIndexOf(this.#repository, this.#base, async (git, top) => {
       // Each turn checks out the targets of the links of the previous one.
-      for (const done = new Set<string>(); ; ) {
+      for (const done = new Set<string>(); ;) {
         const next = lost.flatMap((path) => [path, linkTargetIn(top, path)]).filter((path) => !done.has(path));
         if (next.length === 0) return new Map([...versions, ...lost.map((path) => readIn(top, path))]);
         await git(['checkout-index', '--force', '--quiet', '-z', '--stdin'], {

@@ -45,8 +45,7 @@ export type CommitState = 'unchanged' | 'in-result' | 'landed' | 'unmerged';
  * - `ignored`: the agent's files that no commit would contain.
  */
 export type FolderWork =
-  | { readonly risk: string }
-  | { readonly head: string | undefined; readonly ignored: readonly string[] };
+  { readonly risk: string } | { readonly head: string | undefined; readonly ignored: readonly string[] };
 
 export const UNCOMMITTED = { risk: 'it has uncommitted changes; run "git status" there to list them' };
 /** The risk of a directory that is no longer a linked worktree. `git status` fails there. */

@@ -42,7 +42,7 @@ export async function findRepositories(top: string): Promise<readonly NestedRepo
 
 async function checkoutsIn(top: string): Promise<readonly string[]> {
   const found: string[] = [];
-  for (let level = ['']; level.length > 0; ) {
+  for (let level = ['']; level.length > 0;) {
     const listings = await Promise.all(level.map(async (path) => ({ path, entries: await list(join(top, path)) })));
     level = listings.flatMap(({ entries, path }) => {
       if (path !== '' && entries.some(({ name }) => name === '.git')) found.push(path);

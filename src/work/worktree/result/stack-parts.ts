@@ -3,10 +3,10 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { ItemDivision, MergedPart, PlannedPart } from '#consensus/tasks/task/division.ts';
-import { joinDocuments } from '../../checks/documentation.ts';
 import type { AbortOptions, Worktree } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { finalMessage } from '../commit/commit-message.ts';
+import { joinDocuments } from '../conflicts/documents.ts';
 import { readFileDiffs, withWholeFiles, writePartTree } from '../parts/change.ts';
 import { assignLines, numberLines, parseRanges } from '../parts/lines.ts';
 import { partTrailer } from '../record/task-commits.ts';

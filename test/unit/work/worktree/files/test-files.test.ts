@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isTestFile, testFileKind } from '#work/checks/earlier-tests/test-files.ts';
+import { isTestFile, testFileKind } from '#work/worktree/files/test-files.ts';
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
 
