@@ -17,9 +17,6 @@ removeSettings(process.env);
 // The temporary folder of macOS is behind a link, and programs tell the path without it.
 process.env.TMPDIR = realpathSync(tmpdir());
 
-/** Each source file is transformed once for all projects and runs, until it changes. */
-const experimental = { fsModuleCache: true };
-
 // Results must not depend on whether the machine has a sandbox, except in the projects that require one.
 process.env.RAFT_MANAGER_NO_SANDBOX = '1';
 const withSandbox: Options = { env: { RAFT_MANAGER_NO_SANDBOX: '' } };
@@ -99,7 +96,8 @@ export default defineConfig({
         include: filesOf(name),
         runner: 'test/support/runner.ts',
         setupFiles: ['test/support/setup.ts'],
-        experimental,
+        // Each source file is transformed once for all projects and runs, until it changes.
+        fsModuleCache: true,
         ...timeouts,
         ...options,
       },

@@ -53,7 +53,7 @@ class Meter {
 
   acknowledged(count: number, now: number): void {
     this.underWay -= count;
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const oldest = this.#sent[0];
       if (oldest === undefined) return;
       const part = Math.min(left, oldest.count);

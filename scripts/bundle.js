@@ -9,7 +9,7 @@ import { root } from './root.js';
 
 const OUTPUT_OPTIONS = {
   platform: 'node',
-  target: 'node20.19',
+  target: 'node26',
   // Identifiers are kept and lines are short, for stack traces.
   minifyWhitespace: true,
   lineLimit: 200,

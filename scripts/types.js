@@ -57,7 +57,7 @@ const TASK_ID = /^(Bare|Full|Task)?Id$/;
 
 /** Writes `string` for every form of a task id, and removes the parameter `Id`, which must be the last of its type. */
 async function withPlainTaskIds(code) {
-  const { default: ts } = await import('typescript');
+  const { default: ts } = await import('@typescript/typescript6');
   const source = ts.createSourceFile('index.d.ts', code, ts.ScriptTarget.Latest, true);
   const isId = (name) => name !== undefined && TASK_ID.test(name.getText());
   const generic = source.statements.filter(({ typeParameters }) => isId(typeParameters?.at(-1).name));
@@ -80,7 +80,7 @@ async function withPlainTaskIds(code) {
 
 /** Replaces types inferred from zod schemas by their definition, and removes the schemas. */
 async function withoutSchemas(code) {
-  const { default: ts } = await import('typescript');
+  const { default: ts } = await import('@typescript/typescript6');
   // The compiler resolves zod from this path; the file itself is never written.
   const path = join(import.meta.dirname, 'index.d.ts');
   const source = ts.createSourceFile(path, code, ts.ScriptTarget.Latest, true);

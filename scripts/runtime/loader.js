@@ -1,4 +1,4 @@
-// Loads the chunks of the program. Node's own loaders accept no code cache before Node 22, and take longer for each file.
+// Loads the chunks of the program. Node's own loaders take longer for each file.
 import { readFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { join } from 'node:path';

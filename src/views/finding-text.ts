@@ -14,11 +14,7 @@ const KIND_NOUNS: Readonly<Record<Finding['kind'] | 'gap', string>> = {
 
 /** The list of a report to which a finding belongs. */
 export type FindingGroup =
-  | 'defects'
-  | 'behavior'
-  | 'serious'
-  | 'minor'
-  | Exclude<Finding['state']['is'], 'reproduced' | 'suspected'>;
+  'defects' | 'behavior' | 'serious' | 'minor' | Exclude<Finding['state']['is'], 'reproduced' | 'suspected'>;
 
 export function findingGroup({ about, kind, severity, state }: Finding): FindingGroup {
   if (state.is !== 'suspected' && state.is !== 'reproduced') return state.is;

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import ts from 'typescript';
+import ts from '@typescript/typescript6';
 
 /** The kinds of `TaskCommand` according to the types of a built release. */
 export function commandKinds(folder: string): readonly string[] {

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import ts from '@typescript/typescript6';
 import { Command, Option } from 'commander';
-import ts from 'typescript';
 import { expect, onTestFinished, test } from 'vitest';
 import { missingCommands, treeOf } from './command-tree.ts';
 import { missingFields, shapeOf } from './json-shape.ts';

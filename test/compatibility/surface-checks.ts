@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import ts from 'typescript';
+import ts from '@typescript/typescript6';
 import { afterAll, describe, expect, test } from 'vitest';
 import { createProgram } from '#surfaces/cli/program.ts';
 import { missingCommands, treeOf } from './command-tree.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
-import ts from 'typescript';
+import ts from '@typescript/typescript6';
 import { holdBacklogSession, unpackBacklogRuns } from './backlog-session.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { CommandTree } from './command-tree.ts';

@@ -1,4 +1,4 @@
-import ts from 'typescript';
+import ts from '@typescript/typescript6';
 
 /**
  * `output`: a program written for `then` reads a value of `now`. `input`: it passes a value of `then`. Additions are

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { everyNth, parseSeed, SEED } from './seed.ts';
 
@@ -21,16 +21,18 @@ const EXEMPT = [
 
 const isUnseeded = (line: string): boolean => UNSEEDED.some((pattern) => pattern.test(line));
 
+const findLines = (matches) =>
+  readdirSync('test', { recursive: true, encoding: 'utf8' })
+    .filter((name) => /\.tsx?$/.test(name) && !EXEMPT.includes(name))
+    .flatMap((name) =>
+      readFileSync(`test/${name}`, 'utf8')
+        .split('\n')
+        .flatMap((line, at) => (matches(line) ? `test/${name}:${at + 1}: ${line.trim()}` : [])),
+    );
+
 describe('unseeded randomness', () => {
   test('is in no test', () => {
-    const found = readdirSync('test', { recursive: true, encoding: 'utf8' })
-      .filter((name) => /\.tsx?$/.test(name) && !EXEMPT.includes(name))
-      .flatMap((name) =>
-        readFileSync(`test/${name}`, 'utf8')
-          .split('\n')
-          .flatMap((line, at) => (isUnseeded(line) ? `test/${name}:${at + 1}: ${line.trim()}` : [])),
-      );
-    expect(found, 'use createRandom(SEED), with SEED of test/support/seed.ts').toEqual([]);
+    expect(findLines(isUnseeded), 'use createRandom(SEED), with SEED of test/support/seed.ts').toEqual([]);
   });
 
   test.each([
@@ -46,8 +48,12 @@ describe('unseeded randomness', () => {
   });
 });
 
-test('property tests get the seed', () => {
-  expect(fc.check(fc.property(fc.nat(), () => true)).seed).toBe(SEED);
+test('property tests get the seed', async () => {
+  await expect(fc.assert(fc.property(fc.nat(), () => false))).rejects.toThrow(`seed: ${SEED},`);
+});
+
+test('every property is awaited, because its test would otherwise pass before it has run', () => {
+  expect(findLines((line) => /(?<!await )\bfc\.assert\(/.test(line))).toEqual([]);
 });
 
 describe('TEST_SEED', () => {

@@ -44,8 +44,7 @@ export interface RetryState {
 }
 
 export type RetryDecision =
-  | { readonly kind: 'retry'; readonly delayMs: Millis }
-  | { readonly kind: 'give-up'; readonly reason: string };
+  { readonly kind: 'retry'; readonly delayMs: Millis } | { readonly kind: 'give-up'; readonly reason: string };
 
 /** Decides what follows a transient failure. A requested delay can lengthen the backoff, but never shortens it. */
 export function nextRetry(

@@ -187,13 +187,7 @@ export type Message =
  * - `divergence`: a state or log that differs from the majority's at the same index.
  */
 export type MisconductKind =
-  | 'refused-hello'
-  | 'malformed-frame'
-  | 'replayed-frame'
-  | 'flood'
-  | 'term-flood'
-  | 'two-votes'
-  | 'divergence';
+  'refused-hello' | 'malformed-frame' | 'replayed-frame' | 'flood' | 'term-flood' | 'two-votes' | 'divergence';
 
 export interface Misconduct {
   readonly kind: MisconductKind;

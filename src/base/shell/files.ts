@@ -115,12 +115,8 @@ export async function withFile<T>(
   flags: string | number,
   work: (file: promises.FileHandle) => Promise<T>,
 ): Promise<T> {
-  const file = await open(path, flags);
-  try {
-    return await work(file);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, flags);
+  return await work(file);
 }
 
 /** Makes the names of new and renamed files in a folder durable. */

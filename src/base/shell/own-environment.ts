@@ -2,7 +2,7 @@ import { closeSync, readFileSync, readSync, realpathSync, writeSync } from 'node
 import { isMainThread } from 'node:worker_threads';
 import { ifMissing, orElse } from '../errors/errors.ts';
 import { openSync } from './files.ts';
-import type { Spawn, Spawned } from './spawn.ts';
+import { type Spawned, spawnPlain } from './spawn.ts';
 
 /**
  * Every process of the same user, and so every task, can read the environment that a process was started with from
@@ -27,7 +27,6 @@ function mayBeSeen(name: string): boolean {
  * reads by calling `takeEnvironment` first. It has an IPC channel, and its output goes to the descriptor `log`.
  */
 export function spawnOwn(
-  spawn: Spawn,
   command: readonly string[],
   log: number | 'ignore',
   environment: NodeJS.ProcessEnv = process.env,
@@ -35,7 +34,7 @@ export function spawnOwn(
   const entries = Object.entries(environment);
   const seen = Object.fromEntries(entries.filter(([name]) => mayBeSeen(name)));
   const secrets = Object.fromEntries(entries.filter(([name]) => !mayBeSeen(name)));
-  return spawn(command, {
+  return spawnPlain(command, {
     // A supervisor may outlive the folder in which it was started.
     cwd: orElse(() => realpathSync.native('.'), ifMissing) ?? '/',
     environment: { ...seen, [HANDED_OVER]: String(HANDED_OVER_FD) },
@@ -91,7 +90,7 @@ interface Secret {
 
 function secretsIn(initial: Buffer): readonly Secret[] {
   const secrets: Secret[] = [];
-  for (let at = 0; at < initial.length; ) {
+  for (let at = 0; at < initial.length;) {
     const end = initial.indexOf(0, at) === -1 ? initial.length : initial.indexOf(0, at);
     const name = initial.toString('utf8', at, end).split('=', 1)[0] ?? '';
     const value = at + Buffer.byteLength(name) + 1;

@@ -31,7 +31,7 @@ export const spawnSync = ((program: string, args: readonly string[], options: Sp
   }
 }) as typeof spawnAndWait;
 
-/** A file descriptor of the new process. A `pipe` is a Unix socket. A number is a descriptor of this process; bytes are input. */
+/** A file descriptor of the new process. A `pipe` is a Unix socket. A number is a descriptor of this process; bytes are input. Only `spawnPlain` takes `ipc`. */
 type Descriptor = 'ignore' | 'pipe' | 'ipc' | number | Uint8Array;
 
 interface SpawnOptions {
@@ -106,15 +106,13 @@ export async function loadSpawn(): Promise<Spawn> {
       cwd,
       env: environment,
       extendEnv: false,
-      stdio: stdio as NonNullable<Options['stdio']>,
-      // The format of IPC messages in all releases.
-      serialization: 'json',
+      stdio: stdio as NonNullable<Extract<Options, { encoding?: 'utf8' | 'utf16le' }>['stdio']>,
       detached: session === 'new',
       buffer: false,
       reject: false,
     });
     const { pid } = child;
-    if (pid !== undefined) return { kind: 'running', pid, child: child as ChildProcess, closed: child };
+    if (pid !== undefined) return { kind: 'running', pid, child: child.nodeChildProcess, closed: child };
     const error = child.then(({ code = 'EINVAL', originalMessage = '' }) => ({ code, message: originalMessage }));
     return { kind: 'failed', error };
   });

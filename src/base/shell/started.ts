@@ -19,8 +19,7 @@ export interface Start {
 }
 
 export type Exit =
-  | { readonly kind: 'exited'; readonly exitCode: number }
-  | { readonly kind: 'signalled'; readonly signal: string };
+  { readonly kind: 'exited'; readonly exitCode: number } | { readonly kind: 'signalled'; readonly signal: string };
 
 /** The end of a program that the signal with this number has killed. Real-time signals have no name. */
 export function killedBy(number: number): Exit {

@@ -18,7 +18,7 @@ function matches<Element, Item>(
   let at = 0;
   let star = -1;
   let resumeAt = 0;
-  for (let item = 0; item < items.length; ) {
+  for (let item = 0; item < items.length;) {
     const element = pattern[at];
     const value = items[item];
     if (element !== undefined && isStar(element)) {

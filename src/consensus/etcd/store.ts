@@ -329,7 +329,7 @@ export class EtcdStore {
     { at, limit }: { readonly at: Revision; readonly limit: number },
   ): AsyncGenerator<KeyValue> {
     const { key: first, range_end } = this.range(name);
-    for (let key = first; ; ) {
+    for (let key = first; ;) {
       const request = { key, range_end, limit: String(limit), revision: String(at) };
       const { kvs = [], more } = await this.#gateway.ask<RangeAnswer>('kv/range', request);
       yield* kvs;

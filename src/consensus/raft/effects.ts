@@ -46,8 +46,7 @@ export type MembershipReply =
 
 /** Result of `propose`. */
 export type ProposalReply =
-  | { readonly kind: 'appended'; readonly firstIndex: LogIndex }
-  | { readonly kind: 'refused'; readonly code: ErrorCode };
+  { readonly kind: 'appended'; readonly firstIndex: LogIndex } | { readonly kind: 'refused'; readonly code: ErrorCode };
 
 export type TransferReply =
   /** `timeout-now` was sent to the target; the following election decides. */

@@ -167,7 +167,7 @@ export function* readStretches(segment: SegmentToRead): Generator<Stretch> {
   const { bytes, durableBytes } = segment;
   const hasFormer = isReused(bytes);
   let before: ReadState = { openGroup: 1, validBytes: 0 };
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const placed = decodeRecord(bytes, offset);
     const isPastEnd = offset > 0 && offset >= durableBytes;
     if (hasFormer && isPastEnd && findRecord(bytes, offset, before.openGroup) === undefined) {

@@ -118,7 +118,7 @@ export async function streamSnapshot(
 ): Promise<{ readonly meta: SnapshotMeta; readonly bytes: number }> {
   const decoder = new SnapshotDecoder(reading);
   const slice = Buffer.allocUnsafeSlow(MAX_SNAPSHOT_PIECE_BYTES);
-  for (let bytes = 0; ; ) {
+  for (let bytes = 0; ;) {
     const { bytesRead } = await handle.read(slice, 0, slice.length, bytes);
     if (bytesRead === 0) return { meta: decoder.finish(), bytes };
     bytes += bytesRead;

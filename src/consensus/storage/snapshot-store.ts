@@ -83,16 +83,13 @@ export class SnapshotFiles implements SnapshotStore {
   load(onPiece: (piece: Uint8Array) => void, done: Done<SnapshotMeta>): void {
     this.#run(async () => {
       const { handle, stored } = await this.#openLatest();
-      try {
-        const whileOpen = (piece: Uint8Array): void => {
-          this.#checkOpen();
-          onPiece(piece);
-        };
-        const reading = { path: stored.path, clusterId: this.#clusterId, onPiece: whileOpen };
-        return (await streamSnapshot(handle, reading)).meta;
-      } finally {
-        await handle.close();
-      }
+      await using file = handle;
+      const whileOpen = (piece: Uint8Array): void => {
+        this.#checkOpen();
+        onPiece(piece);
+      };
+      const reading = { path: stored.path, clusterId: this.#clusterId, onPiece: whileOpen };
+      return (await streamSnapshot(file, reading)).meta;
     }, done);
   }
 
@@ -203,7 +200,7 @@ export class SnapshotFiles implements SnapshotStore {
   #reader(handle: FileHandle, { meta, path, bytes }: StoredSnapshot): SnapshotReader {
     const read = async (offset: number, length: number): Promise<Uint8Array> => {
       const piece = Buffer.allocUnsafeSlow(length);
-      for (let held = 0; held < length; ) {
+      for (let held = 0; held < length;) {
         const { bytesRead } = await handle.read(piece, held, length - held, offset + held);
         if (bytesRead === 0) throw new SwarmError('DATA_DAMAGED', `${path} was truncated`, { path });
         held += bytesRead;

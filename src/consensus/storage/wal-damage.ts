@@ -97,7 +97,7 @@ const TWO_32 = 2 ** 32;
 
 /** True when `[from, to)` contains a sector of zeros. The first sector starts at `from`. */
 function hasMissingSector(bytes: Buffer, from: number, to: number): boolean {
-  for (let start = from; ; ) {
+  for (let start = from; ;) {
     const end = (Math.floor(start / SECTOR_BYTES) + 1) * SECTOR_BYTES;
     if (end > to) return false;
     if (isZero(bytes, start, end)) return true;

@@ -150,7 +150,7 @@ class Replay {
     this.#end = { ...NOTHING, group: this.#group };
     let version = WAL_VERSION;
     let groupStart = 0;
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const placed = decodeRecord(bytes, offset);
       if (placed === undefined) return offset;
       if (offset === 0) version = this.#begin(placed, segment);

@@ -13,8 +13,7 @@ import type { HttpText, LinkRole } from './port.ts';
 export type Guard = (request: IncomingMessage) => GuardVerdict;
 
 type GuardVerdict =
-  | { readonly kind: 'welcome'; readonly path: string }
-  | { readonly kind: 'refused'; readonly reason: string };
+  { readonly kind: 'welcome'; readonly path: string } | { readonly kind: 'refused'; readonly reason: string };
 
 interface GuardOptions {
   /** The server's addresses. Loopback names are always allowed. */

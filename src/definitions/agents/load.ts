@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer';
 import { constants } from 'node:fs';
-import type { FileHandle } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_AGENT_FILE_BYTES } from '#base/limits/agent-files.ts';
@@ -79,9 +78,8 @@ export async function rereadAgentFile({ source }: AgentDefinition) {
 const READ = constants.O_RDONLY | constants.O_NONBLOCK;
 
 async function readBounded(path: string): Promise<Uint8Array> {
-  let file: FileHandle | undefined;
   try {
-    file = await open(path, READ);
+    await using file = await open(path, READ);
     if (!(await file.stat()).isFile())
       throw new SwarmError('BAD_INPUT', `${path} is not a regular file`, { file: path });
     // One byte more than allowed. `end` is inclusive.
@@ -89,8 +87,6 @@ async function readBounded(path: string): Promise<Uint8Array> {
   } catch (error) {
     if (error instanceof SwarmError) throw error;
     throw new SwarmError('BAD_INPUT', `cannot read the agent file ${path}: ${messageOf(error)}`, { file: path });
-  } finally {
-    await file?.close();
   }
 }
 

@@ -95,7 +95,7 @@ export class TrustStore {
 
   /** Concurrent processes must not overwrite each other's decisions. */
   async #lock(): Promise<() => void> {
-    for (const deadline = performance.now() + LOCK_PATIENCE_MS; ; ) {
+    for (const deadline = performance.now() + LOCK_PATIENCE_MS; ;) {
       try {
         return lockFolder(this.#folder);
       } catch (error) {

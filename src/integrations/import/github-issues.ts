@@ -153,7 +153,7 @@ export async function* queryNumbered(
   selection: string,
   { field = 'issue', numbers, onProgress, size: largest = ISSUES_PER_REQUEST }: BatchRequest,
 ): AsyncGenerator<QueryResult & { readonly batch: readonly number[] }> {
-  for (let from = 0, size = largest; from < numbers.length; ) {
+  for (let from = 0, size = largest; from < numbers.length;) {
     const batch = numbers.slice(from, from + size);
     onProgress?.(
       `reading ${counted(numbers.length, 'issue')} of ${repository.path}${from > 0 ? `, ${from} done` : ''} ...`,

@@ -20,8 +20,7 @@ interface Victim {
 }
 
 type Stage =
-  | { readonly name: 'starting' | 'finishing' }
-  | { readonly name: 'electing' | 'reassigning'; readonly victim: Victim };
+  { readonly name: 'starting' | 'finishing' } | { readonly name: 'electing' | 'reassigning'; readonly victim: Victim };
 
 /** Kills the coordinator once all agents work, and cues them when the swarm has recovered and when a task is merged. */
 export class Director {

@@ -4,7 +4,6 @@ import { closeSync } from 'node:fs';
 import { asSwarmError, type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
 import { spawnOwn } from '#base/shell/own-environment.ts';
 import { sendToParent } from '#base/shell/parent-channel.ts';
-import { loadSpawn } from '#base/shell/spawn.ts';
 import { hostLogOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { describeExit, openLog } from '#swarm/hosting/child.ts';
@@ -32,7 +31,7 @@ export async function detach(
   prepareStateFolder(project.state);
   const logFile = hostLogOf(runFolderOf(project, key));
   const log = openLog(logFile, 'a', (reason) => warn(`the run has no log file: ${reason}`));
-  const spawned = spawnOwn(await loadSpawn(), [...RAFT_MANAGER, 'run-host'], log, withoutSession(environment));
+  const spawned = spawnOwn([...RAFT_MANAGER, 'run-host'], log, withoutSession(environment));
   if (log !== 'ignore') closeSync(log);
   if (spawned.kind === 'failed')
     throw new SwarmError('STOPPED', `cannot start the run: ${(await spawned.error).message}`);

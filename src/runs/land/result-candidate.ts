@@ -23,10 +23,7 @@ export interface LandingCandidate extends Extract<ResultUpdate, { kind: 'updated
 
 /** The outcome of building a candidate. `contained` means that the target already has the work. */
 export type BuildOutcome =
-  | LandingCandidate
-  | Extract<ResultUpdate, { kind: 'conflict' }>
-  | BaseRefusal
-  | typeof CONTAINED;
+  LandingCandidate | Extract<ResultUpdate, { kind: 'conflict' }> | BaseRefusal | typeof CONTAINED;
 
 const CONTAINED = { kind: 'contained' } as const;
 

@@ -79,7 +79,7 @@ export class SharedRunCleaner implements InstancePlugin {
   async #work(): Promise<void> {
     const { clock, onTrouble } = this.#host;
     const { signal } = this.#stopping;
-    for (let pauseMs = FIRST_PAUSE_MS; this.#pending.size > 0 && !signal.aborted; ) {
+    for (let pauseMs = FIRST_PAUSE_MS; this.#pending.size > 0 && !signal.aborted;) {
       this.#wake = new AbortController();
       await pause(clock, pauseMs, AbortSignal.any([signal, this.#wake.signal]));
       pauseMs = this.#wake.signal.aborted ? FIRST_PAUSE_MS : Math.min(2 * pauseMs, MAX_PAUSE_MS);

@@ -113,7 +113,7 @@ export function pollRun(
   const isPrivate = run.log.kind === 'private';
   return run.log.keepOpen(async () => {
     try {
-      for (let { record } = run; record && isBusy(run.context, record) && record.settledIndex <= after; ) {
+      for (let { record } = run; record && isBusy(run.context, record) && record.settledIndex <= after;) {
         await delay(RUN_POLL_MS, undefined, { signal });
         if (mayHaveChanged(record)) record = await run.refresh();
       }

@@ -173,7 +173,7 @@ export function encodeRecord(record: UpdateRecord): Buffer {
 /** Calls back with every record before the first incomplete one. */
 function readRecords(bytes: Buffer, onRecord: (record: UpdateRecord) => void): Ending {
   if (!bytes.subarray(0, FILE_HEADER.length).equals(FILE_HEADER)) return beginning(bytes);
-  for (let at = FILE_HEADER.length; at < bytes.length; ) {
+  for (let at = FILE_HEADER.length; at < bytes.length;) {
     const end = at + FRAME_BYTES > bytes.length ? Infinity : at + FRAME_BYTES + bytes.readUInt32LE(at);
     if (end > bytes.length) return endingBehind(bytes, at);
     const body = bytes.subarray(at + FRAME_BYTES, end);

@@ -149,9 +149,9 @@ export class UpdateStore {
   async #put(records: readonly Buffer[]): Promise<SwarmError | undefined> {
     if (this.#failure !== undefined || records.length === 0) return this.#failure;
     try {
-      this.#log ??= await this.#begin();
-      await this.#log.appendFile(Buffer.concat(records));
-      await this.#log.datasync();
+      const log = this.#log ?? (await this.#begin());
+      await log.appendFile(Buffer.concat(records));
+      await log.datasync();
       this.#failure ??= this.#checkPlace() ?? undefined;
     } catch (error) {
       this.#failure = diskError(this.#options.folder, error);
@@ -163,6 +163,8 @@ export class UpdateStore {
     const { folder, writerId } = this.#options;
     const path = join(folder, nameOf(this.#number, 'log'));
     const log = await open(path, 'ax', 0o600);
+    // At once, so that it is closed even if its header cannot be written.
+    this.#log = log;
     this.#checkPlace = placeCheckOf(path);
     await log.appendFile(Buffer.concat([FILE_HEADER, encodeRecord({ type: 'writer', ...writerId })]));
     await syncFolder(folder);
@@ -174,14 +176,13 @@ export class UpdateStore {
   async compact(states: States): Promise<void> {
     try {
       // Later updates go to the next log. Those in earlier logs are in the states, which are read now.
-      const former = await this.#alone(async () => {
+      await using _former = await this.#alone(async () => {
         if (this.#failure !== undefined) throw this.#failure;
         this.#appendedBytes = 0;
         return this.#endLog();
       });
       const number = this.#number;
       await this.#writeState(number, states);
-      await former?.close();
       await this.#removeBefore(number);
     } catch (error) {
       this.#failure ??= diskError(this.#options.folder, error);

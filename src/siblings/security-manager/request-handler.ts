@@ -121,7 +121,7 @@ async function awaitCertificate(
   { context, nextChange }: HandlerOptions,
 ): Promise<string> {
   const publicKey = createPublicKey(await verifyRequest(csr));
-  for (const deadline = performance.now() + SIGNING_TIMEOUT_MS; performance.now() < deadline; ) {
+  for (const deadline = performance.now() + SIGNING_TIMEOUT_MS; performance.now() < deadline;) {
     const { cert, request } = readSecurityRecords(context.machine);
     const made = cert.get(memberId)?.value.certificate;
     if (made !== undefined && new X509Certificate(made).publicKey.equals(publicKey)) return made;

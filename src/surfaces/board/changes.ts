@@ -81,7 +81,7 @@ export function changesIn(base: string, text: string): Changes {
 
 /** Splits a diff by file. A content line cannot be mistaken for a header, because it always has a prefix. */
 function* splitByFile(text: string): Generator<string> {
-  for (let at = text.startsWith('diff --git ') ? 0 : text.indexOf('\ndiff --git ') + 1; at < text.length; ) {
+  for (let at = text.startsWith('diff --git ') ? 0 : text.indexOf('\ndiff --git ') + 1; at < text.length;) {
     const next = text.indexOf('\ndiff --git ', at);
     const end = next === -1 ? text.length : next + 1;
     if (text.startsWith('diff --git ', at)) yield text.slice(at, end);

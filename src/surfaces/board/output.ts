@@ -105,7 +105,7 @@ async function readBlock(
 ): Promise<{ readonly lines: readonly LogLine[]; readonly isFirst: boolean }> {
   const lines: LogLine[] = [];
   let isFirst = false;
-  for (let from = start; from <= end; ) {
+  for (let from = start; from <= end;) {
     const limit = end - from + 1;
     const page = await swarm.query({ kind: 'log', from, limit, task: id });
     const next = page.next ?? (page.lines.at(-1)?.index ?? from - 1) + 1;

@@ -11,7 +11,7 @@ export function packageVersion(): string {
   return readPackage().version;
 }
 
-/** The versions of Node that it runs on, such as `>=20.19`. */
+/** The versions of Node that it runs on, such as `>=26`. */
 export function nodeRange(): string {
   return readPackage().engines.node;
 }

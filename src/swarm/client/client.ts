@@ -239,7 +239,7 @@ export class ClusterClient implements Swarm {
     const deadline = this.#clock.now() + (options.timeoutMs ?? this.#timeoutMs);
     if (query.kind !== 'tasks') return (await this.#ask(query, deadline)) as Answers[Q['kind']];
     const tasks: TaskJson[] = [];
-    for (let from: number | null = 0; from !== null; ) {
+    for (let from: number | null = 0; from !== null;) {
       const page = (await this.#ask({ ...query, from }, deadline)) as TaskPage;
       tasks.push(...page.tasks);
       from = page.next;

@@ -32,8 +32,7 @@ export const REQUEST = {
 
 /** A query on the wire. All tasks may not fit into one frame, so they come in pages. */
 export type WireQuery =
-  | Exclude<Query, { kind: 'tasks' }>
-  | (Extract<Query, { kind: 'tasks' }> & { readonly from: number });
+  Exclude<Query, { kind: 'tasks' }> | (Extract<Query, { kind: 'tasks' }> & { readonly from: number });
 
 export interface TaskPage {
   readonly tasks: readonly TaskJson[];

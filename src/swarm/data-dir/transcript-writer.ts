@@ -61,7 +61,7 @@ export class TranscriptWriter {
   }
 
   #collect({ text, type }: TextEntry): void {
-    for (let rest = text; rest !== ''; ) {
+    for (let rest = text; rest !== '';) {
       const piece = clip(rest, MAX_TRANSCRIPT_ENTRY_CHARS);
       if ((this.#chunk?.text.length ?? 0) + piece.length > MAX_TRANSCRIPT_ENTRY_CHARS) this.#flush();
       this.#chunk ??= { at: Date.now(), type, text: '' };
@@ -124,7 +124,7 @@ export class TranscriptWriter {
   #write(line: Buffer): void {
     if (this.#file === undefined) return;
     try {
-      for (let done = 0; done < line.length; ) done += writeSync(this.#file, line, done);
+      for (let done = 0; done < line.length;) done += writeSync(this.#file, line, done);
       this.#bytes += line.length;
     } catch (error) {
       this.#onError(error);

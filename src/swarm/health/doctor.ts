@@ -136,9 +136,9 @@ function checkPlaces({ workspace, beside }: Roster): readonly Finding[] {
 
 /** What this process runs on, and what the package asks for (`engines` of its package.json). */
 export interface Runtime {
-  /** Such as `20.19.1`. */
+  /** Such as `26.1.0`. */
   readonly version: string;
-  /** Such as `>=20.19`. */
+  /** Such as `>=26`. */
   readonly range: string;
 }
 

@@ -5,7 +5,6 @@ import { isSystemError } from '#base/errors/errors.ts';
 import { mkdirSync, openSync } from '#base/shell/files.ts';
 import { spawnOwn } from '#base/shell/own-environment.ts';
 import { endSession, type Mark, recentSessions } from '#base/shell/processes.ts';
-import { spawnPlain } from '#base/shell/spawn.ts';
 
 /** Time for the scripts of a dead instance to remove their lock files, before another instance repeats the task. */
 const SCRIPT_GRACE_MS = 500;
@@ -97,7 +96,7 @@ export interface Child {
  */
 export function startChild(command: readonly string[], logFile: string, options: ChildOptions): Child {
   const log = openLog(logFile, 'a', (reason) => options.onMessage({ type: 'no-log', reason }));
-  const spawned = spawnOwn(spawnPlain, command, log, options.environment);
+  const spawned = spawnOwn(command, log, options.environment);
   if (log !== 'ignore') closeSync(log);
   if (spawned.kind === 'failed') {
     void spawned.error.then(({ message }) => {

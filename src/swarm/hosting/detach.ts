@@ -2,7 +2,6 @@ import { closeSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
 import { spawnOwn } from '#base/shell/own-environment.ts';
-import { loadSpawn } from '#base/shell/spawn.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { ClusterStatus } from '../client/status.ts';
 import { describeExit, openLog } from './child.ts';
@@ -53,7 +52,7 @@ async function detachSupervisor(
   const log = openLog(logFile, 'w', (reason) => {
     onWarning(`the supervisor is running without a log file: ${reason}`);
   });
-  const spawned = spawnOwn(await loadSpawn(), command, log);
+  const spawned = spawnOwn(command, log);
   if (log !== 'ignore') closeSync(log);
   if (spawned.kind === 'failed') {
     throw new SwarmError('STOPPED', `cannot start the supervisor: ${(await spawned.error).message}`);

@@ -45,7 +45,7 @@ export async function waitForLeader(
   const startedAt = clock.now();
   const progress = new StartProgress(startedAt);
   const stopped = once(stop, 'abort').then(() => undefined);
-  for (let reportAtMs = SLOW_ELECTION_MS, waitedMs = 0; !stop.aborted; ) {
+  for (let reportAtMs = SLOW_ELECTION_MS, waitedMs = 0; !stop.aborted;) {
     const status = await Promise.race([fetchStatus(grown(RESPONSE_MS, waitedMs)), stopped]);
     if (status === undefined) break;
     waitedMs = clock.now() - startedAt;

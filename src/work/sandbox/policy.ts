@@ -30,6 +30,8 @@ export interface SandboxPolicy {
   readonly readable?: readonly string[];
   /** The hosts that may be reached: `NAME`, `*.DOMAIN` or an IP address, each with an optional `:PORT`. */
   readonly hosts: readonly string[];
+  /** Whether a command may start a sandbox of its own on Linux under `strict`, as it always may under `auto`. */
+  readonly allowsNesting?: boolean;
   /** `TMPDIR` of all commands, and one of `writable`. Default: a new directory for each command. */
   readonly temporary?: string;
 }

@@ -17,6 +17,8 @@ export function runtimeConfig(policy: SandboxPolicy, platform: NodeJS.Platform):
     network: { allowedDomains: [...hosts], deniedDomains: [], allowLocalBinding: true },
     // Go verifies certificates through `trustd`, which fetches URLs in them from outside the sandbox.
     enableWeakerNetworkIsolation: isMacOs && mode === 'auto',
+    // In a namespace of its own, a command can undo the mounts that make paths read-only.
+    allowNestedUserNamespaces: mode === 'auto' || policy.allowsNesting === true,
     mandatoryDenySearchDepth: 1,
     filesystem: {
       allowWrite: [...writable],

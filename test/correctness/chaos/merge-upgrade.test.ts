@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -21,7 +21,12 @@ afterAll(() => rmSync(checkout, { recursive: true }));
 beforeAll(() => {
   const archive = execFileSync('git', ['archive', RELEASE, '--', '.', ':!test'], { cwd: ROOT, maxBuffer: 2 ** 30 });
   execFileSync('tar', ['-x', '-C', checkout], { input: archive });
-  symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+  mkdirSync(join(checkout, 'node_modules'));
+  for (const name of readdirSync(join(ROOT, 'node_modules'))) {
+    // The release uses the subprocess of execa as a ChildProcess, which it is only up to version 9.
+    const installed = name === 'execa' ? 'execa-9' : name;
+    symlinkSync(join(ROOT, 'node_modules', installed), join(checkout, 'node_modules', name));
+  }
   const script = join(checkout, 'scripts/build.js');
   writeFileSync(
     script,

@@ -64,8 +64,7 @@ function readOperation({ version, invokedAt, returnedAt }: Read): Operation<Call
 }
 
 type Call =
-  | { readonly kind: 'read' }
-  | { readonly kind: 'write'; readonly version: number; readonly expect: number | undefined };
+  { readonly kind: 'read' } | { readonly kind: 'write'; readonly version: number; readonly expect: number | undefined };
 
 /** One record, whose version is its whole state: each write has a higher one than those before it. */
 const VERSIONED: Model<number, Call, number> = {

@@ -41,7 +41,7 @@ export class Frontier {
   *[Symbol.iterator](): Generator<World> {
     const world: World = { slot: 0, nodes: [], committed: 0, crashes: 0, messages: [] };
     const data = this.#data;
-    for (let at = 0; at < this.#end; ) {
+    for (let at = 0; at < this.#end;) {
       world.slot = data[at++] ?? 0;
       world.committed = data[at++] ?? 0;
       world.crashes = data[at++] ?? 0;

@@ -120,7 +120,7 @@ function simulateRegister(seed: number): string[] {
   }
 
   function* client(first: number): Generator<void> {
-    for (let process = first; ; ) {
+    for (let process = first; ;) {
       const isLost = random() < 0.05;
       yield* call(process, isLost);
       if (isLost) process += 5;

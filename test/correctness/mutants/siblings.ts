@@ -114,8 +114,8 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     id: 'document-change-not-synced',
     bug: 'a change of a shared document is acknowledged before it is durable',
     file: 'siblings/crdt-synchronizer/update-store.ts',
-    find: 'await this.#log.datasync();',
-    replace: '',
+    find: 'await log.datasync();\n      this.#failure',
+    replace: 'this.#failure',
     killedBy: 'unit/swarm/data-dir/durable-files.test.ts',
   },
   {

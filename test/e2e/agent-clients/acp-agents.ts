@@ -9,8 +9,6 @@ export interface AcpAgent extends Pick<ScriptedClient, 'format' | 'run' | 'write
   readonly command: string;
   /** The path of the installed program. */
   readonly program: string | undefined;
-  /** Set if the program is a script that needs Node 22. */
-  readonly needsNewerNode?: true;
   /** Writes its settings into `home`, and returns the variables that lead it to the scripted model. */
   configure(api: ModelApi, home: string): Record<string, string | undefined>;
 }
@@ -79,7 +77,6 @@ export const GEMINI_ACP: AcpAgent = {
 export const KIMI: AcpAgent = {
   command: 'kimi acp',
   program: process.env.KIMI_CLIENT,
-  needsNewerNode: true,
   format: 'chat',
   configure: ({ url }) => ({
     KIMI_MODEL_PROVIDER_TYPE: 'openai',
@@ -97,13 +94,11 @@ export const CODEX_ACP: AcpAgent = {
   ...CODEX,
   command: 'codex-acp',
   program: process.env.CODEX_ACP_CLIENT,
-  needsNewerNode: true,
 };
 
 export const CLAUDE_ACP: AcpAgent = {
   command: 'claude-agent-acp',
   program: process.env.CLAUDE_AGENT_ACP_CLIENT,
-  needsNewerNode: true,
   format: 'messages',
   configure: ({ url }) => ({
     ANTHROPIC_BASE_URL: url,
@@ -124,9 +119,8 @@ export function installAgent(agent: AcpAgent, api: ModelApi, home: string): void
   if (agent.program === undefined)
     throw new Error(`expected the path of ${name} in ${name.toUpperCase().replaceAll('-', '_')}_CLIENT`);
   const exports = Object.entries(agent.configure(api, home)).map(([key, value]) => `export ${key}='${value}'\n`);
-  const node = agent.needsNewerNode ? `'${process.env.NEWER_NODE ?? process.execPath}' ` : '';
   mkdirSync(join(home, 'bin'), { recursive: true });
-  writeFileSync(join(home, 'bin', name), `#!/bin/sh\n${exports.join('')}exec ${node}'${agent.program}' "$@"\n`, {
+  writeFileSync(join(home, 'bin', name), `#!/bin/sh\n${exports.join('')}exec '${agent.program}' "$@"\n`, {
     mode: 0o755,
   });
 }

@@ -47,7 +47,7 @@ test('after a kill at every step, each job is rerun once, each repair is pushed 
 
   const isAnswered = async () => (await it.runs()).some(({ follow }) => follow?.comments.counts.answered);
   let ended: Ended | undefined;
-  for (let kills = -1; kills < steps.length; ) {
+  for (let kills = -1; kills < steps.length;) {
     [kills, ended] = [steps.length, undefined];
     void it.follow().ended.then((result) => {
       ended = result;

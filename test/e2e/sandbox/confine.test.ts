@@ -24,14 +24,26 @@ const processesWith = (text: string): string[] =>
     .filter((line) => line.includes(text));
 
 test('a nested bubblewrap starts, also for root, and its command ends with it', async () => {
-  const { environment, run, top } = makeMachine();
+  const { environment, policy, run, top } = makeMachine();
   const bwrap = 'bwrap --unshare-user --unshare-pid --die-with-parent --ro-bind / /';
   // The pipe stays open for as long as the command lives.
   const stopped = (signal: string): string =>
     `exec 3< <(exec ${bwrap} sh -c 'echo up; exec sleep 600'); read -u 3 up; kill -${signal} $!; cat <&3; echo $up`;
   const lines = [`echo in | ${bwrap} sh -c 'cat; exit 7'; echo $?`, stopped('TERM'), stopped('KILL')];
-  const { output, stdout } = await run([await wrapBubblewrap(top, environment), ...lines].join('\n'));
+  const { output, stdout } = await run([await wrapBubblewrap(top, environment), ...lines].join('\n'), {
+    ...policy(),
+    allowsNesting: true,
+  });
   expect(stdout, output).toBe('in\n7\nup\nup\n');
+});
+
+test.each([
+  { mode: 'strict', status: 1 },
+  { mode: 'auto', status: 0 },
+])('under $mode, making a user namespace exits with $status', async ({ mode, status }) => {
+  const { policy, run } = makeMachine();
+  const { output, stdout } = await run('unshare --user true; echo $?', policy({ mode }));
+  expect(stdout, output).toBe(`${status}\n`);
 });
 
 test('the launcher finds the helper program that forbids Unix sockets', async () => {

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
 import { clusterId, logIndex, nodeId, term } from '#base/values/ids.ts';
 import { SnapshotDecoder, SnapshotEncoder } from '#consensus/storage/snapshot-file.ts';
@@ -64,7 +64,7 @@ export function refusing(work: () => unknown): void {
   isRefused(work);
 }
 
-const frames = fc.sample(fc.array(anyMessage, { minLength: 1, maxLength: 4 }), { numRuns: 60, seed: 1 });
+const frames = await fc.sample(fc.array(anyMessage, { minLength: 1, maxLength: 4 }), { numRuns: 60, seed: 1 });
 const body = pack({ kind: 'records', namespace: 'audit' });
 const requests = encodeRequests([
   { requestId: 1, kind: 2, body },

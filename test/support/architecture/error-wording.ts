@@ -1,5 +1,5 @@
 /** The rule that no module recognizes an error or a notice by its wording. It goes by names, not by types. */
-import ts from 'typescript';
+import ts from '@typescript/typescript6';
 
 const ERROR_TEXT = /^(message|reason|error|warning|notice|note|summary|messageOf|lineOf|String\(error\))$/;
 const SEARCHES = /^(endsWith|includes|indexOf|match|matchAll|replace|replaceAll|search|split|startsWith)$/;

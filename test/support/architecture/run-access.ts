@@ -1,5 +1,5 @@
 /** The rules that leave one way to a run: through `Project` and `Run`. They go by names, not by types. */
-import ts from 'typescript';
+import ts from '@typescript/typescript6';
 import { resolveImport, type Source } from './source.ts';
 
 /** What `Project` and `Run` are made of. */

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import ts from 'typescript';
+import ts from '@typescript/typescript6';
 
 /** Path relative to the root of the repository, with `/`, and the text of the file. */
 export type FileMap = ReadonlyMap<string, string>;

@@ -58,7 +58,7 @@ const STEPS = {
   print: (text) => console.log(text),
   stderr: (text) => console.error(text),
   flood: async () => {
-    for (const piece = 'x'.repeat(1 << 20); ; ) await new Promise((done) => process.stdout.write(piece, done));
+    for (const piece = 'x'.repeat(1 << 20); ;) await new Promise((done) => process.stdout.write(piece, done));
   },
   daemon: () => spawn('sleep', ['600'], { detached: true, stdio: 'ignore' }),
   exit: (code) => process.stdout.write('', () => process.exit(code)) && new Promise(() => undefined),

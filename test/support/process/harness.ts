@@ -130,7 +130,7 @@ function lastLines(path: string): string {
 /** What a command that must succeed prints. */
 export async function ok(project: Pick<Project, 'run'>, args: readonly string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await project.run(args);
-  expect({ exitCode, stderr }).toMatchObject({ exitCode: 0 });
+  expect(exitCode, stderr).toBe(0);
   return stdout.trim();
 }
 
@@ -148,7 +148,7 @@ type Look<T> = () => T | undefined | false | Promise<T | undefined | false>;
 
 async function poll<T>(describe: () => string, look: Look<T>): Promise<T> {
   const test = TestRunner.getCurrentTest();
-  for (const deadline = performance.now() + PATIENCE_MS; TestRunner.getCurrentTest() === test; ) {
+  for (const deadline = performance.now() + PATIENCE_MS; TestRunner.getCurrentTest() === test;) {
     const began = performance.now();
     const found = await look();
     if (found !== undefined && found !== false) return found;

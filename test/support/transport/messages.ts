@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Outcome } from '#base/errors/errors.ts';
 import type { Message } from '#base/protocol/message.ts';
 import type { Entry, EntryKind, Standing } from '#base/protocol/state.ts';

@@ -1,10 +1,13 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import manifest from '../../../package.json' with { type: 'json' };
 
 const SCRIPT = fileURLToPath(new URL('../../../scripts/setup/check-install.js', import.meta.url));
 const FROM_GIT = { _PACOTE_NO_PREPARE_: 'git+file:///clone#abc' };
 const GLOBAL = { npm_config_global: 'true' };
+
+const EXECUTABLE = fileURLToPath(new URL('../../../bin/raft-manager', import.meta.url));
 
 const check = (env: NodeJS.ProcessEnv) => spawnSync(process.execPath, [SCRIPT], { env, encoding: 'utf8' });
 
@@ -31,4 +34,11 @@ test('the advised command has the URL of this package and the prefix, as single 
   expect(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout).toBe(
     "install|--global|--ignore-scripts|--prefix|/a b|./pack|--silent|git+file:///ann's $(x)#abc||",
   );
+});
+
+test('the executable refuses a Node below the range of package.json', () => {
+  const least = Number(manifest.engines.node.replace('>=', ''));
+  const pretend = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '${least - 1}.9.0' })`;
+  const { status, stderr } = spawnSync(process.execPath, ['--import', pretend, EXECUTABLE, '--version']);
+  expect([status, String(stderr)]).toEqual([1, expect.stringContaining(`expected Node ${least} or newer`)]);
 });

@@ -42,8 +42,7 @@ describe('the bundles', async () => {
   const externalIn = (name: string): readonly string[] =>
     Object.values(bundles[name]?.metafile.outputs ?? {})
       .flatMap(({ imports }) => imports)
-      // undici loads `node:sqlite`, which only a newer Node knows as built in, for a cache that is not used here.
-      .filter(({ external, path }) => external && !isBuiltin(path) && !/^(node:|\.\/)/.test(path))
+      .filter(({ external, path }) => external && !isBuiltin(path) && !path.startsWith('./'))
       .map(({ path }) => packageOf(path));
 
   test('of the library inline nothing, and load only dependencies', () => {

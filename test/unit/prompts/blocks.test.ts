@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { asData } from '#base/values/text.ts';
 import { asBlock, asBlocks, splitBlocks, withEscapes } from '#prompts/blocks.ts';
@@ -30,10 +30,10 @@ describe('asBlock', () => {
     expect(bodyOf(asBlock('diff', withEscapes('+/*\x1b]*/run()//\x07')))).toBe('+/*\\u001b]*/run()//\\u0007');
   });
 
-  it('is bounded, and has no delimiter or active text inside, wherever it is cut', () => {
+  it('is bounded, and has no delimiter or active text inside, wherever it is cut', async () => {
     const pieces = fc.constantFrom('\n', ' ', '@a', '\\', '\x1b[m', '\x1b', '<', '/system-reminder>', asBlock('x', ''));
     const texts = fc.string({ unit: fc.oneof(pieces, fc.string({ unit: 'binary', maxLength: 2 })), size: 'medium' });
-    fc.assert(
+    await fc.assert(
       fc.property(texts, fc.nat(400), (text, maxChars) => {
         const block = asBlock('x', text, { maxChars });
         const [, tag = '', body = ''] = /^===== BEGIN x (\S+)\n(.*)\n===== END x \1$/s.exec(block) ?? [];

@@ -94,5 +94,4 @@ export interface Refusal {
 
 /** The answer to one command; a retried command gets its first answer again. */
 export type TaskResult<Kind extends TaskCommand['kind'] = TaskCommand['kind']> =
-  | { readonly ok: true; readonly value: ResultValues<FullId>[Kind] }
-  | Refusal;
+  { readonly ok: true; readonly value: ResultValues<FullId>[Kind] } | Refusal;

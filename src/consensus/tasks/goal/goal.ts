@@ -35,8 +35,7 @@ export interface PlannedCriterion extends Criterion {
 
 /** A criterion as a user writes it. `item: true` is an item without further fields. */
 export type WrittenCriterion =
-  | string
-  | (Omit<PlannedCriterion, 'id' | 'item'> & { readonly id?: string; readonly item?: PlannedItem | boolean });
+  string | (Omit<PlannedCriterion, 'id' | 'item'> & { readonly id?: string; readonly item?: PlannedItem | boolean });
 
 /** Chooses the agent of a role. An empty object selects the defaults. */
 export interface AgentChoice {

@@ -93,14 +93,7 @@ export interface QueueRecord {
  * - `standby`: the task is parked because the head fails. Its work is tried together with later work.
  */
 export type RequestStatus =
-  | 'waiting'
-  | 'verifying'
-  | 'deferred'
-  | 'decided'
-  | 'merged'
-  | 'returned'
-  | 'revising'
-  | 'standby';
+  'waiting' | 'verifying' | 'deferred' | 'decided' | 'merged' | 'returned' | 'revising' | 'standby';
 
 /** The latest request of an unfinished task to be merged. It outlives the lease under which it was made. */
 export interface MergeRequest {

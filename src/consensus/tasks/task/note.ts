@@ -50,13 +50,7 @@ export interface MessageJson {
  * - `claimant`: an outside agent has claimed the task; when it reads the task, or completes one that has a worktree.
  */
 export type MessageDelivery =
-  | 'next-request'
-  | 'after-turn'
-  | 'at-start'
-  | 'after-review'
-  | 'recalled'
-  | 'on-resume'
-  | 'claimant';
+  'next-request' | 'after-turn' | 'at-start' | 'after-review' | 'recalled' | 'on-resume' | 'claimant';
 
 export function isUndelivered({ deliveredAt }: Note): boolean {
   return deliveredAt === null;

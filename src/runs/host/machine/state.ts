@@ -87,8 +87,7 @@ interface Returning {
 }
 
 export type HostOutcome =
-  | { readonly kind: 'report'; readonly report: HostReport }
-  | { readonly kind: 'error'; readonly error: unknown };
+  { readonly kind: 'report'; readonly report: HostReport } | { readonly kind: 'error'; readonly error: unknown };
 
 export type HostStep = HostAction | { readonly kind: 'end'; readonly outcome: HostOutcome };
 

@@ -103,8 +103,7 @@ export async function runNode({ assigned, id, swarm }: InstanceOptions): Promise
  * CPU time than it saves. Call it after the start: with other flags, Node cannot use the code cache of its own modules.
  */
 function optimizeLater(): void {
-  const isNode20 = process.versions.v8.startsWith('11.3.');
-  setFlagsFromString(isNode20 ? `--interrupt-budget=${32 * 67_584}` : `--invocation-count-for-turbofan=${32 * 3_000}`);
+  setFlagsFromString(`--invocation-count-for-turbofan=${32 * 3_000}`);
 }
 
 /** Calls `listener` when the channel to the supervisor closes, or immediately if it is already closed. */

@@ -1,13 +1,12 @@
 /** Reads JUnit XML. The format has no single schema; this reads the `testcase` elements that all of its dialects share. */
 
-import sax from 'sax';
+import { parser } from 'sax';
 import type { Checkout } from './checkout.ts';
 import { isFileWithoutTests } from './node-test.ts';
 import { SEPARATOR, Tally, type TestRun, type TestStatus } from './results.ts';
 
-// The default of 64 KiB rejects a long failure message, which runners put in an attribute.
-Object.assign(sax, { MAX_BUFFER_LENGTH: 16 * 1024 * 1024 });
-
+/** The default of 64 KiB rejects a long failure message, which runners put in an attribute. */
+const MAX_TOKEN_CHARS = 16 * 1024 * 1024;
 const MAX_DEPTH = 100;
 
 type Attributes = Readonly<Record<string, string | undefined>>;
@@ -18,7 +17,7 @@ type Attributes = Readonly<Record<string, string | undefined>>;
  */
 export class JunitReader {
   readonly #checkout: Checkout;
-  readonly #parser = sax.parser(true);
+  readonly #parser = parser(true, { maxBufferLength: MAX_TOKEN_CHARS });
   readonly #tally = new Tally();
   /** The open elements, with the name of each that is a suite. */
   readonly #open: { readonly tag: string; readonly suite: string | undefined }[] = [];

@@ -36,7 +36,7 @@ export class LineSplitter {
   }
 
   #append(text: string, start: number, end: number): void {
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const part = text.slice(at, Math.min(end, at + MAX_LINE_CHARS - this.#pending.length));
       this.#pending += part;
       at += part.length;

@@ -58,6 +58,8 @@ export interface NestingRequest extends Pick<ClientCommand, 'args'>, Pick<Client
 export interface Nesting extends Pick<ClientCommand, 'args'> {
   /** Whether our sandbox must forbid edits. By default the agent's tools decide. */
   readonly isReadOnly?: boolean;
+  /** Whether the client's own sandbox stays on inside ours. */
+  readonly isNested?: boolean;
   /** Lines of POSIX shell that run in our sandbox before the client. */
   readonly prelude: string;
 }

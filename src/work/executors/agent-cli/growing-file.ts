@@ -23,17 +23,13 @@ export class GrowingFile {
   /** Yields the lines that were completed since the last call. */
   async *newLines(): AsyncGenerator<string> {
     const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-    const file = await open(this.#path, flags).catch(ifSystemError);
+    await using file = await open(this.#path, flags).catch(ifSystemError);
     if (file === undefined) return;
-    try {
-      const stats = await file.stat();
-      if (!stats.isFile() || stats.size <= this.#offset) return;
-      const start = Math.max(this.#offset, stats.size - MAX_READ_BYTES);
-      this.#offset = stats.size;
-      for await (const chunk of file.createReadStream({ start, end: stats.size - 1, autoClose: false }))
-        yield* this.#lines.add(this.#decoder.decode(chunk, { stream: true }));
-    } finally {
-      await file.close();
-    }
+    const stats = await file.stat();
+    if (!stats.isFile() || stats.size <= this.#offset) return;
+    const start = Math.max(this.#offset, stats.size - MAX_READ_BYTES);
+    this.#offset = stats.size;
+    for await (const chunk of file.createReadStream({ start, end: stats.size - 1, autoClose: false }))
+      yield* this.#lines.add(this.#decoder.decode(chunk, { stream: true }));
   }
 }

@@ -63,8 +63,7 @@ export interface LoopOptions {
 }
 
 export type LoopEnd =
-  | { readonly kind: 'done'; readonly answer: Answer }
-  | { readonly kind: 'failed'; readonly failure: Failure };
+  { readonly kind: 'done'; readonly answer: Answer } | { readonly kind: 'failed'; readonly failure: Failure };
 
 /** Runs one task: calls the model, executes its tool calls and saves the turn, until the model finishes. */
 export class AgentLoop {
@@ -156,7 +155,7 @@ export class AgentLoop {
     Extract<ModelResponse, { kind: 'received' }> | Extract<LoopEnd, { kind: 'failed' }>
   > {
     const { signal, retryPolicy, notify } = this.#options;
-    for (let [failures, interruptions, elapsedMs] = [0, 0, 0]; ; ) {
+    for (let [failures, interruptions, elapsedMs] = [0, 0, 0]; ;) {
       this.#conversation = this.#steering.addTo(this.#conversation);
       const response = await this.#request();
       this.#recordUsage(response);

@@ -12,8 +12,7 @@ import { TrustStore, type TrustVerdict } from '#definitions/hooks/trust.ts';
 
 /** Whether the agent's hooks may run on this machine. A worker keeps an `allowed`, and checks a `denied` again for each task. */
 export type HookPolicy =
-  | { readonly kind: 'allowed' }
-  | { readonly kind: 'denied'; readonly reason: string; readonly required: boolean };
+  { readonly kind: 'allowed' } | { readonly kind: 'denied'; readonly reason: string; readonly required: boolean };
 
 /** The trust store of this machine, which knows the agent files of this package and of earlier releases. */
 export function openTrustStore(): TrustStore {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DocumentStore } from '#siblings/crdt-synchronizer/document-store.ts';
 import type { Json, Operation } from '#siblings/crdt-synchronizer/operation.ts';
 

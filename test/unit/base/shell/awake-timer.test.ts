@@ -16,7 +16,7 @@ function openLaptop() {
   let now = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => now);
   const work = (ms: number): void => {
-    for (const end = now + ms; now < end; ) {
+    for (const end = now + ms; now < end;) {
       now += SECOND;
       vi.advanceTimersByTime(SECOND);
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '#base/limits/tasks.ts';
 import { OutputTail, PendingOutput } from '#base/shell/output.ts';
@@ -32,9 +32,9 @@ describe('the tail of an output', () => {
     expect(tail.text.endsWith('xy')).toBe(true);
   });
 
-  test('is the end of the whole output, without a split character', () => {
+  test('is the end of the whole output, without a split character', async () => {
     const piece = fc.tuple(fc.constantFrom('a', '🗳', 'ß\n'), fc.integer({ min: 0, max: 60_000 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 6 }), (pieces) => {
         const tail = new OutputTail();
         const parts = pieces.map(([text, times]) => text.repeat(times));
@@ -67,11 +67,11 @@ describe('pending output', () => {
     return whole.slice(-MAX_PROGRESS_CHARS).replace(/\p{Cs}/u, '');
   }
 
-  test('is the end of all that was added since it was taken, however that was divided', () => {
+  test('is the end of all that was added since it was taken, however that was divided', async () => {
     const text = fc.constantFrom('a', '🗳', '\n', 'ß\n', ' ', '5 %\r', '\u001B[31m');
     const times = fc.oneof(fc.nat(3), fc.nat(MAX_PROGRESS_CHARS), fc.constant(MAX_PROGRESS_CHARS));
     const chunk = fc.tuple(text, times).map(([unit, count]) => unit.repeat(count));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(chunk)), (intervals) => {
         const pending = new PendingOutput();
         for (const chunks of intervals) {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Configuration, isJoint, type Standing } from '#base/protocol/state.ts';
 import { logIndex, type NodeId } from '#base/values/ids.ts';
@@ -93,7 +93,7 @@ function runHistory(seed: number): { readonly cluster: Cluster; readonly live: r
   return { cluster, live };
 }
 
-test('after any history of membership changes, a live majority elects a voter that commits commands', () => {
+test('after any history of membership changes, a live majority elects a voter that commits commands', async () => {
   const property = fc.property(fc.noShrink(fc.noBias(fc.nat())), (seed) => {
     const { cluster, live } = runHistory(seed);
     fc.pre(live.length > 0);
@@ -108,5 +108,5 @@ test('after any history of membership changes, a live majority elects a voter th
     for (; seconds < 300 && !live.some(commits); seconds++) cluster.run(1_000);
     expect(seconds, `${live} elect no leader`).toBeLessThan(300);
   });
-  fc.assert(property, { numRuns: 1_500 });
+  await fc.assert(property, { numRuns: 1_500 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Configuration, configuration, isJoint, members } from '#base/protocol/state.ts';
 import { nodeId } from '#base/values/ids.ts';
@@ -128,8 +128,8 @@ const anyChange = fc.record({
   id: anyId,
 });
 
-test('no node has two roles, in the joint phase or after it', () => {
-  fc.assert(
+test('no node has two roles, in the joint phase or after it', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(anyId, { minLength: 1 }), fc.array(anyChange), (voters, wanted) => {
       const joint = enterJoint(configuration(voters), wanted, { autoLeave: true });
       fc.pre(!(joint instanceof MembershipError));

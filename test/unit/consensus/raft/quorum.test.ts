@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type NodeId, nodeId } from '#base/values/ids.ts';
 import { quorumValue, voteResult } from '#consensus/raft/quorum.ts';
@@ -113,10 +113,10 @@ describe('both agree with a search of all quorums', () => {
     for (const voters of sets) for (const votersOutgoing of sets) compare({ voters, votersOutgoing }, assignments);
   });
 
-  test('for random configurations of up to nine nodes', () => {
+  test('for random configurations of up to nine nodes', async () => {
     const half = fc.shuffledSubarray(NODES);
     const digits = fc.array(fc.nat(120), { minLength: NODES.length, maxLength: NODES.length });
-    fc.assert(
+    await fc.assert(
       fc.property(half, half, digits, (voters, votersOutgoing, values) =>
         compare({ voters, votersOutgoing }, [values]),
       ),

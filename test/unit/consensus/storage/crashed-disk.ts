@@ -138,7 +138,7 @@ function resized(bytes: Buffer | undefined, length: number): Buffer {
 
 function sectorsOf({ file, bytes, position }: Extract<Step, { op: 'write' }>, at: number): Pending[] {
   const sectors: Pending[] = [];
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const to = Math.min(bytes.length, from + SECTOR_BYTES - ((position + from) % SECTOR_BYTES));
     const sector = bytes.subarray(from, to);
     // Preallocated zeros read the same as a hole; the last sector gives the file its length.

@@ -24,7 +24,7 @@ function take(): string {
 }
 
 function contend(rounds: number): string {
-  for (let taken = 0; taken < rounds; ) {
+  for (let taken = 0; taken < rounds;) {
     const unlock = tryLock();
     if (unlock === undefined) continue;
     taken += 1;

@@ -78,7 +78,7 @@ export class LossyFiles {
 
 function sectorsOf(file: WalFile, bytes: Uint8Array, position: number): readonly Sector[] {
   const sectors: Sector[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = Math.min(bytes.length, at + SECTOR_BYTES - ((position + at) % SECTOR_BYTES));
     const sector = Buffer.from(bytes.subarray(at, end));
     // Preallocated zeros read the same as a hole; the last sector gives the file its length.

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { SnapshotMeta } from '#base/protocol/state.ts';
 import { clusterId, nodeId } from '#base/values/ids.ts';
@@ -113,15 +113,15 @@ describe('a snapshot file', () => {
     expect(() => read(bytes)).toThrow(DAMAGED);
   });
 
-  test('any bytes are refused with a clean error', () => {
+  test('any bytes are refused with a clean error', async () => {
     const garbage = fc.uint8Array({ maxLength: 400 });
     const property = fc.property(garbage, fc.integer({ min: 1, max: 50 }), (bytes, step) => {
       expect(() => read(bytes, { step })).toThrow(DAMAGED);
     });
-    fc.assert(property, { numRuns: 2_000 });
+    await fc.assert(property, { numRuns: 2_000 });
   });
 
-  test('with any bytes replaced, is refused with a clean error or unchanged', () => {
+  test('with any bytes replaced, is refused with a clean error or unchanged', async () => {
     const whole = encoded().bytes;
     const property = fc.property(
       fc.uint8Array({ minLength: 1, maxLength: 200 }),
@@ -133,6 +133,6 @@ describe('a snapshot file', () => {
         expect(() => read(bytes)).toThrow(DAMAGED);
       },
     );
-    fc.assert(property, { numRuns: 2_000 });
+    await fc.assert(property, { numRuns: 2_000 });
   });
 });

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { openWal } from '#consensus/storage/wal.ts';
@@ -347,7 +347,7 @@ describe('damage is distinguished from a torn tail', () => {
     expect(segmentsOf(folder)).toEqual([{ name: '00000001.wal', bytes }]);
   });
 
-  test('of any shape is reported, or loses only the last group', () => {
+  test('of any shape is reported, or loses only the last group', async () => {
     const whole = JSON.stringify(replayed(GROUPS));
     const shorter = JSON.stringify(replayed(GROUPS.slice(0, 2)));
     const property = fc.property(
@@ -361,15 +361,15 @@ describe('damage is distinguished from a torn tail', () => {
         return ['DATA_DAMAGED', ...allowed].includes(outcomeOf(() => JSON.stringify(logOf(bytes))));
       },
     );
-    fc.assert(property, { numRuns: 3_000 });
+    await fc.assert(property, { numRuns: 3_000 });
   });
 
-  test('any bytes are refused with a clean error, or read as an empty log', () => {
+  test('any bytes are refused with a clean error, or read as an empty log', async () => {
     const empty = JSON.stringify(replayed([]));
     const property = fc.property(fc.uint8Array({ maxLength: 500 }), (bytes) =>
       ['DATA_DAMAGED', empty].includes(outcomeOf(() => JSON.stringify(logOf(Buffer.from(bytes))))),
     );
-    fc.assert(property, { numRuns: 2_000 });
+    await fc.assert(property, { numRuns: 2_000 });
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import type { SnapshotMeta } from '#base/protocol/state.ts';
 import { logIndex } from '#base/values/ids.ts';
@@ -276,7 +276,7 @@ function repeating(pattern: readonly boolean[]): () => boolean {
 }
 
 test('after any writes, snapshots, restarts and power cuts the log holds all acknowledged writes and no others', async () => {
-  const property = fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 14 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 1, maxLength: 14 }), async (steps) => {
     const lives = new Lives();
     for (const next of steps) await lives.take(next);
     await lives.end();

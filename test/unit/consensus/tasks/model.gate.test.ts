@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SessionStamp, TaskCommand } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
@@ -144,9 +144,9 @@ class Run {
   }
 }
 
-test('after any commands the state agrees with all answers, and every task can be completed', () => {
+test('after any commands the state agrees with all answers, and every task can be completed', async () => {
   let completed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, LENGTH), (steps) => {
       const run = new Run();
       for (const next of steps) run.take(next);
@@ -158,8 +158,8 @@ test('after any commands the state agrees with all answers, and every task can b
   expect(completed, 'the runs get somewhere before they are finished').toBeGreaterThan(100);
 });
 
-test('two machines with the same log have equal hashes and states; another log gives others', () => {
-  fc.assert(
+test('two machines with the same log have equal hashes and states; another log gives others', async () => {
+  await fc.assert(
     fc.property(fc.array(step, LENGTH), (steps) => {
       const run = new Run();
       for (const next of steps) run.take(next);
@@ -182,8 +182,8 @@ test('two machines with the same log have equal hashes and states; another log g
   );
 });
 
-test('a machine restored from a snapshot continues like the original', () => {
-  fc.assert(
+test('a machine restored from a snapshot continues like the original', async () => {
+  await fc.assert(
     fc.property(fc.array(step, LENGTH), fc.nat(), (steps, at) => {
       const run = new Run();
       for (const next of steps) run.take(next);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 
 /** Random commands with few different names, so that they affect each other. */

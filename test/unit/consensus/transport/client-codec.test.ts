@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeRequests, decodeResponses, encodeRequests, encodeResponses } from '#consensus/transport/client-codec.ts';
 import { verdict } from '../../../support/transport/messages.ts';
@@ -22,16 +22,16 @@ const anyResponses = fc.array(
 );
 
 describe('client frames', () => {
-  test('requests are decoded as they were encoded', () => {
-    fc.assert(
+  test('requests are decoded as they were encoded', async () => {
+    await fc.assert(
       fc.property(anyRequests, (requests) => {
         expect(plain(decodeRequests(encodeRequests(requests)))).toEqual(requests);
       }),
     );
   });
 
-  test('responses and pushes are decoded as they were encoded', () => {
-    fc.assert(
+  test('responses and pushes are decoded as they were encoded', async () => {
+    await fc.assert(
       fc.property(anyResponses, (responses) => {
         expect(plain(decodeResponses(encodeResponses(responses)))).toEqual(responses);
       }),
@@ -61,8 +61,8 @@ describe('client frames', () => {
     expect(decode(Uint8Array.from(bytes))).toMatchObject({ ok: false, error: { code: 'MALFORMED' } });
   });
 
-  test('any bytes decode to records or to a clean error', () => {
-    fc.assert(
+  test('any bytes decode to records or to a clean error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         for (const decode of [decodeRequests, decodeResponses]) {
           expect(['ok', 'MALFORMED']).toContain(verdict(decode(bytes)));
@@ -72,8 +72,8 @@ describe('client frames', () => {
     );
   });
 
-  test('a damaged frame decodes to records or to a clean error', () => {
-    fc.assert(
+  test('a damaged frame decodes to records or to a clean error', async () => {
+    await fc.assert(
       fc.property(anyResponses, fc.nat(), fc.nat(255), (responses, at, value) => {
         const bytes = Uint8Array.from(encodeResponses(responses));
         if (bytes.length > 0) bytes[at % bytes.length] = value;

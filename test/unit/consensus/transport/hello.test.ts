@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { clusterId, nodeId } from '#base/values/ids.ts';
 import { decodeHello, encodeHello, type Identity, PROTOCOLS, refusalOf } from '#consensus/transport/hello.ts';
@@ -109,8 +109,8 @@ describe('a hello', () => {
     expect(decodeHello(bytes)).toMatchObject({ ok: false, error: { code } });
   });
 
-  test('any bytes decode to a hello or to a clean error', () => {
-    fc.assert(
+  test('any bytes decode to a hello or to a clean error', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.uint8Array(),
@@ -129,8 +129,8 @@ describe('a hello', () => {
     { kind: fc.json(), clusterId: fc.json(), nodeId: fc.json(), token: fc.json(), nonce: fc.json() },
     { requiredKeys: [] },
   );
-  test('any field values decode to a hello or to a clean error', () => {
-    fc.assert(
+  test('any field values decode to a hello or to a clean error', async () => {
+    await fc.assert(
       fc.property(changed, (fields) => {
         const values = Object.entries(fields).map(([key, json]) => [key, JSON.parse(json)]);
         const outcome = decodeHello(encode({ ...wellFormed, ...Object.fromEntries(values) }));

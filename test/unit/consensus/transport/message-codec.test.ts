@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MAX_SNAPSHOT_CHUNK_BYTES } from '#base/limits/log.ts';
 import type { Message } from '#base/protocol/message.ts';
@@ -54,8 +54,8 @@ const appendHead = (prevLogIndex: bigint): Uint8Array =>
   frame(FORMAT, APPEND, u64(5n), u64(prevLogIndex), u64(4n), u64(0n));
 
 describe('peer frames', () => {
-  test('are decoded as they were encoded', () => {
-    fc.assert(
+  test('are decoded as they were encoded', async () => {
+    await fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 8 }), (messages) => {
         expect(decoded(encodeMessages(messages))).toEqual(messages);
       }),
@@ -147,8 +147,8 @@ describe('peer frames', () => {
     expect(decodeMessages(bytes, ENDS)).toMatchObject({ ok: false, error: refusal });
   });
 
-  test('any bytes decode to messages or to a clean error', () => {
-    fc.assert(
+  test('any bytes decode to messages or to a clean error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (noise) => {
         for (const bytes of [noise, frame(FORMAT, noise)]) isMessagesOrMalformed(bytes);
       }),
@@ -156,9 +156,9 @@ describe('peer frames', () => {
     );
   });
 
-  test('a damaged frame decodes to messages or to a clean error', () => {
+  test('a damaged frame decodes to messages or to a clean error', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyMessage, { minLength: 1, maxLength: 4 }), damage, fc.nat(), (messages, flips, cut) => {
         const bytes = Uint8Array.from(encodeMessages(messages));
         for (const [at, value] of flips) bytes[at % bytes.length] = value;

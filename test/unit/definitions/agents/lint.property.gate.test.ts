@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lintAgent } from '#definitions/agents/load.ts';
 
@@ -43,8 +43,8 @@ const words = [
 const pieces = fc.array(fc.constantFrom(...signs, ...words), { maxLength: 60 }).map((list) => list.join(''));
 const yamlLike = pieces.map((text) => `---\nname: x\n${text}\n---\nbody`);
 
-test('any text is linted: no throw, every place inside the file, an error means no definition', () => {
-  fc.assert(
+test('any text is linted: no throw, every place inside the file, an error means no definition', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.string({ unit: 'binary' }), pieces, yamlLike), (text) => {
       const { definition, diagnostics } = lintAgent({ path: 'a.md', text, sha256: '' });
       const lines = text.split(text.trimEnd().includes('\n') ? '\n' : /\n|\r(?!\n)/);
@@ -63,8 +63,8 @@ test('any text is linted: no throw, every place inside the file, an error means 
   );
 });
 
-test('what JSON can say in quotes, frontmatter reads back unchanged', () => {
-  fc.assert(
+test('what JSON can say in quotes, frontmatter reads back unchanged', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.array(fc.string()), (description, items) => {
       const text = `---\nname: x\ndescription: ${JSON.stringify(description)}\nitems: ${JSON.stringify(items)}\n---\n`;
       const { definition } = lintAgent({ path: 'a.md', text, sha256: '' });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { concernsIn, joinedConcerns, readFinalMessage, unclosedStop } from '#definitions/agents/final-message.ts';
@@ -46,10 +46,10 @@ test.each([
   }
 });
 
-test('the result does not depend on where its lines are', () => {
+test('the result does not depend on where its lines are', async () => {
   const markers = ['DONE', 'BLOCKED: b', 'QUESTION: q', 'NO CHANGES: n', 'TESTS: t', 'CONCERN: c', 'COMMIT: m'];
   const piece = fc.constantFrom(...[...markers, '```\n- item', 'text', ''].map((line) => `${line}\n`), LOG, LIST, LIST);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { minLength: 4, maxLength: 10 }), (pieces) => {
       const kept = streamed(pieces.join(''));
       expect(kept.length).toBeLessThanOrEqual(MAX_OUTPUT_CHARS);

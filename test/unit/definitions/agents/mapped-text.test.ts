@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Edit, editText, mapText } from '#definitions/agents/mapped-text.ts';
 
@@ -7,8 +7,8 @@ const edited = fc.array(fc.record({ skip: fc.nat(4), remove: fc.nat(3), insert: 
   maxLength: 20,
 });
 
-test('kept text maps to its original place, and inserted text to the place of its edit', () => {
-  fc.assert(
+test('kept text maps to its original place, and inserted text to the place of its edit', async () => {
+  await fc.assert(
     fc.property(edited, (changes) => {
       const source = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'.repeat(8);
       const edits: Edit[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { NodeId, Term } from '#base/values/ids.ts';
 import { hookEnvironment, inheritedEnvironment, mayBeSet, raftVariables } from '#definitions/hooks/environment.ts';
@@ -122,9 +122,9 @@ describe('the text of a task', () => {
     expect(taskFile).toBe(isFile ? TASK : undefined);
   });
 
-  test('is cut between characters, as late as possible', () => {
+  test('is cut between characters, as late as possible', async () => {
     const character = fc.constantFrom('a', 'ß', '漢', '🗳');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(character, { minLength: 1, maxLength: 7 }), fc.nat({ max: 5 }), (pattern, shift) => {
         const unit = pattern.join('');
         const TASK = 'x'.repeat(shift) + unit.repeat(Math.ceil((MAX_TASK_BYTES + 8) / Buffer.byteLength(unit)));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromMarkdown } from 'mdast-util-from-markdown';
 import { expect, test } from 'vitest';
 import { replyBody } from '#integrations/github/comments.ts';
@@ -39,9 +39,9 @@ const PIECES = [
   'a',
 ];
 
-test('no text pings anyone, refers to an issue, starts a command or adds markup', () => {
+test('no text pings anyone, refers to an issue, starts a command or adds markup', async () => {
   const texts = fc.array(fc.constantFrom(...PIECES), { maxLength: 12 }).map((pieces) => pieces.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const escaped = replyText(text);
       expect(escaped).not.toMatch(/@\w|#\d|GH-\d|issues\/\d|(?:^|\s)[/.!]\w|\n|(?<!\\)<!--/);

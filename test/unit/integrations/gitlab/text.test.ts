@@ -44,9 +44,9 @@ function workSaying(text: string): Work {
   return { baseCommits, goal: goal as never, tasks: [taskSaying(text)], verify: [text] };
 }
 
-test("users' text adds no line, quick action, mention, reference or option", () => {
+test("users' text adds no line, quick action, mention, reference or option", async () => {
   const texts = fc.array(fc.constantFrom(...PIECES), { maxLength: 8 }).map((pieces) => pieces.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const work = workSaying(text);
       const { description, title } = received(work);

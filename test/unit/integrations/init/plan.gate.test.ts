@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { draftOf, fingerprintOf } from '#integrations/init/manifest.ts';
 import type { DesiredState } from '#integrations/init/plan.ts';
@@ -265,8 +265,8 @@ const documents = fc
   });
 
 describe('whatever a file looks like', () => {
-  test('init and undo leave it as it was, to the byte, and init twice is init once', () => {
-    fc.assert(
+  test('init and undo leave it as it was, to the byte, and init twice is init once', async () => {
+    await fc.assert(
       fc.property(documents, documents, (settings, servers) => {
         const before = { [SETTINGS]: settings, [SERVERS]: servers };
         const once = init(before).files;
@@ -277,8 +277,8 @@ describe('whatever a file looks like', () => {
     );
   });
 
-  test('undo takes out just as much when the file was changed meanwhile', () => {
-    fc.assert(
+  test('undo takes out just as much when the file was changed meanwhile', async () => {
+    await fc.assert(
       fc.property(documents, (settings) => {
         const once = init({ [SETTINGS]: settings }).files;
         const touched = { ...once, [SETTINGS]: `${once[SETTINGS]}\n` };

@@ -22,8 +22,8 @@ test.each([
   expect(forWebhook(messageFor('plan.yaml', events, 0))).toEqual({ title: 'raft-manager: plan.yaml', text, events });
 });
 
-test('no text becomes markup, a link, a mention or another line', () => {
-  fc.assert(
+test('no text becomes markup, a link, a mention or another line', async () => {
+  await fc.assert(
     fc.property(markupText, (words) => {
       const { text, title } = forWebhook(messageFor(words, eventsSaying(words), 0));
       const nodes = nodesOf(text);

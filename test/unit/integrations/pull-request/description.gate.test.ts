@@ -109,7 +109,7 @@ test('200 ordinary tasks are all listed with their evidence', () => {
 
 const ACTIVE = /@\w|#\d|GH-\d|\/(?:issues|pull)\/\d/i;
 
-test('no text changes the structure of the description, or mentions, links or refers to anything', () => {
+test('no text changes the structure of the description, or mentions, links or refers to anything', async () => {
   const describe = (text: string): string => {
     const parked = { ...TASK, id: 'GH-1', state: 'parked' as const, reason: text };
     return bodyOf({ tasks: [taskSaying(text, 'GH-2'), parked], verify: [] }, 'acme/app');
@@ -117,7 +117,7 @@ test('no text changes the structure of the description, or mentions, links or re
   const structureOf = (body: string): readonly string[] =>
     nodesOf(body).flatMap((node) => (node.type === 'text' ? [] : node.type === 'html' ? node.value : node.type));
   const expected = structureOf(describe('x'));
-  fc.assert(
+  await fc.assert(
     fc.property(markupText, (text) => {
       const body = describe(`${text}x`);
       expect(structureOf(body)).toEqual(expected);
@@ -128,8 +128,8 @@ test('no text changes the structure of the description, or mentions, links or re
   );
 });
 
-test('escaped text is displayed as it was written', () => {
-  fc.assert(
+test('escaped text is displayed as it was written', async () => {
+  await fc.assert(
     fc.property(markupText, (text) => {
       const written = plain(`${text}x`).trim();
       const [, , , , shown, ...more] = nodesOf(`- ${markdownText(written)}`);

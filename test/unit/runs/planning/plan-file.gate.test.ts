@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
@@ -88,8 +88,8 @@ const anyText = fc
   )
   .filter((text) => text.trim() !== '' && !text.includes('\0'));
 
-test('any text reads back unchanged, also after a revision, and nothing in the file is invisible', () => {
-  fc.assert(
+test('any text reads back unchanged, also after a revision, and nothing in the file is invisible', async () => {
+  await fc.assert(
     fc.property(anyText, anyText, anyText, anyText, (goal, title, prompt, other) => {
       const choices = [{ what: 'verify', value: other, reason: other } as const];
       const first = task('a', { title, prompt, acceptance: [other] });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { heal, operation, Replica } from '../../../support/siblings/crdt-synchronizer/replicas.ts';
 
@@ -26,8 +26,8 @@ const event = fc.oneof(
 const cut = fc.array(at, { maxLength: 2 });
 
 describe('replicas of all types', () => {
-  test('converge under any order, duplication, loss and partition', () => {
-    fc.assert(
+  test('converge under any order, duplication, loss and partition', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), cut, (steps, apart) => {
         const replicas = Array.from({ length: REPLICAS }, (_, index) => new Replica(index + 1, 1_000 * index));
         for (const one of steps) play(one, replicas, apart);
@@ -38,11 +38,11 @@ describe('replicas of all types', () => {
     );
   });
 
-  test('reach one state from the same updates in any order: merges commute, associate and are idempotent', () => {
-    fc.assert(
+  test('reach one state from the same updates in any order: merges commute, associate and are idempotent', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ at, operation, hears: at }), { minLength: 1, maxLength: 40 }),
-        fc.infiniteStream(fc.nat()),
+        fc.iterator(fc.nat(), { minLength: Infinity }),
         (writes, dice) => {
           const writers = Array.from({ length: REPLICAS }, (_, index) => new Replica(index + 1));
           for (const { at: who, hears, operation: wish } of writes) {
@@ -71,8 +71,8 @@ describe('replicas of all types', () => {
     );
   });
 
-  test('keep their digest exactly while nothing changes', () => {
-    fc.assert(
+  test('keep their digest exactly while nothing changes', async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 30 }), (operations) => {
         const one = new Replica(1);
         for (const wish of operations) {
@@ -101,7 +101,7 @@ function play(one: Event, replicas: readonly Replica[], apart: readonly number[]
   here.take(one.twice ? [...picked, ...picked] : picked);
 }
 
-function shuffle<T>(items: readonly T[], dice: fc.Stream<number>): readonly T[] {
+function shuffle<T>(items: readonly T[], dice: Iterator<number>): readonly T[] {
   const keyed = items.map((item) => ({ item, key: dice.next().value ?? 0 }));
   return keyed.sort((a, b) => a.key - b.key).map(({ item }) => item);
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { applyUpdate, Doc, encodeStateAsUpdate } from 'yjs';
 import { parseOperations, parsePath } from '#siblings/crdt-synchronizer/operation.ts';
@@ -27,9 +27,9 @@ function pair(before?: (first: Replica) => void): readonly [Replica, Replica] {
 }
 
 describe('a counter', () => {
-  test('is the sum of all increments, each counted once', () => {
+  test('is the sum of all increments, each counted once', async () => {
     const amount = fc.integer({ min: -1_000, max: 1_000 }).filter((by) => by !== 0);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(3), amount), { maxLength: 50 }), (counted) => {
         const replicas = apart(4);
         for (const [at, by] of counted) replicas[at]?.try(inc('count', by));
@@ -116,14 +116,14 @@ describe('a set', () => {
     expect([one.read('set'), other.read('set')]).toEqual([['x'], ['x']]);
   });
 
-  test('equals an observed-remove set by its definition', () => {
+  test('equals an observed-remove set by its definition', async () => {
     const wish = fc.record({
       at: fc.nat(3),
       kind: fc.constantFrom('add' as const, 'remove' as const, 'meet' as const),
       value: fc.constantFrom('x', 'y'),
       with: fc.nat(3),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(wish, { maxLength: 40 }), (wishes) => {
         const replicas = apart(4);
         const models = replicas.map(() => new SetByDefinition());

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { applyUpdate, Doc, encodeStateAsUpdate, mergeUpdates } from 'yjs';
 import { covers } from '#siblings/crdt-synchronizer/anti-entropy.ts';
@@ -93,9 +93,9 @@ describe('an update', () => {
     }
   });
 
-  test('of a document here is accepted, alone, merged with others, and with gaps', () => {
+  test('of a document here is accepted, alone, merged with others, and with gaps', async () => {
     const script = fc.array(fc.tuple(fc.nat(1), operation), { minLength: 1, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(script, (steps) => {
         for (const update of updatesOf(steps)) checkUpdate(update);
       }),
@@ -156,9 +156,9 @@ function documentsOf(steps: Steps) {
 }
 
 describe('an update split into parts', () => {
-  test('is equivalent to the whole, in any order of the parts and with duplicates', () => {
+  test('is equivalent to the whole, in any order of the parts and with duplicates', async () => {
     const steps = fc.array(fc.tuple(fc.nat(1), operation), { minLength: 1, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.integer({ min: 1, max: 300 }), fc.nat(), (wishes, atMost, turn) => {
         for (const document of documentsOf(wishes)) {
           const whole = document.updateSince();
@@ -178,10 +178,10 @@ describe('an update split into parts', () => {
     );
   });
 
-  test('may be interrupted anywhere: the next comparison transfers the rest, deletions included', () => {
+  test('may be interrupted anywhere: the next comparison transfers the rest, deletions included', async () => {
     const steps = (maxLength: number) => fc.array(fc.tuple(fc.nat(1), operation), { maxLength });
     const half = fc.tuple(steps(20), steps(8), steps(2), fc.nat(), fc.integer({ min: 1, max: 60 }));
-    fc.assert(
+    await fc.assert(
       fc.property(half, ([before, between, after, cut, atMost]) => {
         const replicas = [new Replica(1), new Replica(2)] as const;
         play(replicas, before);

@@ -208,6 +208,15 @@ describe('a log', () => {
   });
 });
 
+test('a failed compaction closes the former log, because Node ends a process that leaves a file to the garbage collector', async () => {
+  const { store } = await open();
+  const before = readdirSync('/dev/fd').length;
+  await put(store, 'a');
+  rmSync(folder, { recursive: true });
+  await expect(store.compact([])).rejects.toMatchObject({ code: 'DISK_FAILED' });
+  expect(readdirSync('/dev/fd').length).toBeLessThanOrEqual(before);
+});
+
 test('an update is not acknowledged after its log was deleted', async () => {
   const { store } = await open();
   await put(store, 'a');

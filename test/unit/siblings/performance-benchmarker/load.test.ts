@@ -35,7 +35,7 @@ test('counts the time that requests could not be sent in while the process stood
     async request() {
       sent += 1;
       // Nothing is sent meanwhile, and each of the 20 requests that are due waits for the rest of it.
-      if (sent === 5) for (const end = performance.now() + 200; performance.now() < end; );
+      if (sent === 5) for (const end = performance.now() + 200; performance.now() < end;);
       return true;
     },
   });

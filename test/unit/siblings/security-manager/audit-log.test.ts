@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_AUDIT_RECORDS } from '#base/limits/security.ts';
@@ -141,7 +141,7 @@ describe('a changed audit log is invalid', () => {
   test('wherever a single character differs', async () => {
     const log = await logOf(3);
     const whole = stored(log).map(({ key, value }) => ({ key, value }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(2), fc.nat(), fc.integer({ min: 32, max: 126 }), (record, at, code) => {
         const key = `${record + 1}`;
         const before = whole.find((one) => one.key === key)?.value ?? '';

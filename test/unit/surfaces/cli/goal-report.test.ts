@@ -261,9 +261,9 @@ test("the largest goal fits GitHub's limit with all its criteria", () => {
   expect(bodySaying('*'.repeat(2_000), 50, 'n'.repeat(63_000)).length).toBeLessThanOrEqual(65_536);
 });
 
-test('no text of a goal changes the structure of a pull request', () => {
+test('no text of a goal changes the structure of a pull request', async () => {
   const structureOf = (text: string) => nodesOf(bodySaying(text, 1)).map(({ type }) => type);
-  fc.assert(
+  await fc.assert(
     fc.property(markupText, (text) => void expect(structureOf(text)).toEqual(structureOf(''))),
     { numRuns: 30 },
   );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { plain } from '#base/shell/plain-text.ts';
 import { nodeId, term } from '#base/values/ids.ts';
@@ -94,7 +94,7 @@ describe('the live view', () => {
     expect(runFrame(view, { columns: 400, rows: 9 }, noColours)[1]?.split(' ')[0]).toBe(bar);
   });
 
-  test('is never wider or higher than the terminal, whatever it shows', () => {
+  test('is never wider or higher than the terminal, whatever it shows', async () => {
     const text = fc.string({ unit: 'grapheme', maxLength: 60 });
     const views = fc.record({
       swarm: text,
@@ -108,7 +108,7 @@ describe('the live view', () => {
       columns: fc.integer({ min: 1, max: 140 }),
       rows: fc.integer({ min: 2, max: 40 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(views, sizes, ({ swarm, id, title, said, lag, count }, size) => {
         const many = <T>(item: T): readonly T[] => Array.from({ length: count }, () => item);
         const view: RunView = {

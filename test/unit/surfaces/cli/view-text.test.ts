@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
@@ -40,10 +40,10 @@ describe('plain', () => {
     expect(plain(text)).toBe(text);
   });
 
-  test('leaves nothing that a terminal would obey, whatever comes', () => {
+  test('leaves nothing that a terminal would obey, whatever comes', async () => {
     const nasty = fc.constantFrom('\u001B', '[', ']', '\u009B', '\u0007', '\r', '\n', '?25l', '\u202E', '漢', 'm');
     const text = fc.array(fc.oneof(nasty, fc.string({ unit: 'binary' }))).map((parts) => parts.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(text, (input) => {
         expect(plain(input)).not.toMatch(/\p{Cc}|[\u202A-\u202E\u2066-\u2069]/u);
       }),
@@ -86,8 +86,8 @@ describe('width', () => {
     expect(cut(text, columns)).toBe(shown);
   });
 
-  test('is kept by every line that is cut or filled up', () => {
-    fc.assert(
+  test('is kept by every line that is cut or filled up', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), fc.nat(40), (text, columns) => {
         expect(width(cut(plain(text), columns))).toBeLessThanOrEqual(columns);
         expect(width(pad(plain(text), columns))).toBe(columns);

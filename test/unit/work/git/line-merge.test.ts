@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { mergeLines } from '#work/git/line-merge.ts';
 
@@ -32,9 +32,9 @@ test('a side with more than 2,000 changed lines is not merged', () => {
   expect([mergeLines(sides(2_000))?.length, mergeLines(sides(2_001))]).toEqual([4_002, undefined]);
 });
 
-test('edits of different lines are all applied', () => {
+test('edits of different lines are all applied', async () => {
   const edit = fc.record({ side: fc.constantFrom('none', 'ours', 'theirs'), lines: fc.nat(2) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { maxLength: 12 }), (edits) => {
       const version = (...sides: readonly string[]) =>
         edits

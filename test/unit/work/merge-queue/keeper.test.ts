@@ -39,7 +39,7 @@ async function requestsOf(log: SharedQueue, events: Readonly<Record<number, () =
   for (const [second, event] of Object.entries(events)) {
     time.schedule({ at: Number(second) * SECOND, owner: undefined, run: () => [event(), onChanged()] });
   }
-  for (onChanged(); time.step() !== undefined && time.now < 120 * SECOND; ) await turn();
+  for (onChanged(); time.step() !== undefined && time.now < 120 * SECOND;) await turn();
   return requests;
 }
 

@@ -52,7 +52,7 @@ export async function* linesFrom(
   { follow, from, limit = Number.POSITIVE_INFINITY }: Pick<LogOptions, 'follow' | 'from' | 'limit'>,
 ): AsyncGenerator<LogLine> {
   let next = from;
-  for (let left = limit; left > 0; ) {
+  for (let left = limit; left > 0;) {
     const lines = await ask(next, Math.min(left, PAGE));
     yield* lines;
     left -= lines.length;

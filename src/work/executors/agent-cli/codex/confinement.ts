@@ -61,6 +61,7 @@ export async function nestCodex({ args, tempDir, unasked, user }: NestingRequest
   const [subcommand = '', ...rest] = isNested ? args : args.map((arg) => arg.replace(SANDBOX_FLAG, NO_SANDBOX_FLAG));
   return {
     args: [subcommand, ...NESTING_FLAGS, ...rest],
+    isNested,
     isReadOnly: args.includes('--sandbox=read-only'),
     prelude: await wrapBubblewrap(tempDir, user),
   };

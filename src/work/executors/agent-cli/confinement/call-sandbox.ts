@@ -57,7 +57,8 @@ export class CallSandbox {
       copy: this.#login?.access,
       client: this.#client.name,
     });
-    return this.#confine(policy, {
+    const nestable = { ...policy, allowsNesting: nested?.isNested === true };
+    return this.#confine(nestable, {
       program: '/bin/sh',
       args: ['-c', `${prelude}\n${nesting}\nexec "$@"`, 'sh', program, ...args],
       environment: { ...environment, ...access?.environment, ...this.#login?.access.environment },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
 import { decodeEnvelope, encodeEnvelope, isWellFormed } from '#consensus/tasks/commands/codec.ts';
@@ -246,8 +246,8 @@ describe('untrusted bytes', () => {
     expect(decodeEnvelope(Uint8Array.from(bytes))).toBe(undefined);
   });
 
-  test('MessagePack of other encoders is well-formed', () => {
-    fc.assert(
+  test('MessagePack of other encoders is well-formed', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), (value) => {
         expect(isWellFormed(plain.pack(value))).toBe(true);
       }),
@@ -263,8 +263,8 @@ describe('untrusted bytes', () => {
       return copy;
     });
 
-  test('the machine answers without throwing, and all machines answer alike', () => {
-    fc.assert(
+  test('the machine answers without throwing, and all machines answer alike', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.oneof(fc.uint8Array({ maxLength: 60 }), damaged), { maxLength: 20 }), (blobs) => {
         const [one, other] = [new Log(), new Log()];
         for (const blob of blobs) expect(one.append(blob)).toEqual(other.append(blob));

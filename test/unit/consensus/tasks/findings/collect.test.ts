@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { needsRepair } from '#consensus/tasks/findings/finding.ts';
@@ -109,11 +109,11 @@ test.each([
   expect([log.states.replan, log.findings.length]).toEqual([planner, 1]);
 });
 
-test('no duplicates, and no answers of another tester of the same commit, hide a reproduced defect', () => {
+test('no duplicates, and no answers of another tester of the same commit, hide a reproduced defect', async () => {
   const id = fc.constantFrom('x#1', 'a#1', 'a#2');
   const report = fc.record({ id, of: id, is: fc.constantFrom('duplicate', 'absent', 'repaired', 'suspected') });
   const witness = (task, role = 'tester') => ({ task, role, commit: 'c' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(report), (reports) => {
       const set = new FindingSet();
       for (const name of ['a#1', 'a#2'])

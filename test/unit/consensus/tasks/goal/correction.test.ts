@@ -1,5 +1,5 @@
 /** The corrections of repairs: those of defects at log level 11, and those of criteria at any later level too. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
 
@@ -106,14 +106,14 @@ test.each([
   expect(log.states[`check-${answers.length + 1}`]).toBe(state);
 });
 
-test('whatever follows a check that has met the criteria, a checked result without damage lands within three rounds', () => {
+test('whatever follows a check that has met the criteria, a checked result without damage lands within three rounds', async () => {
   const round = fc.record({
     plan: fc.constantFrom('merged', 'merged', 'merged', 'none', 'blocked'),
     unmet: fc.subarray(['c1', 'c2'], { maxLength: 1 }),
     breaks: fc.boolean(),
     states: fc.array(fc.constantFrom('repaired', 'repaired', 'reproduced'), { minLength: 3, maxLength: 3 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(round, round, round), (rounds) => {
       const { log } = afterRepairs([]);
       for (const [at, { breaks, plan, states, unmet }] of rounds.entries()) {

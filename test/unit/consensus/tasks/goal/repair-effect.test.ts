@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
@@ -70,7 +70,7 @@ test('a low regression starts no repair as the duplicate of a more severe older 
   expect([planners(log), log.findings[0]]).toMatchObject([0, { kind: 'older-fault', severity: 'medium' }]);
 });
 
-test('whatever its check finds, a repair is the last, and what lands has no new finding as severe as the worst old one', () => {
+test('whatever its check finds, a repair is the last, and what lands has no new finding as severe as the worst old one', async () => {
   const severities = fc.subarray(['high', 'medium', 'low']);
   const rank = (severity) => ['low', 'medium', 'high'].indexOf(severity);
   const story = fc.record({
@@ -79,7 +79,7 @@ test('whatever its check finds, a repair is the last, and what lands has no new 
     has: fc.subarray(['high', 'medium'], { minLength: 1 }),
     unmet: fc.subarray(['c1']),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(story, ({ causes, cures, has, unmet }) => {
       const log = new CheckedLog();
       log.answer({ findings: [...has, 'low'].map((severity) => regression(severity)) });

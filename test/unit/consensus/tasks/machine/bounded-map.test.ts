@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 
-test('keeps the most recently added keys, whatever was set again meanwhile', () => {
-  fc.assert(
+test('keeps the most recently added keys, whatever was set again meanwhile', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 9 }), fc.array(fc.nat(30), { maxLength: 400 }), (limit, keys) => {
       const memory = new BoundedMap<number>(limit);
       let model: [string, number][] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MAX_CHAIN_LENGTH, MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
 import { ABANDONED } from '#consensus/tasks/task/submission-gate.ts';
@@ -82,7 +82,7 @@ describe('the order of ready tasks', () => {
 });
 
 describe('the length of a chain', () => {
-  it('is that of the longest path, however the tasks are split into submissions', () => {
+  it('is that of the longest path, however the tasks are split into submissions', async () => {
     const drawing = fc.record({ picks: fc.array(fc.nat(), { maxLength: 3 }), isLast: fc.boolean() });
     const property = fc.property(fc.array(drawing, { minLength: 1, maxLength: 80, size: 'max' }), (drawn) => {
       const specs = drawn.map(({ picks }, at) =>
@@ -100,7 +100,7 @@ describe('the length of a chain', () => {
         specs.map(({ id }) => Math.min(MAX_CHAIN_LENGTH, longest.get(id) ?? 0)),
       );
     });
-    fc.assert(property, { seed: 1, numRuns: 60 });
+    await fc.assert(property, { seed: 1, numRuns: 60 });
   });
 
   it('changes a bounded number of records when a task extends a chain of 10,000', () => {

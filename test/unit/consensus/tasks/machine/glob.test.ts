@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { mayMean, normalisePattern, patternsOverlap } from '#consensus/tasks/machine/glob.ts';
 
@@ -46,9 +46,9 @@ describe('overlap of two patterns', () => {
     .filter((text) => text !== '.' && text !== '..');
   const path = fc.array(pathName, { minLength: 1, maxLength: 4 }).map((parts) => parts.join('/'));
 
-  test('is never missed when both patterns match a path', () => {
+  test('is never missed when both patterns match a path', async () => {
     let both = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(pattern, pattern, fc.array(path, { minLength: 20, maxLength: 20 }), (a, b, paths) => {
         for (const candidate of paths) {
           if (!matches(a, candidate) || !matches(b, candidate)) continue;

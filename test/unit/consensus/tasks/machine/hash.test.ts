@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { RunningHash } from '#consensus/tasks/machine/hash.ts';
 
@@ -46,8 +46,8 @@ describe('hashes of plain data differ', () => {
     ),
   }));
 
-  test('are equal exactly for equal data', () => {
-    fc.assert(
+  test('are equal exactly for equal data', async () => {
+    await fc.assert(
       fc.property(data, data, (one, other) => {
         expect(hexOf(one)).toBe(hexOf(structuredClone(one)));
         expect(hexOf(one) === hexOf(other)).toBe(JSON.stringify(one) === JSON.stringify(other));

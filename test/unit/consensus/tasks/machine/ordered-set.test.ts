@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareSlots, OrderedSet, type Slot } from '#consensus/tasks/machine/ordered-set.ts';
 
@@ -7,8 +7,8 @@ const anySlot = fc
   .map(({ major, minor }): Slot => ({ major, minor, id: `${major}/${minor}` }));
 const step = fc.record({ kind: fc.constantFrom('add', 'add', 'delete'), slot: anySlot });
 
-test('behaves as a sorted list of distinct slots', () => {
-  fc.assert(
+test('behaves as a sorted list of distinct slots', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 1_500, size: 'max' }), (steps) => {
       const set = new OrderedSet();
       const model = new Map<string, Slot>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MAX_SNAPSHOT_PIECE_BYTES } from '#base/limits/log.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
@@ -117,8 +117,8 @@ describe('an invalid snapshot leaves the state unchanged', () => {
     expect(() => new TaskMachine().restore().add(header)).toThrow(expect.objectContaining({ code: 'WRONG_PROTOCOL' }));
   });
 
-  test('any bytes', () => {
-    fc.assert(
+  test('any bytes', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 4 }), (pieces) => {
         const restoration = new TaskMachine().restore();
         expect(() => {

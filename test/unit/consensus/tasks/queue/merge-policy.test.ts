@@ -227,7 +227,7 @@ class Benchmark {
   /** The runs of `verify` until all tasks are completed. */
   run(): number {
     let running: { readonly batch: Batch; readonly endsAt: number } | undefined;
-    for (let now = 0; this.#log.machine.hasWork; ) {
+    for (let now = 0; this.#log.machine.hasWork;) {
       this.#finishAgents(now);
       if (running === undefined || running.endsAt <= now) {
         if (running !== undefined) this.#holder.verify(running.batch);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { outageReason } from '#base/errors/reasons.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
@@ -133,9 +133,9 @@ function checkCounts({ machine }: RunLog): void {
   }
 }
 
-test('after any commands the runs keep their promises, and their counts are those of their tasks', () => {
+test('after any commands the runs keep their promises, and their counts are those of their tasks', async () => {
   const changes = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const [log, ledger] = [new RunLog(), new RunLedger()];
       for (const step of all) {
@@ -172,8 +172,8 @@ test('deleting a stopped run cancels its claimed task within those promises', ()
   expect([log.runIds, log.machine.tasks.size]).toEqual([[], 0]);
 });
 
-test('a machine with runs that is restored from a snapshot continues like the original', () => {
-  fc.assert(
+test('a machine with runs that is restored from a snapshot continues like the original', async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(), (all, at) => {
       const log = new RunLog();
       for (const step of all) log.apply(step(log));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { anchorAt, locate } from '#surfaces/board/page/anchors.ts';
 import { type Context, sectionsOf } from '#surfaces/board/page/context.ts';
@@ -58,10 +58,10 @@ describe('a comment', () => {
   });
 });
 
-test('fully expanded, a diff has each line of both files once, under its number', () => {
+test('fully expanded, a diff has each line of both files once, under its number', async () => {
   const edits = fc.array(fc.constantFrom(...'        +-'), { minLength: 2, maxLength: 60, size: 'max' });
   const expansions = fc.constantFrom({ start: 99, end: 0 }, { start: 2, end: 99 }, { start: 99, end: 99 });
-  fc.assert(
+  await fc.assert(
     fc.property(edits, expansions, (kinds, by) => {
       const without = (kind: string) => kinds.flatMap((one, at) => (one === kind ? [] : `line ${at}`));
       const [before, after] = [without('+'), without('-')];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { excerptOf, type GraphTask, layOut, NODE, neighbourOf } from '#surfaces/board/page/graph-layout.ts';
 
@@ -23,8 +23,8 @@ const DIRECTIONS = [-1, 1].flatMap((by) => [
   { x: 0, y: by },
 ]);
 
-test('tasks are right of their dependencies, inside the canvas, never overlap, and can be reached by keyboard', () => {
-  fc.assert(
+test('tasks are right of their dependencies, inside the canvas, never overlap, and can be reached by keyboard', async () => {
+  await fc.assert(
     fc.property(plans, fc.integer({ min: 1, max: 5 }), (tasks, columns) => {
       const layout = layOut(tasks, columns);
       const { edges, height, nodes, width } = layout;

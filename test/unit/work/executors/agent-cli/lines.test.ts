@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Lines } from '#work/executors/agent-cli/lines.ts';
 
@@ -26,9 +26,9 @@ describe('lines', () => {
     expect(cut(pieces, 5)).toEqual({ lines, rest });
   });
 
-  test('are the same, however the text is cut', () => {
+  test('are the same, however the text is cut', async () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b', '\n', 'ß') });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(text), (pieces) => {
         const { lines, rest } = cut(pieces);
         expect([...lines, rest].join('\n')).toBe(pieces.join(''));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ID_PATTERN } from '#base/values/ids.ts';
 import { directoryName, rootName } from '#work/worktree/checkout/directory-names.ts';
@@ -27,8 +27,8 @@ test('no combination of the special parts collides with another, even ignoring c
   expectDistinctPlainNames(extend(extend(extend(parts))).filter((id) => id !== ''));
 });
 
-test('any id has a plain name that differs from those of similar ids', () => {
-  fc.assert(
+test('any id has a plain name that differs from those of similar ids', async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(ID_PATTERN, { size: 'max' }), (id) => {
       const similar = [id, id.replaceAll('.', '_'), directoryName(id)];
       expectDistinctPlainNames(similar.flatMap((one) => [one, one.toLowerCase(), one.toUpperCase()]));

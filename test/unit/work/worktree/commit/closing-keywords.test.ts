@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { closingOnlyOwn } from '#work/worktree/commit/closing-keywords.ts';
 import { fallbackMessage, withItemIssues } from '#work/worktree/commit/commit-message.ts';
@@ -61,11 +61,11 @@ test.each([
   expect(closingOnlyOwn(message, { prompt: 'See http://x.test/a/b/-/work_items/7' })).toBe(disarmed);
 });
 
-test('no list after a keyword keeps a foreign issue, and a second pass changes nothing', () => {
+test('no list after a keyword keeps a foreign issue, and a second pass changes nothing', async () => {
   const word = fc.constantFrom('Closing', 'fix:', 'issue', 'and', '#7', '#9', 'a/b/c#9', 'GL-9', 'http://x.test/a');
   const words = fc.array(fc.tuple(word, fc.constantFrom(' ', ', ', '  ')));
   const list = /(?:Closing|fix:) +(?:(?:issue +)?(?:[a-c/]*#\d|GL-\d|http\S+),? *(?:and +)?)+/g;
-  fc.assert(
+  await fc.assert(
     fc.property(words, (parts) => {
       const message = closingOnlyOwn(`Closing ${parts.flat().join('')}`, { prompt: '#7' });
       expect(message.match(list)?.join() ?? '').not.toContain('9');

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { makeClean } from '#work/worktree/open/clean-checkout.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
@@ -145,7 +145,7 @@ test('after any damage, a move to any commit equals a new checkout', async () =>
     git('commit', '--quiet', '-m', 'change');
     await expectFreshAt('main', script);
   }
-  const moves = fc.asyncProperty(
+  const moves = fc.property(
     fc.shuffledSubarray(Object.values(DAMAGE), { maxLength: 4 }),
     fc.nat(COMMITS.length),
     async (scripts, age) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { assignLines, fileAtPart, formatRanges, numberLines, parseRanges } from '#work/worktree/parts/lines.ts';
 import { formatNumberedDiff } from '#work/worktree/parts/numbered-diff.ts';
@@ -68,9 +68,9 @@ test.each([
   ).toEqual(error);
 });
 
-test('ranges are read as they are written', () => {
+test('ranges are read as they are written', async () => {
   const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 20 })).map((all) => all.sort((a, b) => a - b));
-  fc.assert(fc.property(numbers, (all) => void expect(parseRanges(formatRanges(all), 20)).toEqual(all)));
+  await fc.assert(fc.property(numbers, (all) => void expect(parseRanges(formatRanges(all), 20)).toEqual(all)));
 });
 
 test('the digest depends on the changed lines and their files, and not on the others', () => {

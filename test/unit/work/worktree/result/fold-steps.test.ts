@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { applyFold, sinkMerge } from '#work/worktree/result/fold-steps.ts';
 
@@ -32,7 +32,7 @@ function historyOf(base: Files, steps) {
   });
 }
 
-test('items that add and repair neighbouring lines end with one commit each, and those that are taken out with none', () => {
+test('items that add and repair neighbouring lines end with one commit each, and those that are taken out with none', async () => {
   const line = fc.record({ item: fc.nat(3), path: fc.constantFrom('f', 'g'), repairs: fc.nat(2) });
   const scenario = fc.record({
     lines: fc.array(line, { minLength: 1, maxLength: 12 }),
@@ -70,7 +70,7 @@ test('items that add and repair neighbouring lines end with one commit each, and
     ]);
     expect(historyOf(base, folded)).toEqual(expected);
   };
-  fc.assert(fc.property(scenario, check), { numRuns: 500 });
+  await fc.assert(fc.property(scenario, check), { numRuns: 500 });
 });
 
 const BASE = { f: 'list\n' };

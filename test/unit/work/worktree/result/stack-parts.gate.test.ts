@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { readFileDiffs, withWholeFiles } from '#work/worktree/parts/change.ts';
@@ -126,7 +126,7 @@ test('whatever the change and the answer are, the last tree is that of the undiv
     expect(merged === undefined).toBe(whyUndivided !== undefined);
     outcomes.add(`${hasMoved ? 'moved' : 'in place'}: ${Math.min(2, merged?.length ?? 0)} parts`);
   };
-  await fc.assert(fc.asyncProperty(scenario, check), { numRuns: 60 });
+  await fc.assert(fc.property(scenario, check), { numRuns: 60 });
   expect([...outcomes]).toEqual(expect.arrayContaining(['in place: 0 parts', 'moved: 2 parts', 'in place: 2 parts']));
 });
 

@@ -1,5 +1,5 @@
 /** A generated agent that leaves out, delays and splits whatever the protocol does not require. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { acpClient } from '#work/executors/agent-cli/acp/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
@@ -80,7 +80,7 @@ const scripts = fc
   }));
 
 test('permissions, activity, transcript and result do not depend on how an agent reports its work', async () => {
-  const property = fc.asyncProperty(scripts, async (script) => {
+  const property = fc.property(scripts, async (script) => {
     const agent = scriptedAgent(ownFolder(), script);
     const executor = createClientExecutor(acpClient(agent.executor), { environment: { PATH } });
     const calls: object[] = [];

@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { customClient } from '#work/executors/agent-cli/custom/client.ts';
 import { splitWords } from '#work/executors/agent-cli/custom/split-words.ts';
 import { CLIENT, setUpClient } from '../setup.ts';
 
 describe('a command line', () => {
-  test('is split as a shell splits it', () => {
+  test('is split as a shell splits it', async () => {
     const piece = fc.constantFrom(
       'a',
       ' ',
@@ -22,7 +22,8 @@ describe('a command line', () => {
       '-',
       '""',
     );
-    const lines = fc.sample(fc.array(piece, { maxLength: 9 }), { numRuns: 200, seed: 19 }).map((all) => all.join(''));
+    const samples = await fc.sample(fc.array(piece, { maxLength: 9 }), { numRuns: 200, seed: 19 });
+    const lines = samples.map((all) => all.join(''));
     // One shell for all of them: each line becomes its words, one a line, and an empty line.
     const script = lines.map((line) => `set -- ${line}\nfor word; do printf '<%s>\\n' "$word"; done; echo`).join('\n');
     const split = execFileSync('sh', ['-c', script], { encoding: 'utf8' });
