@@ -1,6 +1,7 @@
 /** Runs the tests of a backlog's result on the source of its base, beside the tester. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
+import { isStepTimeout } from '#base/errors/reasons.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -99,11 +100,13 @@ async function obtainResults(
   if (known !== undefined || !isFirst) return known?.tests;
   const run = async (): Promise<TestResults | undefined> => {
     const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [] }, signal });
-    const { kind, tests } = await candidate.verify({ onOutput, signal, ...limit }).finally(() => candidate.release());
+    const outcome = await candidate.verify({ onOutput, signal, ...limit }).finally(() => candidate.release());
+    // A runner that is stopped reports the tests that it interrupts as failed.
+    const tests = outcome.kind === 'failed' && isStepTimeout(outcome.failure.reason) ? undefined : outcome.tests;
     // With a subject, the merge queue does not take it for a run of its own.
     await workspace.tests.add(
       { commit, task },
-      { hasPassed: kind === 'passed', subject: 'proof', ...present({ tests }) },
+      { hasPassed: outcome.kind === 'passed', subject: 'proof', ...present({ tests }) },
     );
     return tests;
   };
