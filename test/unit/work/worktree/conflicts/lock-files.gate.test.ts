@@ -43,6 +43,8 @@ async function project() {
     PATH: `${resolve('node_modules/.bin')}:${process.env.PATH}`,
     HOME: folder,
     npm_config_registry: registry.url,
+    pnpm_config_registry: registry.url,
+    pnpm_config_update_notifier: 'false',
     npm_config_audit: 'false',
     npm_config_update_notifier: 'false',
   };
