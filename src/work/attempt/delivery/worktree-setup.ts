@@ -9,6 +9,7 @@ import type { CheckOutcome } from '../../merge-queue/port.ts';
 import { ruleOutOutage } from '../../merge-queue/setup-outage.ts';
 import { uncommittedWork } from '../../worktree/files/provenance.ts';
 import { removeAll } from '../../worktree/files/remove-all.ts';
+import { endDaemons } from '../../worktree/isolation/daemons.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import { despiteOutages, untilOthersMayTry } from './outages.ts';
 
@@ -83,4 +84,9 @@ async function listCreatedSince(worktree: Worktree, time: number): Promise<reado
     .slice(0, -1)
     .map((name) => resolve(worktree.path, name));
   return paths.filter((path) => (lstatSync(path, { throwIfNoEntry: false })?.birthtimeMs ?? 0) > time);
+}
+
+/** Ends the processes that `setup` has left running in the worktree. The next `setup` starts them again. */
+export async function endSetupDaemons({ spec, worktree }: ActiveAttempt): Promise<void> {
+  if (spec.setup !== undefined) await endDaemons(worktree);
 }

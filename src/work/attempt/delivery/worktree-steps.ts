@@ -30,7 +30,7 @@ import { applyDecisions } from '../../worktree/conflicts/resolution.ts';
 import { readDiffstat } from '../../worktree/diff/diffstat.ts';
 import { whyNoDirectory } from '../../worktree/files/directory.ts';
 import { readHookFiles, uncommittedWork } from '../../worktree/files/provenance.ts';
-import { endDaemons, hasDaemons } from '../../worktree/isolation/daemons.ts';
+import { hasDaemons } from '../../worktree/isolation/daemons.ts';
 import { listChangedInstructions } from '../../worktree/open/changed-instructions.ts';
 import { includeAgain, type TaskWorktree, undoMerge } from '../../worktree/open/worktree.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
@@ -59,7 +59,7 @@ import { despiteOutages } from './outages.ts';
 import { headForRevision, requestedFiles } from './overlap.ts';
 import { keepsAuthorMessage, logFailedPass, logPass } from './second-pass.ts';
 import { withArchive } from './worktree-archive.ts';
-import { setUpWorktree } from './worktree-setup.ts';
+import { endSetupDaemons, setUpWorktree } from './worktree-setup.ts';
 
 /** The steps of an attempt, on a real worktree. `AttemptSteps` documents them. */
 export class WorktreeSteps implements AttemptSteps {
@@ -490,11 +490,6 @@ export async function describeWork(
 ): Promise<WorktreeResult> {
   const diffstat = await readDiffstat(place, change);
   return { branch, commit: change.commit, merged: false, verified: false, ...present({ diffstat }) };
-}
-
-/** Ends the processes that `setup` has left running in the worktree. The next `setup` starts them again. */
-export async function endSetupDaemons({ spec, worktree }: ActiveAttempt): Promise<void> {
-  if (spec.setup !== undefined) await endDaemons(worktree);
 }
 
 /** Adds a note about changes to the git state that all worktrees share, unless another task of the run has one. */

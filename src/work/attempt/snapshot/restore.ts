@@ -12,8 +12,7 @@ import { pushedCommit } from '../../worktree/result/remote.ts';
 import { fetchSnapshot, snapshotRef, type WorkSnapshot } from '../../worktree/result/snapshot-ref.ts';
 import { despiteOutages } from '../delivery/outages.ts';
 import { returnToCommit } from '../delivery/second-pass.ts';
-import { setUpWorktree } from '../delivery/worktree-setup.ts';
-import { endSetupDaemons } from '../delivery/worktree-steps.ts';
+import { endSetupDaemons, setUpWorktree } from '../delivery/worktree-setup.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import { snapshotRemoteOf } from './pusher.ts';
 
