@@ -96,8 +96,6 @@ export default defineConfig({
         include: filesOf(name),
         runner: 'test/support/runner.ts',
         setupFiles: ['test/support/setup.ts'],
-        // Each source file is transformed once for all projects and runs, until it changes.
-        fsModuleCache: true,
         ...timeouts,
         ...options,
       },

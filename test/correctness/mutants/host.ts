@@ -10,7 +10,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     find: 'checked === undefined || commit === checked ||',
     replace: 'true ||',
     killedBy: SIMULATOR,
-    test: "1 testers, every property holds when 'a machine returns to a moved target",
+    test: '1 testers, every property holds when a machine returns to a moved target',
   },
   {
     id: 'host-lands-after-cancel',
@@ -19,7 +19,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     find: "run.state === 'cancelled'",
     replace: 'false',
     killedBy: SIMULATOR,
-    test: "1 testers, every property holds when 'a cancel follows the last check",
+    test: '1 testers, every property holds when a cancel follows the last check',
   },
   {
     id: 'base-of-repair-stays-local',
@@ -28,7 +28,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     find: 'await shareBases(this.#run, [task], this.#pushOptions);',
     replace: '',
     killedBy: SIMULATOR,
-    test: "1 testers, every property holds when 'a member reconciles with new commits",
+    test: '1 testers, every property holds when a member reconciles with new commits',
   },
   {
     id: 'stand-in-needs-client-of-starter',
@@ -37,6 +37,6 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     find: '(isJoined || isStandIn || (settings.usesMembers === true && hasMembers))',
     replace: 'isJoined',
     killedBy: SIMULATOR,
-    test: "1 testers, every property holds when 'the inviting machine stands in",
+    test: '1 testers, every property holds when the inviting machine stands in',
   },
 ];

@@ -89,7 +89,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     find: "by === 'returned' ? uncheckedRefusal",
     replace: "by === 'host' ? uncheckedRefusal",
     killedBy: 'unit/runs/land/automatic.gate.test.ts',
-    test: "a result stays as it was checked if 'the target has moved'",
+    test: 'a result stays as it was checked if the target has moved',
   },
   {
     id: 'landing-overwrites-ignored-file',

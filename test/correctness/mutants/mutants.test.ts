@@ -49,7 +49,7 @@ async function kill({ bug, id }: Mutant, target: Target): Promise<void> {
   const { file } = target;
   const begun = performance.now();
   const verdict = await planters.run({ ...target, mutant: id });
-  expect(verdict).toMatchObject({ kind: 'killed' });
+  expect(verdict, JSON.stringify(verdict)).toMatchObject({ kind: 'killed' });
   const seconds = ((performance.now() - begun) / 1_000).toFixed(1);
   const { test: title = '', message = '' } = verdict.kind === 'killed' ? verdict : {};
   const how = file === SIMULATOR ? `the simulator, after ${Number.parseInt(message, 10)} seeds` : `${file}: ${title}`;

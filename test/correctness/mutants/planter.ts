@@ -29,7 +29,6 @@ export async function createPlanter(): Promise<Planter> {
   let planted: Mutant | undefined;
   let isLoaded = false;
   const vitest = await createVitest(
-    'test',
     {
       config: false,
       watch: false,
@@ -37,6 +36,8 @@ export async function createPlanter(): Promise<Planter> {
       pool: 'forks',
       maxWorkers: 1,
       bail: 1,
+      // The cache knows a file only by its content on the disk, which a mutant does not change.
+      fsModuleCache: false,
       reporters: [{}],
       include: ['test/**/*.test.ts'],
       setupFiles: ['test/support/setup.ts'],
