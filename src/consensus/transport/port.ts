@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import type { Outcome } from '#base/errors/errors.ts';
+import { ifCode, type Outcome, orElse } from '#base/errors/errors.ts';
 import type { Message } from '#base/protocol/message.ts';
 import type { NodeId } from '#base/values/ids.ts';
 
@@ -106,7 +106,8 @@ export function identityUri({ clusterId, kind, name }: CertifiedIdentity): strin
 
 /** Undefined unless the certificate names exactly one member or client. */
 export function certifiedIdentity(certificate: X509Certificate): CertifiedIdentity | undefined {
-  const { clusterId, client, name } = NAMES.exec(certificate.subjectAltName ?? '')?.groups ?? {};
+  const names = orElse(() => certificate.subjectAltName, ifCode('ERR_CRYPTO_OPERATION_FAILED'));
+  const { clusterId, client, name } = NAMES.exec(names ?? '')?.groups ?? {};
   if (clusterId === undefined || name === undefined) return undefined;
   return { clusterId, kind: client === undefined ? 'member' : 'client', name };
 }

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { certifiedIdentity } from '#consensus/transport/port.ts';
 import {
@@ -22,6 +23,13 @@ describe('a certificate', () => {
     });
     expect(x509(pair).subjectAltName).toBe('URI:raft://c0ffee/builder.17');
     expect(whyDistrusted(x509(pair), trustIn([ca.certificate]), Date.now())).toBeUndefined();
+  });
+
+  test('with a malformed name names no one', async () => {
+    const bytes = Buffer.from(x509(await certify(await authority(), { name: 'n1' })).raw);
+    // The length of the name now exceeds its extension.
+    bytes[bytes.indexOf('raft://') - 1] = 0x7f;
+    expect(certifiedIdentity(new X509Certificate(bytes))).toBeUndefined();
   });
 
   test('is on P-256, and the authority may sign no further authorities', async () => {
