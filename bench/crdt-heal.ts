@@ -123,5 +123,5 @@ try {
   cables.close();
   rmSync(root, { recursive: true, force: true });
 }
-// Node 20 may run for ever in the cleanup of a TLS socket that a relay held.
+// Node may run for ever in the cleanup of a TLS socket that a relay held.
 process.exit();

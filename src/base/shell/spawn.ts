@@ -17,7 +17,7 @@ const MAX_STARTS = 10;
  * Runs a program synchronously, for short queries such as `git rev-parse` and `ps`. `status` is null after any signal,
  * real-time ones included.
  *
- * It cannot use execa: `execaSync` 9.6 throws a TypeError when a real-time signal kills the process, and needs a static
+ * It cannot use execa: `execaSync` 10.2 throws a TypeError when a real-time signal kills the process, and needs a static
  * import, which would add some 30 ms of CPU time to every command and to every hook of Claude Code.
  */
 export const spawnSync = ((program: string, args: readonly string[], options: SpawnSyncOptions) => {

@@ -246,7 +246,8 @@ export class EtcdGateway {
       return new SwarmError('UNAUTHORIZED', message);
     }
     if (isAboutCertificates(cause)) {
-      const message = `the certificate of ${this.place} is not trusted (${reason}); set ETCDCTL_CACERT to its CA certificate`;
+      // After a semicolon, Node recommends a flag of its own.
+      const message = `the certificate of ${this.place} is not trusted (${reason.split(';')[0]}); set ETCDCTL_CACERT to its CA certificate`;
       return new SwarmError('UNAUTHORIZED', message);
     }
     return new SwarmError(
