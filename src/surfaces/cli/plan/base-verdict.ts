@@ -41,7 +41,8 @@ function rawLines(verdict: BaseVerdict, commit: string): readonly string[] {
     case 'failed':
       return [
         `warning: ${commit}, the base of the run, fails its checks: ${verdict.failure.reason}`,
-        `  No work lands while the checks fail. Unless the goal repairs them, correct the cause or set ${verdict.failure.phase} in the plan; a run that has stopped then continues with: ${ownCommand()} runs resume`,
+        `  No work lands while the checks fail. Unless the goal repairs them, correct the cause or set ${verdict.failure.phase} in the plan.`,
+        `  If the run has started by then, stop it with Ctrl-C, and continue it with: ${ownCommand()} runs resume`,
         ...(verdict.unfinished === undefined
           ? []
           : [`  ${flagsOf(verdict.unfinished)} may pass, but has not finished within ${WAIT}.`]),
