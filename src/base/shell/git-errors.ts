@@ -28,6 +28,18 @@ export function gitFailureKind(output: string, subcommand = ''): ErrorKind {
   return isSilent ? 'unavailable' : 'git';
 }
 
+/** How git dies when it reads the entry of a worktree that another process is adding or removing. */
+const INCOMPLETE_WORKTREE =
+  /^fatal: (?:failed to read .*worktrees\/[^/\n]+\/(?:commondir|locked)\b|(?:Invalid path|could not create directory of) '.*worktrees(?:\/[^/\n]+)?':|bad object worktrees\/)/m;
+
+/**
+ * True if git has failed on an incomplete entry in its list of worktrees, which it changes without a lock. `branch`,
+ * `checkout`, `fetch`, `for-each-ref` and `worktree` read that list.
+ */
+export function metIncompleteWorktree(output: string): boolean {
+  return INCOMPLETE_WORKTREE.test(output);
+}
+
 /** True if a remote has refused the login or does not have the repository, which waiting does not change. */
 export function isAccessRefused(output: string): boolean {
   return /Authentication (?:failed|required)|Authorization error|could not read (?:Username|Password)|Permission (?:denied \(|to \S+ denied)|Host key verification failed|returned error: 40[134]|repository (?:'.*' )?not found/i.test(

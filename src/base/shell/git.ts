@@ -1,12 +1,13 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { externalError, hasKind, ifSwarmError, isCode, isSystemError, SwarmError } from '../errors/errors.ts';
 import type { Millis } from '../values/ids.ts';
 import { withoutSequences } from '../values/terminal-sequences.ts';
 import { fullDiskError, NO_SPACE } from './full-disk.ts';
 import { basicVariables, connectionVariables, UNTRANSLATED, UNTRANSLATED_TRANSFER } from './git-environment.ts';
-import { gitFailureKind, REMOTE_COMMANDS } from './git-errors.ts';
+import { gitFailureKind, metIncompleteWorktree, REMOTE_COMMANDS } from './git-errors.ts';
 import { isQuery, namesScripts } from './git-scripts.ts';
 import {
   cachedSettings,
@@ -16,7 +17,7 @@ import {
   parseSettings,
   type SettingsSource,
 } from './git-settings.ts';
-import { absolutePath, type ProgramEnd, runProgram } from './program.ts';
+import { absolutePath, type ProgramEnd, type ProgramResult, runProgram } from './program.ts';
 import { spawnSync } from './spawn.ts';
 
 export interface GitOptions {
@@ -230,20 +231,42 @@ export async function gitPathSetting(
   return exitCode === 0 ? stdout.replace(/\n$/, '') : undefined;
 }
 
+/** The pauses before a command is repeated that has met an incomplete worktree. One that stays so is damaged. */
+const WORKTREE_PAUSES_MS: readonly Millis[] = [10, 50, 250, 1_000];
+
 /**
  * Runs git without blocking this process, as safely as `git` does. It has no terminal, and no standard input but `input`.
- * Only the user's askpass program can ask for a credential.
+ * Only the user's askpass program can ask for a credential. A command without hooks is repeated if it fails because
+ * another process adds or removes a worktree.
  *
  * @throws SwarmError BAD_INPUT as `git` does, with its `details.output`; DISK_FULL; TIMEOUT; STOPPED after `signal`.
  */
 export async function runGit(args: readonly string[], run: GitRun): Promise<GitAnswer> {
-  const { cwd, exitCodes = [], hooks, settings = [], signal, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
+  const { cwd, exitCodes = [], hooks, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
   const subcommand = args.find((arg) => !arg.startsWith('-')) ?? '';
+  let result = await runOnce(subcommand, args, run);
+  for (const pauseMs of hooks === 'configured' ? [] : WORKTREE_PAUSES_MS) {
+    if (result.end.kind !== 'exited' || result.end.exitCode === 0 || !metIncompleteWorktree(result.stderr)) break;
+    await delay(pauseMs);
+    result = await runOnce(subcommand, args, run);
+  }
+  const { end, output, stderr, stdout } = result;
+  // An expected exit code would be taken for an answer. A hook or a remote may print anything.
+  const isOutOfSpace = hooks !== 'configured' && !REMOTE_COMMANDS.includes(subcommand) && NO_SPACE.test(stderr);
+  if (end.kind === 'exited' && (end.exitCode === 0 || (exitCodes.includes(end.exitCode) && !isOutOfSpace))) {
+    return { exitCode: end.exitCode, stdout, output };
+  }
+  throw failureOf(end, { subcommand, cwd, said: withoutSequences(stderr.trim() || output.trim()), timeoutMs });
+}
+
+/** Starts git once. The `stdout` of the result is complete, and not redacted. */
+async function runOnce(subcommand: string, args: readonly string[], run: GitRun): Promise<ProgramResult> {
+  const { cwd, hooks, settings = [], signal, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
   const connects = mayConnect(subcommand, run);
   const tooMuch = new AbortController();
   const printed: string[] = [];
   let length = 0;
-  const { end, output, stderr } = await runProgram({
+  const result = await runProgram({
     program: 'git',
     args: [...asArguments([...safeSettings(hooks), ...PLAIN_SETTINGS, ...settings]), ...args],
     environment: {
@@ -271,12 +294,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
   if (tooMuch.signal.aborted) {
     throw externalError('git', `git ${subcommand} in ${cwd} printed more than ${MAX_OUTPUT_BYTES} characters`);
   }
-  // An expected exit code would be taken for an answer. A hook or a remote may print anything.
-  const isOutOfSpace = hooks !== 'configured' && !REMOTE_COMMANDS.includes(subcommand) && NO_SPACE.test(stderr);
-  if (end.kind === 'exited' && (end.exitCode === 0 || (exitCodes.includes(end.exitCode) && !isOutOfSpace))) {
-    return { exitCode: end.exitCode, stdout: printed.join(''), output };
-  }
-  throw failureOf(end, { subcommand, cwd, said: withoutSequences(stderr.trim() || output.trim()), timeoutMs });
+  return { ...result, stdout: printed.join('') };
 }
 
 function failureOf(

@@ -278,8 +278,10 @@ async function addWorktree(
   if (listCheckouts(place).some((checkout) => basename(checkout.path).toLowerCase() === name)) {
     await gitAt(place, ['worktree', 'remove', '--force', path], { exitCodes: [128], signal });
   }
-  const create = branch === undefined ? ['--detach'] : ['--no-track', '-b', branch];
-  const target = start === undefined && branch !== undefined ? [path, branch] : [...create, path, start ?? 'HEAD'];
+  // `worktree add -b` could not be repeated, because it leaves its branch when it fails.
+  if (branch !== undefined && start !== undefined)
+    await gitAt(place, ['branch', '--no-track', branch, start], { signal });
+  const target = branch === undefined ? ['--detach', path, start ?? 'HEAD'] : [path, branch];
   // Unlike `mkdir`, git fails if another task removes an empty parent meanwhile. It reports any other error better.
   await mkdir(path, { recursive: true }).catch(() => undefined);
   await gitAt(place, ['worktree', 'add', '--no-checkout', ...target], { signal });
