@@ -22,6 +22,7 @@ import { QueueKeeper } from '#work/merge-queue/keeper.ts';
 import { agentOf } from '../../../support/executors/execution.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { Log } from '../../../support/tasks/log.ts';
+import { waitFor } from '../../../support/waits.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
 /** What an agent does when it is asked for the n-th time, counted from 1. Returns its answer, or a whole result. */
@@ -183,13 +184,20 @@ export class WorktreeSwarm {
   async settled(): Promise<Readonly<Record<string, TaskJson>>> {
     const isOver = (): boolean => [...this.log.machine.tasks.values()].every(({ phase }) => isSettled(phase.state));
     while (!isOver()) {
-      await new Promise<void>((resolve) => {
+      const change = new Promise<void>((resolve) => {
         this.#onChange = resolve;
       });
+      await waitFor(() => this.#describeUnsettled(), change);
     }
     return Object.fromEntries(
       [...this.log.machine.tasks.values()].map((record) => [bareId(record.id), toJson(record)]),
     );
+  }
+
+  /** Shows an unexpected failure: no timer assigns the retry, so the test times out. */
+  #describeUnsettled(): string {
+    const unsettled = [...this.log.machine.tasks.values()].filter(({ phase }) => !isSettled(phase.state));
+    return unsettled.map(({ id, phase, reason }) => `${id}, which is ${phase.state} (${reason})`).join('; ');
   }
 
   /** As the node of an instance does, and its coordinator. */
