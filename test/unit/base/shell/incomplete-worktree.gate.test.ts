@@ -1,11 +1,11 @@
 /** Git commands that read the list of worktrees while another process changes it. */
-import { execFileSync } from 'node:child_process';
-import { chmodSync, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { runGit } from '#base/shell/git.ts';
 import { metIncompleteWorktree } from '#base/shell/git-errors.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
+import { wrapGit } from '../../../support/worktree/git-wrapper.ts';
 import { read, startedRun, write } from '../../../support/worktree/repository.ts';
 
 /** A run in whose repository `git worktree add` has just created the file `commondir`, and not yet written it. */
@@ -19,11 +19,7 @@ async function withIncompleteWorktree() {
 /** The same, but the entry disappears once git has died on it. */
 async function withPassingWorktree() {
   const { entry, repository } = await withIncompleteWorktree();
-  const real = execFileSync('sh', ['-c', 'command -v git'], { encoding: 'utf8' }).trim();
-  const script = `'${real}' "$@"; status=$?; [ $status != 128 ] || rm -rf '${entry}'; exit $status`;
-  write(repository.folder, { 'bin/git': `#!/bin/sh\n${script}\n` });
-  chmodSync(join(repository.folder, 'bin/git'), 0o755);
-  vi.stubEnv('PATH', `${repository.folder}/bin:${process.env.PATH}`);
+  wrapGit(repository.folder, `git "$@"; status=$?; [ $status != 128 ] || rm -rf '${entry}'; exit $status`);
   return { repository, entry };
 }
 

@@ -1,10 +1,11 @@
-import { chmodSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { runToFollow } from '#runs/follow/start.ts';
 import { landingOf } from '#runs/land/landing-outcome.ts';
 import { Project } from '#runs/project/project.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { wrapGit } from '../../../support/worktree/git-wrapper.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type MergedRun, mergedRun } from './merged-run.ts';
 
@@ -96,18 +97,15 @@ test('a git that is killed during the clean-up does not hide that the result has
   const lander = await run.lander();
   const outcome = await lander.land('complete');
   const landing = landingOf(outcome);
-  const { PATH } = process.env;
-  const git = `#!/bin/sh\ncase "$*" in *'refs/heads/raft refs/raft-manager') kill -KILL $$ ;; esac\nPATH='${PATH}' exec git "$@"`;
-  write(folder, { 'bin/git': git });
-  chmodSync(join(folder, 'bin/git'), 0o755);
-  vi.stubEnv('PATH', `${folder}/bin:${PATH}`);
+  const kill = `case "$*" in *'refs/heads/raft refs/raft-manager') kill -KILL $$ ;; esac`;
+  const restore = wrapGit(folder, `${kill}; exec git "$@"`);
   const warning = expect.stringMatching(/warning: cannot clean up: git for-each-ref .* was killed by SIGKILL/);
   expect(landingOf(await lander.cleanUp(outcome, 'complete'))).toMatchObject({
     into: 'main',
     lines: [warning, ...landing.lines],
   });
 
-  vi.stubEnv('PATH', PATH);
+  restore();
   await cleanWorktrees(top);
   expect([run.history(), run.refs()]).toEqual([['a', 'b'], ['refs/heads/main']]);
 });

@@ -1,13 +1,13 @@
-import { chmodSync, existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { existsSync } from 'node:fs';
+import { expect, test } from 'vitest';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { listWorktrees } from '#work/worktree/cleanup/inventory.ts';
 import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
+import { wrapGit } from '../../../../support/worktree/git-wrapper.ts';
 import { commitIn, HISTORIES, land, restack } from '../../../../support/worktree/landing.ts';
-import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
+import { read, startedRun } from '../../../../support/worktree/repository.ts';
 
 const RESULT = 'raft/r1/result';
 const HEAD = 'refs/raft-manager/r1/head';
@@ -110,7 +110,6 @@ test('all merge checkouts are removed, and a branch that the user has checked ou
 });
 
 test('the number of git processes does not grow with the number of landed tasks', async () => {
-  const path = process.env.PATH;
   const countFor = async (tasks: number): Promise<number> => {
     const { folder, git, top } = await startedRun({ 'a.txt': '' });
     for (let task = 0; task < tasks; task += 1) {
@@ -118,11 +117,9 @@ test('the number of git processes does not grow with the number of landed tasks'
       for (const name of [`t${task}`, `idle${task}`]) git('branch', `raft/r1/task/${name}`);
     }
     git('branch', '--force', RESULT);
-    write(folder, { 'bin/git': `#!/bin/sh\necho >>'${folder}/calls'\nPATH='${path}' exec git "$@"\n` });
-    chmodSync(join(folder, 'bin/git'), 0o700);
-    vi.stubEnv('PATH', `${join(folder, 'bin')}:${path}`);
+    const restore = wrapGit(folder, `echo >>'${folder}/calls'; exec git "$@"`);
     expect((await cleanWorktrees(top)).branches).toHaveLength(2 * tasks + 1);
-    vi.stubEnv('PATH', path);
+    restore();
     return read(folder, 'calls').length;
   };
   expect(await countFor(20)).toBe(await countFor(2));
