@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { findParentShell, startUnderShell } from '#base/shell/parent-shell.ts';
 import { endSession, reportSessions } from '#base/shell/processes.ts';
 import { type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
+import { dismissIdleShells } from '#base/shell/reused-shell.ts';
 import { bash, hearing, ownFolder, PATH } from '../../../support/shell/playground.ts';
 
 function start(program: string, args: readonly string[], changed: Partial<ProgramRun> = {}): Promise<ProgramResult> {
@@ -64,6 +65,8 @@ describe('the parent shell', () => {
   });
 
   test('is reported with the program, whose group ends with the session', async () => {
+    // The idle shell of an earlier test file would report its end at any time.
+    dismissIdleShells();
     const reports: [number, string][] = [];
     reportSessions((pid, change) => reports.push([pid, change]));
     onTestFinished(() => reportSessions(() => undefined));
