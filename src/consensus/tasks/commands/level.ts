@@ -120,11 +120,11 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 13 are released, and therefore closed. Level 14 is
+ * The highest level that this release understands. Levels up to 14 are released, and therefore closed. Level 15 is
  * open: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
  * `session.ts` does.
  */
-export const LATEST_LEVEL = TARGET_LEVEL;
+export const LATEST_LEVEL = 15;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
