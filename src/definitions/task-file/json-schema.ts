@@ -11,13 +11,18 @@ export const SCHEMA_NAME = 'task-file.schema.json';
 
 /** The content of the file. It uses draft-07, because older releases of yaml-language-server support no later one. */
 export function schemaText(): string {
+  const { type } = SHARED.verify;
+  const verify = { ...SHARED.verify, type: { ...type, schema: { anyOf: [type.schema, { const: '' }] } } };
   const schema = {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'raft-manager task file',
-    ...mapOf({ ...FILE_ONLY, ...GOAL, ...SHARED }),
-    // A file without `tasks` is a project file.
+    ...mapOf({ ...FILE_ONLY, ...GOAL, ...SHARED, verify }),
+    // A file without `tasks` is a project file, whose `verify` may be empty.
     required: undefined,
-    dependencies: Object.fromEntries(PLAN_KEYS.map((key) => [key, ['tasks']])),
+    dependencies: {
+      ...Object.fromEntries(PLAN_KEYS.map((key) => [key, ['tasks']])),
+      tasks: { properties: { verify: type.schema } },
+    },
     definitions: {
       task: {
         ...mapOf({ ...TASK_ONLY, ...SHARED }),

@@ -61,7 +61,7 @@ function defaultText(key: ProjectKey, planDefault: string | undefined): string |
  */
 export async function effectiveConfig(context: Context, taskFile?: string): Promise<EffectiveConfig> {
   const file = await findProjectFile(context);
-  const project = file?.keys ?? {};
+  const project = { ...file?.writtenKeys, ...file?.keys };
   const admitted =
     taskFile === undefined ? undefined : admitTasks(await openTasks({ path: taskFile }), { project: file?.keys });
   const inTaskFile = { ...admitted?.topLevel };
@@ -71,7 +71,7 @@ export async function effectiveConfig(context: Context, taskFile?: string): Prom
   // `run` detects no commands.
   const choices = [
     ...(admitted === undefined || detectsClient(admitted) ? [await detectClient(context.environment)] : []),
-    ...(admitted === undefined && project.verify === undefined
+    ...(admitted === undefined && !project.verify
       ? ((await detectCommands(context.cwd, context.environment).catch(ifBadInput)) ?? [])
       : []),
   ];

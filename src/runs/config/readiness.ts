@@ -111,7 +111,7 @@ async function checkProjectFile({ findings, uses, ...caller }: Inspection): Prom
     if (fix !== undefined)
       findings.push(wrong({ about: 'variables', path, what: `tasks cannot get ${name}`, advice: fix }));
   }
-  return keys;
+  return { ...file.writtenKeys, ...keys };
 }
 
 async function checkClient({ environment, findings, uses }: Inspection, keys: ProjectKeys): Promise<void> {
@@ -146,7 +146,7 @@ async function chooseCommands(
   { cwd, environment, findings, uses }: Inspection,
   keys: ProjectKeys,
 ): Promise<Record<'setup' | 'verify', string | undefined>> {
-  const [setup, verify] = keys.verify === undefined ? await detectCommands(cwd, environment) : [];
+  const [setup, verify] = keys.verify ? [] : await detectCommands(cwd, environment);
   const choose = (key: 'setup' | 'verify', detected: DetectedSetting | undefined): string | undefined => {
     const command = keys[key] ?? detected?.value ?? undefined;
     const source = keys[key] === undefined && detected !== undefined ? detected.reason : PROJECT_FILE_NAME;
@@ -154,7 +154,7 @@ async function chooseCommands(
     return command;
   };
   const untested = verify?.value === null ? 'this project' : verify?.leftOut?.join(', ');
-  if (untested !== undefined) {
+  if (untested !== undefined && keys.verify === undefined) {
     findings.push(
       note({
         about: 'commands',

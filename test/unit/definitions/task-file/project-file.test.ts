@@ -11,6 +11,7 @@ test.each([
   { why: 'only comments', text: '# later\n', keys: {} },
   { why: 'a task file', text: 'verfy: x\ntasks: []', keys: undefined },
   { why: 'a check', text: 'verify: x', keys: { verify: 'x', workspace: 'worktree', directory: '/' } },
+  { why: 'no tests, which no task inherits as a command', text: 'verify: ""', keys: {} },
   { why: 'a disabled key of worktrees', text: 'review: false', keys: { review: false } },
   { why: 'its own workspace', text: 'into: x\nworkspace: shared', keys: { into: 'x', workspace: 'shared' } },
 ])('the keys of $why', ({ keys, text }) => {
@@ -22,6 +23,7 @@ test.each([
   ['goal: x', /^p.yaml:1:1: .*move it to a task file/],
   ['envFrom: DATABASE_URL', /^p.yaml:1:10: .*must be a list/],
   ['verify: a\nverify: b', /^p.yaml:2:1: duplicate key/],
+  ['verify:', /^p.yaml:1:1: `verify` must be a string/],
   ['verify: "a', /^p.yaml:1:/],
   ['- a', /^p.yaml:1:1: the project file must be a map/],
 ])('%j is rejected at its position', (text, message) => {
