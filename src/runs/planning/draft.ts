@@ -76,6 +76,7 @@ import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
 import { findPlanningBase } from './planning-base.ts';
 import { projectChoice, readPlan, summaryToRevise } from './read-plan.ts';
+import { requireChecks } from './required-checks.ts';
 import { checkedText, type Objective, readObjective, withReplies, withRevision } from './specification.ts';
 import { taskLimits, withAllowedLimits } from './task-limits.ts';
 import { withTesterAreas } from './tester-areas.ts';
@@ -111,7 +112,8 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
   const warn = (text: string): void => onEvent({ type: 'warning', text });
   let backlog: Backlog | undefined;
   try {
-    const projectKeys = keysForExecutor((await loadProjectFile(context))?.keys ?? {}, request.executor);
+    const file = await loadProjectFile(context);
+    const projectKeys = keysForExecutor(file?.keys ?? {}, request.executor);
     checkCommandsKept(request, projectKeys);
     const fetched = await findPlanningBase(request, projectKeys, { cwd, warn });
     const prPerItem =
@@ -122,6 +124,7 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     );
     if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
     return await plan({
+      ...(file?.writtenKeys.verify === '' && { verify: '' }),
       ...request,
       backlog,
       cwd,
@@ -145,7 +148,7 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
 
 /** Why a new plan would have no `verify`; undefined if it would have one. @throws SwarmError as `draftPlan` */
 export async function whyNoVerify(context: Context): Promise<string | undefined> {
-  const { directory, verify } = (await loadProjectFile(context))?.keys ?? {};
+  const { directory, verify } = (await loadProjectFile(context))?.writtenKeys ?? {};
   if (verify !== undefined) return undefined;
   const start = directory === undefined ? context.cwd : join(await findRepository(context.cwd), directory);
   // `draftPlan` reports a missing directory.
@@ -274,6 +277,7 @@ async function newDraft(
   const executor = executorOf(client) ?? (agent.executor.name as ExecutorName);
   const workers = present({ agentFile, worker, executor: worker ? undefined : planning.executor });
   const coders = { directory, environment, executor, repository, workers, ...present({ sandbox }) };
+  if (planning.willRun) await requireChecks(coders, { ...planning, choices });
   const checks = { ...(await planChecks(coders, planning)), ...present({ review: planning.review }) };
   const text = emptyPlan({ ...planning, ...checks, name: planning.out, goal, directory, choices });
   return {

@@ -32,6 +32,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly pr?: boolean;
   /** Whether each issue will get a pull request, which lowers `limit`. Default: the project's key. */
   readonly prPerItem?: boolean;
+  /** Whether the run starts as soon as it is planned. It then needs a test command, and a sandbox if its agents do. */
+  readonly willRun?: boolean;
   /** The executor of the tasks, which the file then names. Default: the installed client. */
   readonly executor?: ExecutorName;
   /** The model of the tasks, and of a planner with the same executor. */

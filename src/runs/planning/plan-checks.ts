@@ -12,7 +12,7 @@ import { overridesSecondPass } from '../config/restrictions.ts';
 import type { RunContext } from '../record/context.ts';
 
 /** The coders that a new plan will have. */
-interface PlannedCoders extends AgentSource, Fields<'sandbox'> {
+export interface PlannedCoders extends AgentSource, Fields<'sandbox'> {
   readonly workers: Pick<BootstrapOptions, 'agentFile' | 'executor' | 'worker'>;
   /** The executor of the coders, unless `workers` or their agent files name one. */
   readonly executor: ExecutorName;

@@ -85,7 +85,9 @@ test('each role gets the request of its snapshot', async () => {
   const options = ['--executor', 'claude-code', '--agents', '1', '--verify', 'sh cli.sh', '--review', '--run', '--yes'];
   await project.start(['trust', 'raft-manager.yaml'], { cwd: top }).ended;
 
-  const planning = project.start(['plan', 'Make cli.sh greet the user by name', ...options], { cwd: top });
+  const planning = project.start(['plan', 'Make cli.sh greet the user by name', '--sandbox', 'off', ...options], {
+    cwd: top,
+  });
 
   await expectSnapshots(await planning.ended);
 });

@@ -47,7 +47,9 @@ export async function planAndRun(request: GoalRequest, file: PlanOutput): Promis
   };
   let run: PlannedRun | undefined;
   try {
-    const plan = await draft({ ...request, onSettings }, file.invocation, deferred).catch(reportInterrupt);
+    const plan = await draft({ ...request, onSettings, willRun: true }, file.invocation, deferred).catch(
+      reportInterrupt,
+    );
     if (plan === undefined) return;
     const { text } = await file.create(plan.text);
     const prepared = trial === undefined ? askToRun(plan, file) : showAndRun({ ...plan, text }, file, trial);

@@ -35,8 +35,7 @@ export async function askForChecks(flags: Flags, context: RunContext): Promise<{
   }
   if (reason === undefined) return {};
   warn(plain(`no test command: ${reason}`));
-  const verify = await ask('Which command tests this project? (empty: merge the work untested)');
-  return verify === '' ? {} : { verify };
+  return { verify: await ask('Which command tests this project? (empty: merge the work untested)') };
 }
 
 async function ask(question: string): Promise<string> {

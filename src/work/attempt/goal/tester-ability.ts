@@ -23,6 +23,8 @@ interface TesterSetting extends AgentSource {
   readonly agentFiles?: readonly string[] | undefined;
   /** The sandbox mode of the run's tasks, if they have one. */
   readonly sandbox?: SandboxMode | undefined;
+  /** Receives the reason if it is only that this machine cannot provide the sandbox `auto`. */
+  onMissingSandbox?(problem: string): void;
 }
 
 /**
@@ -93,6 +95,9 @@ async function whyNoSandbox(agent: AgentDefinition, setting: TesterSetting): Pro
   const { environment, repository, sandbox } = setting;
   const { notice, unasked } = decideUnasked(agent, repository);
   if (!unasked) return notice ?? `${agent.source.path} does not have \`sandbox: auto\``;
-  if (sandboxModeOf(present({ sandbox }), agent) === 'off') return 'the sandbox is turned off';
-  return (await sandboxProblem(environment)) ?? pathProblem([repository]);
+  const mode = sandboxModeOf(present({ sandbox }), agent);
+  if (mode === 'off') return 'the sandbox is turned off';
+  const problem = (await sandboxProblem(environment)) ?? pathProblem([repository]);
+  if (problem !== undefined && mode === 'auto') setting.onMissingSandbox?.(problem);
+  return problem;
 }

@@ -5,6 +5,7 @@ import { withAllowedSecondPass } from '#runs/delegate/delegated-plan.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalRequest } from '#runs/planning/goal-plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
+import { NO_SANDBOX } from '#work/sandbox/availability.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { writeAllowed } from '../../../support/runs/project-file.ts';
 import { write } from '../../../support/worktree/repository.ts';
@@ -52,6 +53,49 @@ test.each<{ why: string; files?: object; project?: string; request?: GoalRequest
   const { review, secondPass } = parse(text);
   expect({ review, secondPass }).toEqual(keys);
   expect(bench.read('prompt-1')?.includes('a second pass')).toBe(secondPass ?? project === 'secondPass: true');
+});
+
+const NO_TESTS = { Makefile: 'all:\n' };
+const CLAUDE = { executor: 'claude-code' } as const;
+const TEST_REMEDY = /no test command \(Makefile has no target.*--verify COMMAND.*--verify ""/s;
+const SANDBOX_REMEDY = /need a sandbox.*unset it.*--sandbox off/s;
+
+test.each<{ why: string; files?: object; project?: string; request?: GoalRequest; errors?: readonly RegExp[] }>([
+  { why: 'tests, and a program that needs no sandbox' },
+  { why: 'no tests', files: NO_TESTS, errors: [TEST_REMEDY] },
+  { why: 'no tests in a project file', files: NO_TESTS, project: 'setup: make', errors: [TEST_REMEDY] },
+  { why: 'no tests, but no run either', files: NO_TESTS, request: { ...CLAUDE, willRun: false } },
+  { why: '--verify ""', files: NO_TESTS, request: { verify: '' } },
+  { why: "the project's empty verify", files: NO_TESTS, project: 'verify: ""' },
+  { why: 'a client', request: CLAUDE, errors: [SANDBOX_REMEDY] },
+  { why: 'a client and no tests', files: NO_TESTS, request: CLAUDE, errors: [TEST_REMEDY, SANDBOX_REMEDY] },
+  { why: 'only a second pass', request: { ...CLAUDE, tester: false }, errors: [SANDBOX_REMEDY] },
+  { why: 'only a tester', project: 'secondPass: false', request: CLAUDE, errors: [SANDBOX_REMEDY] },
+  { why: 'a client as the tester of a program', project: 'tester: {executor: claude-code}', errors: [SANDBOX_REMEDY] },
+  { why: 'neither of them', project: 'secondPass: false\ntester: false', request: CLAUDE },
+  { why: '--sandbox off', request: { ...CLAUDE, sandbox: 'off' } },
+  { why: "the project's sandbox: off", project: 'sandbox: off', request: CLAUDE },
+  { why: 'strict, to which off is no remedy', request: { ...CLAUDE, sandbox: 'strict' }, errors: [/^cannot use/] },
+])('a run on a machine without a sandbox, with $why', async ({ errors = [], files, project, request }) => {
+  const { bench, context } = openBench('Bash', files);
+  if (project !== undefined) await writeAllowed(bench.repository.top, project);
+  const goal = bench.request([{ tasks: TASKS }]);
+  const environment = { ...context.environment, [NO_SANDBOX]: '1' };
+  const planned = draftPlan(
+    { ...goal, planner: goal.executor, willRun: true, ...request },
+    { ...context, environment },
+  );
+  if (errors.length === 0) await planned;
+  for (const error of errors) await expect(planned).rejects.toThrow(error);
+  expect(bench.read('prompt-1') === undefined).toBe(errors.length > 0);
+});
+
+test("the project's empty verify replaces a detected one, and --verify replaces it", async () => {
+  const { bench, context } = openBench();
+  await writeAllowed(bench.repository.top, 'verify: ""');
+  const goal = bench.request([{ tasks: TASKS }, { tasks: TASKS }]);
+  expect(parse((await draftPlan(goal, context)).text)).not.toHaveProperty('verify');
+  expect(parse((await draftPlan({ ...goal, verify: 'true' }, context)).text).verify).toBe('true');
 });
 
 test.each([
