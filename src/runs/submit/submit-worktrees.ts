@@ -24,7 +24,7 @@ import { inherit, joinResult, joinRun, type MergePlace } from './submit-base.ts'
 import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 import { checkTasksIn } from './task-checks.ts';
 import { directoryOf } from './task-directories.ts';
-import { isSharedResult, runName, SINGLE_TASKS, STRICT_TASKS, unusedRunName } from './worktree-plan.ts';
+import { isSharedResult, runName, SINGLE_TASKS, STRICT_TASKS } from './worktree-plan.ts';
 
 interface BranchRequest extends Pick<SubmitContext, 'cwd' | 'project'> {
   readonly tasks: readonly UnplacedTask[];
@@ -180,7 +180,7 @@ async function planWithoutQueue({ cwd, dryRun, remote }: BranchRequest): Promise
 async function planFileBranches(file: string, { cwd, merging, remote }: BranchRequest): Promise<MergePlace> {
   // The second worktree is for merging.
   const { base, notes, repository, root } = await checkRepository(cwd, { count: 2, taskFile: file });
-  const place = { repository, root, run: await unusedRunName(repository, runName(file, new Date())) };
+  const place = { repository, root, run: runName(file, new Date()) };
   if (remote !== undefined) await pushResult(place, remote, { commit: base });
   await recordOrigin(place, { commit: base, branch: await currentBranch(place) });
   return { place: { run: place.run, base, ...present({ remote }), ...merging }, notes };

@@ -1,5 +1,6 @@
 /** Assigns branches to tasks that run in worktrees, before they are submitted. */
 
+import { randomInt } from 'node:crypto';
 import { basename, extname } from 'node:path';
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { realPathOf } from '#base/shell/files.ts';
@@ -19,7 +20,6 @@ import { planPullRequest } from '#integrations/forges.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
 import { hasGitHook } from '#work/git/git-hooks.ts';
-import { commitOf, resultBranch } from '#work/git/place.ts';
 import { checkRemote } from '#work/git/remote-refs.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
@@ -220,7 +220,10 @@ export async function findPullRequestTarget(
   return planPullRequest({ ...target, forge: edited ?? startKeys?.forge });
 }
 
-/** Names a run after its file and the time: `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */
+/**
+ * Names a run after its file and the time: `plan-1223-1405-374821` for `plan.yaml` on 23 December at 14:05:37. The last four
+ * digits are random, because clones that start at the same time push their branches to the same remote.
+ */
 export function runName(file: string, now: Date): string {
   const stem = basename(file, extname(file))
     .toLowerCase()
@@ -229,13 +232,5 @@ export function runName(file: string, now: Date): string {
     .slice(0, 30);
   const two = (part: number): string => String(part).padStart(2, '0');
   const time = `${two(now.getMonth() + 1)}${two(now.getDate())}-${two(now.getHours())}${two(now.getMinutes())}`;
-  return `${stem === '' ? 'run' : stem}-${time}`;
-}
-
-/** The first of `name`, `name-2`, `name-3`, … that has no result branch. */
-export async function unusedRunName(repository: string, name: string): Promise<string> {
-  for (let number = 1; ; number += 1) {
-    const run = number === 1 ? name : `${name}-${number}`;
-    if ((await commitOf({ repository }, `refs/heads/${resultBranch(run)}`)) === undefined) return run;
-  }
+  return `${stem === '' ? 'run' : stem}-${time}-${two(now.getSeconds())}${randomInt(1_000, 10_000)}`;
 }

@@ -8,8 +8,8 @@ import type { Swarm } from '../port.ts';
 
 const MAX_LISTED = 10;
 
-/** Never a prefix: once `plan-1226-0715` is deleted, it must not name `plan-1226-0715-2`. */
-const WHOLE_ID = /-\d{4}-\d{4}(-\d+)?$/;
+/** An id without random digits. It is no prefix of another: once `plan-1226-0715` is deleted, it must not name `plan-1226-0715-2`. */
+const SHORT_ID = /-\d{4}-\d{4}(-\d{1,5})?$/;
 
 /**
  * Finds a run by its id, its key, or the start of its id. `runs`: newest first.
@@ -18,8 +18,8 @@ const WHOLE_ID = /-\d{4}-\d{4}(-\d+)?$/;
  */
 export function findRun<Run extends Pick<RunJson, 'id' | 'key' | 'state'>>(runs: readonly Run[], name: string): Run {
   const exact = runs.filter(({ id, key }) => id === name || key === name);
-  const found =
-    exact.length > 0 || name === '' || WHOLE_ID.test(name) ? exact : runs.filter(({ id }) => id.startsWith(name));
+  const started = runs.filter(({ id }) => id.startsWith(name) && !(SHORT_ID.test(name) && SHORT_ID.test(id)));
+  const found = exact.length > 0 || name === '' ? exact : started;
   const [first] = found;
   if (first !== undefined && found.length === 1) return first;
   const candidates = first === undefined ? runs : found;

@@ -46,7 +46,7 @@ test('a function works in worktrees, a decision inside the event loop resumes th
   ];
   const plan: TaskPlan = { workspace: 'worktree', verify: 'test -f first.txt', tasks };
   const run = await runPlan(plan, { ...where, agents: 1, executor, name: 'ports' });
-  expect(run.id).toMatch(/^ports-\d{4}-\d{4}$/);
+  expect(run.id).toMatch(/^ports-\d{4}-\d{4}-\d{6}$/);
 
   const lines: string[] = [];
   for await (const event of run.events()) {

@@ -52,7 +52,7 @@ function render({ flags, message }): string {
 function normalize(text: string): string {
   return text
     .replaceAll(new RegExp(`${process.env.TMPDIR}/[^\\s"\`,]*[\\w]`, 'g'), '<path>')
-    .replaceAll(/plan-\d{4}-\d{4}/g, '<run>')
+    .replaceAll(/plan-\d{4}-\d{4}-\d{6}/g, '<run>')
     .replaceAll(/\b[0-9a-f]{8}[0-9a-f-]*\b/g, '<id>');
 }
 

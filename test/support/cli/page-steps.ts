@@ -13,8 +13,8 @@ export interface Step {
 /** As the last line of the output: the reader presses Ctrl-C there. */
 const INTERRUPT = '^C';
 
-/** The name of a task file, with the date and time. */
-const RUN_ID = /\b([a-z-]+)-\d{4}-\d{4}\b/g;
+/** The name of a task file, with the date, the time and a number. */
+const RUN_ID = /\b([a-z-]+)-\d{4}-\d{4}(?:-\d{6})?\b/g;
 
 /** After the language of a block that no test can run, such as an installation from a registry. */
 const UNTESTED = 'untested';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { findRun } from '#swarm/client/run-scope.ts';
 
-const RUNS = ['plan-1226-0715-2', 'plan-1226-0716-21', 'docs-1226-0715'].map((id, at) => ({
+const RUNS = ['plan-1226-0715-2', 'plan-1226-0716-21', 'docs-1226-0715', 'fix-1226-0715-374821'].map((id, at) => ({
   id,
   key: `key-${at}`,
   state: 'finished' as const,
@@ -11,6 +11,7 @@ test.each([
   { why: 'its id', name: 'docs-1226-0715', id: 'docs-1226-0715' },
   { why: 'its key', name: 'key-1', id: 'plan-1226-0716-21' },
   { why: 'a unique start of its id', name: 'do', id: 'docs-1226-0715' },
+  { why: 'its id up to the minute', name: 'fix-1226-0715', id: 'fix-1226-0715-374821' },
 ])('a run is found by $why', ({ id, name }) => {
   expect(findRun(RUNS, name).id).toBe(id);
 });
