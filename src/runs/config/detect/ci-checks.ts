@@ -43,7 +43,7 @@ const TOOLS: Partial<Record<Language, readonly (readonly [RegExp, string])[]>> =
 
 /** Matches the usual commands for what a detected `verify` does: to build and to test. */
 const TESTS =
-  /\b(?:pytest|unittest|manage\.py test|go (?:test|build)|cargo (?:\+\S+ )?(?:test|nextest|build|check)|mvnw?)\b|^make(?: (?:test|check))?$/;
+  /\b(?:pytest|unittest|manage\.py test|go (?:test|build)|cargo (?:\+\S+ )?(?:test|nextest|build|check)|mvnw?|gradlew? (?:\S+ )*test|bun test|deno (?:task )?test(?!:))\b|^make(?: (?:test|check))?$/;
 
 /** The most commands that the line on CI names. */
 const MAX_NAMED = 3;
@@ -87,7 +87,7 @@ export async function compareWithCi(
 /** The scripts of a package that CI calls, directly or through others, and that its tests do not. */
 async function matchScripts(tree: GitTree, test: DetectedStep, commands: readonly string[]): Promise<readonly Match[]> {
   const manifest = (await readPackage(tree, test.directory)) ?? {};
-  const program = /\b(?:npm|pnpm|yarn)\b/.exec(test.command)?.[0] ?? 'npm';
+  const program = /\b(?:npm|pnpm|yarn|bun)\b/.exec(test.command)?.[0] ?? 'npm';
   const tested = scriptsCalledBy(manifest, test.command);
   return commands.flatMap((command): readonly Match[] => {
     const called = scriptsCalledBy(manifest, command).filter((name) => !tested.includes(name));

@@ -11,8 +11,10 @@ import { cargo } from './cargo.ts';
 import type { DetectedSetting } from './choice.ts';
 import { compareWithCi } from './ci-checks.ts';
 import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';
+import { deno } from './deno.ts';
 import type { DetectedStep, Detection, Detections, Ecosystem, PackageRoot, Variant } from './ecosystem.ts';
 import { go } from './go.ts';
+import { gradle } from './gradle.ts';
 import { make } from './make.ts';
 import { maven } from './maven.ts';
 import { node } from './node.ts';
@@ -20,8 +22,11 @@ import { findOtherTests } from './other-tests.ts';
 import { python } from './python.ts';
 import { GitTree } from './tree.ts';
 
-const LANGUAGES: readonly Ecosystem[] = [node, python, cargo, go, maven];
-const MANIFESTS = ['package.json', 'pyproject.toml', 'requirements.txt', 'Cargo.toml', 'go.mod', 'pom.xml', 'Makefile'];
+const LANGUAGES: readonly Ecosystem[] = [node, deno, python, cargo, go, maven, gradle];
+const MANIFESTS = [
+  ...['package.json', 'deno.json', 'pyproject.toml', 'requirements.txt', 'Cargo.toml', 'go.mod'],
+  ...['pom.xml', 'build.gradle', 'build.gradle.kts', 'Makefile'],
+];
 
 /** The most projects side by side that are examined. With more, the user has to say which matter. */
 const MAX_SUBPROJECTS = 4;

@@ -20,7 +20,7 @@ const NO_WATCH = /--no-watch|--watch[= ]false/;
  * runs once when it has no terminal.
  */
 const WATCHES_OUTSIDE_CI = /(?:^|\s)(?:react-scripts|craco|react-app-rewired)\s+test(?:\s|$)/;
-const SCRIPT_CALL = /(?:^|\s)(?:npm|pnpm|yarn)\s+(?:(?:run(?:-script)?|-s|--silent)\s+)*([\w:.-]+)/;
+const SCRIPT_CALL = /(?:^|\s)(?:npm|pnpm|yarn|bun(?!\s+test\b))\s+(?:(?:run(?:-script)?|-s|--silent)\s+)*([\w:.-]+)/;
 
 export function testScriptOf(manifest: Table): TestScript {
   const scripts = tableAt(manifest, 'scripts') ?? {};

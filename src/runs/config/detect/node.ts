@@ -1,4 +1,4 @@
-/** Detects the commands of projects that use npm, pnpm or Yarn. */
+/** Detects the commands of projects that use npm, pnpm, Yarn or Bun. */
 import { posix } from 'node:path';
 import { shellWord } from '#base/values/shell-word.ts';
 import { type Table, tableAt } from '#base/values/table.ts';
@@ -48,9 +48,13 @@ const INSTALL = {
   // `setup` creates are not committed.
   pnpm: { locked: 'pnpm install --frozen-lockfile', unlocked: 'pnpm install --no-frozen-lockfile' },
   berry: { locked: 'yarn install --immutable', unlocked: 'yarn install --no-immutable' },
+  bun: { locked: 'bun install --frozen-lockfile', unlocked: 'bun install --no-save' },
 } as const;
 
 const INSTALL_SCRIPTS = ['preinstall', 'install', 'postinstall', 'prepare'];
+
+/** Matches the files that `bun test` finds by itself. */
+const BUN_TEST_FILE = /[._](?:test|spec)\.[jt]sx?$/;
 
 /** The most packages that a command lists one by one. More would make it unreadable. */
 const MAX_LISTED_PACKAGES = 8;
@@ -106,6 +110,7 @@ async function buildOf(
   if (!manifests.some((one) => one !== undefined && hasBuildScript(one))) return undefined;
   if (manager.kind === 'berry') return 'yarn workspaces foreach -A -t run build';
   if (manager.kind === 'pnpm') return 'pnpm -r run build';
+  if (manager.kind === 'bun') return "bun run --filter '*' build";
   // npm runs the scripts in the order in which it is given their packages.
   const sorted = sortByDependencies(new Map(members.map((member, at) => [member, manifests[at] ?? {}])));
   const selection = sorted?.map((member) => `-w ${shellWord(`./${posix.relative(from, member)}`)}`).join(' ');
@@ -116,10 +121,11 @@ async function managerOf({ tree, isInstalled }: PackageRoot, root: string): Prom
   const at = (file: string): string => posix.join(root, file);
   const declared = declaredManager((await readPackage(tree, root)) ?? {});
   const locks = LOCK_FILES.filter(({ file }) => tree.has(root, file));
-  const usable = locks.find((one) => one.program !== 'bun' && isInstalled(one.program)) ?? locks[0];
+  const usable = locks.find((one) => isInstalled(one.program)) ?? locks[0];
   const hint = [
     { file: 'pnpm-workspace.yaml', program: 'pnpm' },
     { file: '.yarnrc.yml', program: 'yarn' },
+    { file: 'bunfig.toml', program: 'bun' },
   ].find(({ file }) => tree.has(root, file));
   const program = declared?.program ?? usable?.program ?? hint?.program ?? 'npm';
   const lock = locks.find((one) => one.program === program);
@@ -137,7 +143,7 @@ async function managerOf({ tree, isInstalled }: PackageRoot, root: string): Prom
       : declared.major > 1);
   return {
     program,
-    kind: isBerry ? 'berry' : (['npm', 'pnpm', 'yarn'] as const).find((name) => name === program),
+    kind: isBerry ? 'berry' : (['npm', 'pnpm', 'yarn', 'bun'] as const).find((name) => name === program),
     isLocked: lock !== undefined,
     evidence: `${sources}${remark}${ignored.length === 0 ? '' : ` (not ${ignored.join(', ')})`}`,
   };
@@ -172,7 +178,12 @@ async function verifyOf(site: PackageRoot, { manager, manifest, members }: Packa
     })),
   );
   const tested = scripts.flatMap(({ directory, script }) => (script.kind === 'found' ? [{ directory, script }] : []));
-  if (tested.length === 0) return none(`${path}: ${own.problem}`);
+  if (tested.length === 0) {
+    const isBunTest = manager.kind === 'bun' && site.tree.below(site.directory).some((one) => BUN_TEST_FILE.test(one));
+    return isBunTest
+      ? found(site.directory, 'bun test', `${path} and its test files`)
+      : none(`${path}: ${own.problem}`);
+  }
   const reason = `test scripts in ${tested.length} of ${members.length} workspace packages`;
   const isUniform = scripts.every(
     ({ script }) => script.kind === 'missing' || (script.kind === 'found' && script.name === 'test' && !script.needsCi),
@@ -185,12 +196,14 @@ async function verifyOf(site: PackageRoot, { manager, manifest, members }: Packa
 }
 
 function commandOf({ program }: Manager, { name, needsCi }: Extract<TestScript, { kind: 'found' }>): string {
-  return `${needsCi ? 'CI=true ' : ''}${program} ${name === 'test' ? name : `run ${name}`}`;
+  // `bun test` is the runner of Bun, and ignores the script.
+  return `${needsCi ? 'CI=true ' : ''}${program} ${name === 'test' && program !== 'bun' ? name : `run ${name}`}`;
 }
 
 /** The command that runs the script `test` in each workspace member that has it; undefined if there is no such command. */
 async function recursiveCommand(site: PackageRoot, { kind }: Manager, own: TestScript): Promise<string | undefined> {
   if (kind === 'pnpm') return 'pnpm -r run test';
+  if (kind === 'bun') return "bun run --filter '*' test";
   // `yarn workspaces run` of Yarn 1 fails at a package without the script.
   if (kind !== 'berry') return site.isInstalled('npm') ? 'npm test --workspaces --if-present' : undefined;
   // Before Yarn 4 and its lock file version 8, the command needs a plugin. It includes the root package.

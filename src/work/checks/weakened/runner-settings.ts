@@ -28,6 +28,8 @@ const FILES: readonly RunnerFile[] = [
   { runner: 'cypress', name: /^cypress\.config\.\w+$/ },
   { runner: 'karma', name: /^karma\.conf\.\w+$/ },
   { runner: 'ava', name: /^ava\.config\.\w+$/ },
+  { runner: 'bun', name: /^bunfig\.toml$/ },
+  { runner: 'deno', name: /^deno\.jsonc?$/, lines: /\btests?\b|include|exclude/ },
   { runner: 'tox', name: /^tox\.(?:ini|toml)$/, lines: /^(?!\s*(?:env_?list|deps|description)\b)\s*\S/ },
   { runner: 'pytest', name: /^pytest\.ini$/ },
   {

@@ -18,7 +18,21 @@ interface Case {
   readonly reason?: string;
 }
 
-const PROGRAMS = ['npm', 'pnpm', 'yarn', 'uv', 'python3', 'poetry', 'cargo', 'go', 'mvn', 'make'];
+const PROGRAMS = [
+  'npm',
+  'pnpm',
+  'yarn',
+  'bun',
+  'deno',
+  'gradle',
+  'uv',
+  'python3',
+  'poetry',
+  'cargo',
+  'go',
+  'mvn',
+  'make',
+];
 
 function choose(
   repository: TestRepository,
@@ -57,7 +71,7 @@ const pip = (...installs: readonly string[]): string =>
 const CASES: readonly Case[] = [
   {
     why: 'benchmarks do not stand in for a project whose commands are not detected',
-    files: { 'package.json': pkg(), 'bun.lockb': '', 'bench/package.json': pkg() },
+    files: { 'package.json': pkg({ packageManager: 'vlt@1' }), 'bench/package.json': pkg() },
     commands: [null, null],
   },
   {
@@ -140,7 +154,72 @@ const CASES: readonly Case[] = [
     commands: [null, null],
     reason: 'pnpm-lock.yaml requires pnpm, which is not in PATH',
   },
-  { why: 'Bun', files: { 'package.json': pkg(), 'bun.lock': '' }, commands: [null, null], reason: 'bun' },
+  {
+    why: 'Bun runs a script only with "run"',
+    files: { 'package.json': pkg(), 'bun.lock': '' },
+    commands: ['bun install --frozen-lockfile', 'bun run test'],
+  },
+  {
+    why: "Bun's own runner, because the script calls one that watches",
+    files: {
+      'package.json': pkg({ scripts: { test: 'bun run dev', dev: 'bun test --watch' } }),
+      'bunfig.toml': '',
+      'a.spec.ts': '',
+    },
+    commands: ['bun install --no-save', 'bun test'],
+  },
+  {
+    why: 'Bun without tests',
+    files: { 'package.json': '{}', 'bun.lockb': '' },
+    commands: ['bun install --frozen-lockfile', null],
+  },
+  {
+    why: 'a workspace of Bun',
+    files: { ...WORKSPACE, 'bun.lock': '', 'packages/b/package.json': '{"scripts": {"build": "tsc"}}' },
+    variants: ['build-first'],
+    commands: ['bun install --frozen-lockfile', "bun run --filter '*' build && bun run --filter '*' test"],
+  },
+  {
+    why: 'a task of Deno that only has dependencies',
+    files: { 'deno.jsonc': '// Tasks.\n{"tasks": {"test": {"dependencies": ["unit"]},}}', 'deno.lock': '' },
+    commands: ['deno install --frozen', 'deno task test'],
+  },
+  {
+    why: "Deno's own runner, because the task watches",
+    files: { 'deno.json': '{"tasks": {"test": {"command": "deno test --watch"}}}', 'src/a_test.ts': '' },
+    commands: ['deno install', 'deno test -A'],
+  },
+  {
+    why: 'a task of Deno in a comment',
+    files: { 'deno.jsonc': '{"tasks": {\n// "test": "deno test"\n}}', 'latest.ts': '' },
+    commands: [null, null],
+  },
+  {
+    why: 'broken settings of Deno',
+    files: { 'deno.json': '{"tasks": {"test": "deno test"' },
+    commands: [null, null],
+    reason: 'deno.json is not valid JSON',
+  },
+  {
+    why: 'a package that has deno.json only for JSR',
+    files: { ...NPM, 'deno.json': '{"name": "@a/b"}', 'a.test.ts': '' },
+    commands: ['npm ci', 'npm test'],
+  },
+  { why: 'Gradle', files: { 'settings.gradle.kts': '' }, commands: [null, 'gradle test --no-build-cache'] },
+  {
+    why: 'a subproject of Gradle, with a wrapper that is not executable',
+    files: { 'settings.gradle': '', gradlew: '', 'core/build.gradle': '' },
+    start: 'core',
+    missing: 'gradle',
+    commands: [null, 'sh ../gradlew test --no-build-cache'],
+  },
+  {
+    why: 'neither Gradle nor its wrapper',
+    files: { 'build.gradle': '' },
+    missing: 'gradle',
+    commands: [null, null],
+    reason: 'build.gradle requires gradle',
+  },
   {
     why: 'broken JSON and TOML',
     files: { 'package.json': '{,', 'Cargo.toml': '[package', 'pyproject.toml': '=' },
@@ -330,7 +409,9 @@ test.each([
   { why: 'scripts and examples', paths: 'release.py Gemfile examples/a.rb' },
 ])('what npm test leaves out: $why', async ({ leftOut, paths }) => {
   const files = Object.fromEntries(`a.js b.js c.js d.js ${paths}`.split(' ').map((path) => [path, '']));
-  const [, verify] = await choose(TestRepository.withFiles({ ...NPM, ...files }), { missing: 'go' });
+  const [, verify] = await choose(TestRepository.withFiles({ ...NPM, ...files }), {
+    missing: paths.includes('gradle') ? 'gradle' : 'go',
+  });
   expect(verify?.leftOut).toEqual(leftOut && [`${leftOut} source files)`]);
   expect(verify).toMatchObject({ value: 'npm test', reason: expect.stringContaining(leftOut ?? '') });
 });
