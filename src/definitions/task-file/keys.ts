@@ -182,7 +182,7 @@ export const FILE_ONLY = {
   },
   budgetUsd: {
     type: types.DOLLARS,
-    description: 'A budget in US dollars for the whole run. No task starts once it is reached.',
+    description: 'A budget in US dollars for the whole run, including its planning. Agents stop once it is reached.',
     aliases: ['budget', 'maxCostUsd'],
   },
   budgetTokens: {
@@ -192,9 +192,9 @@ export const FILE_ONLY = {
   },
   hardBudget: {
     type: types.BOOLEAN,
-    default: '`false`',
+    default: '`true` with a budget',
     description:
-      'Whether the budget of the run also stops running agents, as with `--hard-budget`. It requires a budget.',
+      'Whether the budget stops running agents and includes the planning. With `false`, it only keeps tasks from starting. `true` requires a budget.',
     page: 'reference/budgets.md',
     surfaces: ['api', 'board', 'mcpRun'],
   },

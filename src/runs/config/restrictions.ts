@@ -114,7 +114,8 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     agents: exceeds(keys.agents, project.agents),
     budgetUsd: exceeds(keys.budgetUsd, project.budgetUsd),
     budgetTokens: exceeds(keys.budgetTokens, project.budgetTokens),
-    hardBudget: project.hardBudget === true && keys.hardBudget !== true,
+    hardBudget:
+      keys.hardBudget === false && (project.hardBudget ?? (project.budgetUsd ?? project.budgetTokens) !== undefined),
     pushUnfinished: project.pushUnfinished === false && keys.pushUnfinished === true,
     pr: wantsPullRequest(project) === true && keys.pr === false,
   };

@@ -84,7 +84,7 @@ export class DelegatedRuns {
     const context = attachmentContext(this.#context, this.#delegate.workers);
     const attachments = await readAttachments(plan.attachments ?? [], context);
     const tasks = plan.tasks && (await attachToTasks(plan.tasks, context));
-    const planned = { ...(await this.#plan({ ...plan, ...present({ tasks }) })), ...present({ attachments }) };
+    const planned = { ...(await this.#plan({ ...plan, ...present({ tasks }) }, budget)), ...present({ attachments }) };
     checkWithinProject(planned, budget);
     return detachRun(await this.#withinLimits(planned), { ...UNATTENDED, budget }, this.#context);
   }
@@ -184,7 +184,7 @@ export class DelegatedRuns {
     return { ...landing, landed: await readLandedCommit(this.#project, run.record.key, landing.into) };
   }
 
-  async #plan(plan: DelegatedPlan): Promise<PlannedRun> {
+  async #plan(plan: DelegatedPlan, budget: UsageLimits): Promise<PlannedRun> {
     const { cwd, project, warn } = this.#context;
     const keys = (await loadProjectFile(this.#context))?.keys;
     const source = sourceOf(plan, cwd, keys);
@@ -192,7 +192,11 @@ export class DelegatedRuns {
     const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, supported, keys);
     const complete = await withPromptExecutor(options, source, keys);
     const allowed = await withAllowedSecondPass(complete, source, { ...this.#context, keys });
-    const planned = await planRun(source, allowed, this.#context);
+    const limits = present({
+      budgetTokens: budget.maxTokens ?? undefined,
+      budgetUsd: budget.maxCostMicros ?? undefined,
+    });
+    const planned = await planRun(source, { ...allowed, ...limits }, this.#context);
     checkAgentVariables(planned.tasks, keys);
     await reportFoundFiles(planned, this.#context);
     if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {

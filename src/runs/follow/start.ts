@@ -8,7 +8,7 @@ import { present } from '#base/values/present.ts';
 import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import { MAX_INCIDENTS } from '#consensus/tasks/run/incidents.ts';
 import { hasEnded, limitsOfRun, listPullRequests, type RunJson } from '#consensus/tasks/run/run.ts';
-import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { hardBudgetError, hardByDefault, isLimited, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Forge } from '#integrations/forge.ts';
 import { forgeFor } from '#integrations/forges.ts';
 import { openNotifier } from '#integrations/notifications/notify.ts';
@@ -246,9 +246,12 @@ interface JournalSources {
 
 /** @throws SwarmError BAD_INPUT for a hard budget without a limit. */
 function journalAtStart({ earlier, options, pullRequestId, run, settings, state, stored }: JournalSources): Journal {
-  const budget = { ...(stored?.budget ?? limitsOfRun(run)), ...limitsOf(options.budget ?? {}) };
-  const error = hardBudgetError(budget);
+  const before = stored?.budget ?? limitsOfRun(run);
+  const changed = hardByDefault(limitsOf(options.budget ?? {}), before);
+  const error = hardBudgetError(changed, before);
   if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
+  const limits = { ...before, ...changed };
+  const budget = { ...limits, hardBudget: limits.hardBudget && isLimited(limits) };
   const { answers = {}, rounds = [], tries = NO_TRIES } = earlier ?? {};
   const isRetry = state === 'needs-review';
   const open = new Set(rounds.flatMap(({ items }) => items.map(({ key }) => key)));

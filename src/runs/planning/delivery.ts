@@ -23,7 +23,7 @@ export function softBudgetWarnings(
   goal: RunGoal | undefined,
   { hardBudget, limit }: { readonly hardBudget: boolean | undefined; readonly limit: number | undefined },
 ): readonly string[] {
-  if (goal?.tester === undefined || limit === undefined || hardBudget) return [];
+  if (goal?.tester === undefined || limit === undefined || hardBudget !== false) return [];
   return [
     'the budget could be spent before any tester starts, because running tasks continue beyond it; the run then stops unchecked, and lands nothing until you resume it with a larger budget',
   ];

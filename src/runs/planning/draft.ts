@@ -73,6 +73,7 @@ import { readBacklog, withIssues, withoutPlan } from './issues.ts';
 import { planChecks } from './plan-checks.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
+import { plannerBudget } from './planner-budget.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
 import { findPlanningBase } from './planning-base.ts';
 import { projectChoice, readPlan, summaryToRevise } from './read-plan.ts';
@@ -326,6 +327,7 @@ async function consult(
   if ('errors' in settings) throw new SwarmError('BAD_INPUT', settings.errors.join('\n'));
   const { goal = '', setup, verify } = settings.defaults;
   const planner = agent.executor.name as ExecutorName;
+  const budget = plannerBudget(planning, settings, { agent, client: client.value ?? planner });
   await (await userSetupOf(planner))?.checkForPlanner?.(checkout, cwd);
   const confinement = await plannerConfinement(settings, { ...planning, ...agent, ...checkout.place });
   const request = wholeGoal({ specification: objective.specification, text: goal }) ?? '';
@@ -386,7 +388,7 @@ async function consult(
   const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
   // A custom agent needs `envFrom` for its API key. Only the project file's is used: the plan may not be trusted.
   const envFrom = isCustomExecutor(planner) ? (planning.projectKeys.envFrom ?? []) : [];
-  const asked = { ...format, ...conversation, envFrom, ask, onSpent, stallMs: settings.defaults.stallMs };
+  const asked = { ...format, ...conversation, budget, envFrom, ask, onSpent, stallMs: settings.defaults.stallMs };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...asked });
   const lost = changed.dropped.map(
     ({ id, keys }) => `the revision removed task ${id}, and with it your ${keys.join(', ')}`,

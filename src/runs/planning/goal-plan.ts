@@ -40,8 +40,10 @@ export interface GoalRequest extends PlanningKeys {
   readonly model?: string;
   /** The executor of the planner, also during the run. Default: that of the project's `planner`, or else of the tasks. */
   readonly planner?: ExecutorName;
-  /** Options of the run that the file does not record, but that decide how many agents it has and what they may do. */
-  readonly runOptions?: Fields<'agents' | 'checkChanges' | 'maxTurns' | 'testChanges'> & {
+  /** Options of the run that the file does not record, but that decide how many agents it has, and what they may do and spend. */
+  readonly runOptions?: Fields<
+    'agents' | 'budgetTokens' | 'budgetUsd' | 'checkChanges' | 'hardBudget' | 'maxTurns' | 'testChanges'
+  > & {
     readonly agentFile?: readonly string[];
     readonly worker?: readonly ExecutorName[];
   };

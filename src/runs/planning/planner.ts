@@ -7,7 +7,14 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { withoutMiddle } from '#base/values/text.ts';
 import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import {
+  addUsage,
+  exhaustion,
+  limitsLeft,
+  NO_USAGE,
+  type Usage,
+  type UsageLimits,
+} from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { rejectionMessage } from '#prompts/feedback.ts';
@@ -28,6 +35,8 @@ const MAX_INVALID_ANSWERS = 3;
 /** How much of the planner's own words an error message quotes. */
 const MAX_QUOTED_CHARS = 1_000;
 
+const BUDGET_REMEDY = 'raise --budget-usd or --budget-tokens, or the key in the project file that sets it';
+
 /** What a planner is asked for. */
 export interface PlannerRequest {
   /** The word for the answer in messages. */
@@ -46,8 +55,15 @@ export type CheckedAnswer<Plan> =
   | { readonly refusal: string; readonly idle?: readonly PlannedCriterion[] }
   | { readonly errors: readonly string[]; readonly said?: string };
 
+/** The limits that stop a planner, and what was used of them before its conversation. */
+export interface PlannerBudget {
+  readonly limits: UsageLimits;
+  readonly used: Usage;
+}
+
 export interface PlannerCall<Plan> extends PlannerRequest {
   readonly agent: ConsultedAgent;
+  readonly budget?: PlannerBudget | undefined;
   readonly checkout: Worktree;
   readonly cwd: string;
   readonly environment: Environment;
@@ -103,7 +119,7 @@ async function converse<Plan>(
   resumable: ResumableCall,
   spent: Spending,
 ): Promise<Plan> {
-  const { accept, noun, onEvent, signal, timeoutMs } = conversation;
+  const { accept, budget, noun, onEvent, signal, timeoutMs } = conversation;
   let state: CallState = { attempt: 1, message: conversation.message, timeoutMs, usage: undefined };
   let said = '';
   let rejections = 0;
@@ -111,7 +127,14 @@ async function converse<Plan>(
   // A later request would lack the user's replies, so it must not continue a conversation that has them.
   const progress = () =>
     history === conversation.message ? { spent: totalOf(spent.earlier, spent.usage) } : undefined;
+  const checkBudget = (): void => {
+    const reached = budget && exhaustion(addUsage(budget.used, spent.usage ?? NO_USAGE), budget.limits);
+    if (reached === undefined) return;
+    const message = `planning this goal has exhausted the budget: ${reached}; ${BUDGET_REMEDY}${resumeAdvice(resumable)}`;
+    throw new SwarmError('PLANNING_FAILED', message, present({ usage: spent.usage }));
+  };
   for (;;) {
+    checkBudget();
     const { execution, executor } = prepareCall(conversation, { ...state, earlier: spent.earlier });
     const result = await executor.execute(resumable.attach(execution, progress));
     const usage = totalOf(state.usage, result.usage);
@@ -119,6 +142,7 @@ async function converse<Plan>(
     await resumable.end(result);
     signal.throwIfAborted();
     if (result.outcome !== 'completed') {
+      checkBudget();
       const message = failureOf(result, conversation) + resumeAdvice(resumable);
       throw new SwarmError('PLANNING_FAILED', message, present({ usage }));
     }
@@ -169,19 +193,20 @@ interface CallState {
 }
 
 function prepareCall(
-  { envFrom = [], environment, ...call }: PlannerCall<unknown>,
+  { budget, envFrom = [], environment, ...call }: PlannerCall<unknown>,
   { attempt, earlier, followUp, message, timeoutMs, usage: spent = NO_USAGE }: CallState & Pick<Spending, 'earlier'>,
 ): ReturnType<typeof consult> {
   const { checkout, onEvent, signal, stallMs } = call;
   const env = { ...planningMark(checkout.place), RAFT_PLAN_ATTEMPT: String(attempt) };
   const onOutput = (text: string): void => onEvent({ type: 'output', text });
+  const left = budget && limitsLeft(budget.limits, budget.used);
   return consult({
     ...call,
     question: { ...call, message },
     base: checkout.place.head,
     variables: taskEnvironment({ env, envFrom }, environment, checkout),
     caller: {
-      ...{ taskId: 'plan', title: 'Plan', instanceId: '', fence: 0, budget: { spent }, swarmBudget: {} },
+      ...{ taskId: 'plan', title: 'Plan', instanceId: '', fence: 0, budget: { ...left, spent }, swarmBudget: {} },
       ...{ attempt, onOutput, signal, timeoutMs, ...present({ followUp, spentBeforeRetry: earlier }) },
     },
     // There is no run yet that could be resumed, and a user waits for the plan. So an outage counts against the time limit.
@@ -195,6 +220,8 @@ function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: PlannerC
     const advice = noun === 'plan' ? '; raise --planner-timeout, narrow the goal, or plan one part at a time' : '';
     return `the planner did not finish within ${Math.ceil(timeoutMs / 1000)} s${advice}`;
   }
+  if (result.cause?.kind === 'unenforced-budget')
+    return `the planner ${plain(result.cause.problem)}; use another model, or a budget in tokens instead of dollars`;
   // `result.reason` is the last choice: it may advise retrying a task or restarting a swarm, and planning has neither.
   const cause = plain(result.cause === undefined ? (hold?.reason ?? reason) : causeText(result.cause));
   const until = hold === undefined || code !== 'USAGE_LIMIT' ? 'later' : `after ${momentOf(hold.until)}`;

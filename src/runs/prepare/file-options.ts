@@ -11,9 +11,9 @@ import type { RunContext } from '../record/context.ts';
 export function workerOptionsIn(
   file: TaskFile,
   given: { readonly worker?: readonly string[] },
-): Fields<'agents' | 'budgetTokens' | 'budgetUsd' | 'model'> {
+): Fields<'agents' | 'budgetTokens' | 'budgetUsd' | 'hardBudget' | 'model'> {
   return {
-    ...pickFields(['budgetTokens', 'budgetUsd'], file),
+    ...pickFields(['budgetTokens', 'budgetUsd', 'hardBudget'], file),
     // The reviewer uses the model of the worker.
     ...present({ agents: given.worker === undefined ? file.agents : undefined, model: file.defaults.model }),
   };

@@ -9,6 +9,7 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { Succession } from '#consensus/tasks/run/succession.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
 import { admitTasks, type TaskFile } from '#definitions/task-file/admit.ts';
 import { FIXED_KEYS, pickFields, taskDefaults } from '#definitions/task-file/fields.ts';
 import { keysForExecutor } from '#definitions/task-file/project-keys.ts';
@@ -35,6 +36,7 @@ import { planWorktrees, runName, type WorktreeOptions } from '../submit/worktree
 import { notifyTargetIn, workerOptionsIn } from './file-options.ts';
 import { followSettings } from './follow-options.ts';
 import { limitWarnings } from './limit-warnings.ts';
+import { checkRunMeasurable } from './measurable-budget.ts';
 import { unclaimedPlanning } from './planning-cost.ts';
 import { overridesText, projectKeysForRun } from './run-defaults.ts';
 
@@ -76,8 +78,10 @@ export interface PlannedRun {
   readonly changed: readonly TaskSpec[];
   /** The ids of the `changed` tasks that differ only in their `timeout`. */
   readonly onlyTimeoutChanged?: readonly string[];
-  /** Set if the options or the task file make the run's budget hard. */
-  readonly hardBudget?: true;
+  /** The value of `hardBudget` in the options or the task file, if they have one. */
+  readonly hardBudget?: boolean;
+  /** The budget that a resumed run has in the log. */
+  readonly storedLimits?: UsageLimits;
   /** Where the file sends notifications. */
   readonly notify?: string;
   /** The value of `--compact-etcd`. */
@@ -118,11 +122,9 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const key = newRunKey();
   const role = worktrees === undefined ? 'raft-manager' : 'coder';
   const secured = options.host !== undefined && (await hasAuthority(context));
-  const { hardBudget, isHardInRoster } = hardBudgetOf(options, parsed);
-  const planned = await planFromOptions(
-    { ...options, hardBudget: isHardInRoster },
-    { ...context, directory: taskDirectory(parsed, cwd), name: key, role, secured },
-  );
+  const { hardBudget } = options;
+  const directory = taskDirectory(parsed, cwd);
+  const planned = await planFromOptions(options, { ...context, directory, name: key, role, secured });
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
@@ -144,6 +146,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   for (const notice of await checkNamedAgents(taskFile.tasks, roster, environment)) warn(notice);
   await checkReviews(taskFile.tasks, settings, environment);
   const goal = parsed.runGoal && (await checkRoles(parsed.runGoal, settings, environment));
+  await checkRunMeasurable({ settings, tasks: taskFile.tasks, ...present({ goal }) }, environment);
   const aboutAgents = isEmbedded
     ? []
     : [
@@ -153,7 +156,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
         await setupWarnings(taskFile.tasks, roster, environment),
         await testerWarnings(goal, settings, environment),
       ];
-  const search = { directory: taskDirectory(parsed, cwd), environment };
+  const search = { directory, environment };
   const aboutLimits = await limitWarnings(taskFile, { options: given, project: besides.project, search });
   for (const text of [...aboutAgents.flat(), ...aboutLimits]) warn(text);
   return {
@@ -225,18 +228,6 @@ async function coderSteps(file: TaskFile, { cwd, environment }: RunContext): Ret
 /** Where tasks work unless they name another directory, in the user's checkout. */
 function taskDirectory({ defaults: { directory } }: TaskFile, cwd: string): string {
   return directory === undefined ? cwd : join(workingTreesAround(cwd)[0]?.top ?? cwd, directory);
-}
-
-/**
- * Whether the run's budget is hard, and whether its roster says so. The roster has only the limits of the command line
- * and the file; other surfaces give theirs when the run starts.
- */
-function hardBudgetOf(
-  given: PlanOptions,
-  file: TaskFile,
-): { readonly hardBudget?: true; readonly isHardInRoster: boolean } {
-  if ((given.hardBudget ?? file.hardBudget) !== true) return { isHardInRoster: false };
-  return { hardBudget: true, isHardInRoster: (given.budgetUsd ?? given.budgetTokens) !== undefined };
 }
 
 function warningsOf({ runGoal, tasks, topLevel, warnings }: TaskFile, { tester }: PlanOptions): readonly string[] {

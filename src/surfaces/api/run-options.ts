@@ -94,7 +94,7 @@ export function sourceOf(plan: string | TaskPlan, cwd: string, name = 'plan'): P
 
 export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions {
   const { agentFiles, agents, executor, leaseMs, maxTurns, model, workers } = options;
-  const { prePush, verifyJobs, withBase } = options;
+  const { budget: { maxCostUsd, maxTokens } = {}, prePush, verifyJobs, withBase } = options;
   // A function replaces the executor of every worker, including one that its agent file names.
   const name: ExecutorName | undefined = typeof executor === 'function' ? 'command' : executor;
   return {
@@ -102,6 +102,7 @@ export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions
     ...present({ agents, maxTurns, model, verifyJobs }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
     ...present({ lease: leaseMs, prePush, withBase }),
+    ...present({ budgetTokens: maxTokens, budgetUsd: maxCostUsd && microsOf(maxCostUsd) }),
     ...readOptions('api', options),
   };
 }

@@ -138,13 +138,13 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly keepAwake?: boolean;
   /** The number of workers, 1 to 64. Default: 3. */
   readonly agents?: number;
-  /** No task starts once the run has cost this many US dollars. */
+  /** The run stops once it has cost this many US dollars, including its planning. */
   readonly budgetUsd?: number;
   /** Whether a label may have vouched for the issues of strangers. The run then names its sandbox. Default: `false`. */
   readonly trustLabel?: boolean;
-  /** No task starts once the run has used this many tokens, including cached ones. */
+  /** The run stops once it has used this many tokens, including cached ones and those of its planning. */
   readonly budgetTokens?: number;
-  /** Whether `budget`, which is then required, also stops running agents. They continue after `resume`. Default: `false`. */
+  /** Whether the budget stops running agents and includes the planning. `true` requires a budget. Default: `true` with a budget. */
   readonly hardBudget?: boolean;
 }
 

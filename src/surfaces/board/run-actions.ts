@@ -96,8 +96,9 @@ function parse<T>(schema: z.ZodType<T>, body: unknown): T {
 export function startRun(actor: Actor, body: unknown): Promise<StartedRun> {
   const { budgetTokens, budgetUsd, file, name, notify, tasks, text: content, ...options } = parse(newRun, body);
   const source = sourceOf(present({ file, name, tasks, text: content }), actor.context.cwd);
-  return detach(actor, present({ budgetTokens, budgetUsd, notify }), (context) =>
-    planRun(source, { ...BOOTSTRAP_DEFAULTS, ...options, ...readOptions('board', options) }, context),
+  const limits = present({ budgetTokens, budgetUsd: budgetUsd && microsOf(budgetUsd) });
+  return detach(actor, present({ notify }), (context) =>
+    planRun(source, { ...BOOTSTRAP_DEFAULTS, ...options, ...readOptions('board', options), ...limits }, context),
   );
 }
 

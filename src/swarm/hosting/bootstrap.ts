@@ -5,7 +5,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
 import { present } from '#base/values/present.ts';
 import { engineIn } from '#consensus/etcd/engine.ts';
-import { hardBudgetError } from '#consensus/tasks/task/usage.ts';
+import { hardBudgetError, hardByDefault } from '#consensus/tasks/task/usage.ts';
 import { type AgentDefinition, electionTraits } from '#definitions/agents/definition.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { DEFAULT_AGENT, WORKTREE_AGENT } from '#definitions/agents/places.ts';
@@ -63,7 +63,7 @@ export async function planFromOptions(
   options: BootstrapOptions,
   { directory, environment, name, project, role, secured, warn }: NewSwarm,
 ): Promise<Roster> {
-  const { executor, host, model, maxTurns, worker: workers } = options;
+  const { budgetTokens, budgetUsd, executor, hardBudget, host, model, maxTurns, worker: workers } = options;
   if (host !== undefined) {
     checkExposure(host, secured, `"raft-manager security init", and then "raft-manager up --host ${host}"`);
   }
@@ -73,6 +73,7 @@ export async function planFromOptions(
   const definitions = await loadDefinitions(named ?? [role === 'coder' ? WORKTREE_AGENT : DEFAULT_AGENT], warn);
   const executors = workers === undefined && executor === undefined ? await executorsIn(definitions) : new Map();
   const engine = options.engine ?? engineIn(environment);
+  const limits = present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd });
   const roster = planSwarm({
     name,
     definitions,
@@ -84,8 +85,9 @@ export async function planFromOptions(
     leaseMs: options.lease,
     work: {
       executor: executor ?? workers?.[0] ?? 'command',
-      ...present({ model, maxTurns, maxTokens: options.budgetTokens, maxCostMicros: options.budgetUsd }),
-      ...(options.hardBudget && { hardBudget: true }),
+      ...present({ model, maxTurns }),
+      ...limits,
+      ...((hardBudget ?? hardByDefault(limits).hardBudget) && { hardBudget: true }),
     },
     ...present({ engine, host, advertised: options.advertise, verifyEveryMs: options.verifyEvery, workers }),
     executors,

@@ -116,7 +116,7 @@ function checkFixed(roster: Roster, given: GivenOptions, { standing }: ProjectFo
     ['--port', given.port, first?.port, separate],
     ['--budget-usd', given.budgetUsd, roster.maxCostMicros, budget],
     ['--budget-tokens', given.budgetTokens, roster.maxTokens, budget],
-    ['--hard-budget', given.hardBudget, roster.hardBudget, budget],
+    [given.hardBudget ? '--hard-budget' : '--no-hard-budget', given.hardBudget, roster.hardBudget ?? false, budget],
   ] as const;
   for (const [flag, wanted, stored, remedy] of fixed) {
     if (wanted === undefined || wanted === stored) continue;

@@ -8,6 +8,8 @@ export interface ExecutorDescriptor {
   readonly reports: 'cost' | 'tokens' | 'nothing' | 'unknown';
   /** Set if the executor reports no cost for a model whose price it does not know. */
   readonly lacksPrices?: true;
+  /** When the cost comes from our price list: always, or only until the client reports its own at the end of a call. */
+  readonly priceList?: 'always' | 'during-call';
   /** Set if the executor limits the turns of a task that has no `maxTurns`. */
   readonly limitsTurns?: true;
   /** Matches the model names of the executor's vendor. Absent if it runs the models of any vendor. */

@@ -68,6 +68,19 @@ export function hasLimits({ maxTokens, maxCostMicros }: UsageLimits): boolean {
   return maxTokens !== undefined || maxCostMicros !== undefined;
 }
 
+/** Whether a limit is in effect. Unlike `hasLimits`, a removed one does not count. */
+export function isLimited({ maxTokens, maxCostMicros }: UsageLimits = {}): boolean {
+  return isBound(maxTokens) || isBound(maxCostMicros);
+}
+
+/**
+ * A change of the budget `before`, with the default of `hardBudget`: a budget is hard from its first limit on, unless the
+ * change says otherwise. Commands state the result, because the log reads an absent `hardBudget` as unchanged.
+ */
+export function hardByDefault(changed: UsageLimits, before?: UsageLimits): UsageLimits {
+  return isLimited(changed) && !isLimited(before) ? { hardBudget: true, ...changed } : changed;
+}
+
 /** An error message if a change makes a budget hard that then has no limit. */
 export function hardBudgetError(changed: UsageLimits, before: UsageLimits = {}): string | undefined {
   const { hardBudget, maxCostMicros = before.maxCostMicros, maxTokens = before.maxTokens } = changed;

@@ -120,7 +120,7 @@ function Questions({ asked }: { asked: NonNullable<Draft['asked']> }): JSX.Eleme
 }
 
 function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
-  const { budget, hardBudget, revision } = planDraft.value;
+  const { budget, isBudgetSoft, revision } = planDraft.value;
   const isBusy = planActivity.value !== undefined;
   const problems = planProblems.value;
   const top = useRef<HTMLHeadingElement>(null);
@@ -165,8 +165,12 @@ function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
           />
           {budget.trim() !== '' && (
             <label>
-              <input type="checkbox" checked={hardBudget} onChange={() => changeDraft({ hardBudget: !hardBudget })} />{' '}
-              Also stop running agents
+              <input
+                type="checkbox"
+                checked={isBudgetSoft}
+                onChange={() => changeDraft({ isBudgetSoft: !isBudgetSoft })}
+              />{' '}
+              Let running agents exceed it
             </label>
           )}
         </div>

@@ -13,7 +13,7 @@ export interface Draft {
   readonly model: string;
   /** The budget in US dollars, as typed. If empty, the budget of the plan or the project file applies, if any. */
   readonly budget: string;
-  readonly hardBudget: boolean;
+  readonly isBudgetSoft: boolean;
   /** What the planner waits for, with the answers as typed. */
   readonly asked: (PlanQuestions & { readonly answers: readonly string[] }) | null;
   /** The latest valid plan. */
@@ -25,7 +25,7 @@ export interface Draft {
 }
 
 const NO_PLAN = { asked: null, plan: null, text: '', revision: '' };
-const EMPTY: Draft = { goal: '', executor: '', planner: '', model: '', budget: '', hardBudget: false, ...NO_PLAN };
+const EMPTY: Draft = { goal: '', executor: '', planner: '', model: '', budget: '', isBudgetSoft: false, ...NO_PLAN };
 const STORED = 'plan';
 
 export const planDraft = signal<Draft>({ ...EMPTY, ...JSON.parse(sessionStorage.getItem(STORED) ?? '{}') });
@@ -134,10 +134,10 @@ export function startPlan(plan: DraftedPlan, onStarted: () => void): Promise<voi
 }
 
 /** @throws RequestError */
-function budgetOf({ budget, hardBudget }: Draft): { readonly budgetUsd?: number; readonly hardBudget?: true } {
+function budgetOf({ budget, isBudgetSoft }: Draft): { readonly budgetUsd?: number; readonly hardBudget?: false } {
   if (budget.trim() === '') return {};
   const budgetUsd = Number(budget);
-  if (Number.isFinite(budgetUsd) && budgetUsd > 0) return { budgetUsd, ...(hardBudget && { hardBudget }) };
+  if (Number.isFinite(budgetUsd) && budgetUsd > 0) return { budgetUsd, ...(isBudgetSoft && { hardBudget: false }) };
   throw new RequestError('BAD_INPUT', 'The budget must be a positive number, such as 5 or 0.50.');
 }
 

@@ -28,7 +28,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
 const HELP = `
 A read-only planner explores the committed files and writes a task file, which
 "raft-manager run" runs. With --run, the tasks, commands and target are shown
-first, and you can run, edit or revise the plan. Budgets do not include planning.
+first, and you can run, edit or revise the plan. A budget includes the planning.
 
 --executor, --model, --setup, --verify, --into, --sandbox, --sandbox-host,
 --review-when, --no-review, --no-tester and --trust-label are written to the

@@ -18,7 +18,7 @@ export async function draft(
 ): Promise<GoalPlan> {
   const show = planningProgress();
   const { executor = flags.worker?.[0], model, out, planner, plannerTimeout: timeoutMs, worktrees } = flags;
-  const { agentFile, agents, checkChanges, maxTurns, testChanges, worker } = flags;
+  const { agentFile, agents, budgetTokens, budgetUsd, checkChanges, hardBudget, maxTurns, testChanges, worker } = flags;
   const interrupts = new Interrupts();
   try {
     return await draftPlan(
@@ -29,7 +29,10 @@ export async function draft(
         runOptions: present({
           agentFile,
           agents: worker?.length ?? agents,
+          budgetTokens,
+          budgetUsd,
           checkChanges,
+          hardBudget,
           maxTurns,
           testChanges,
           worker,

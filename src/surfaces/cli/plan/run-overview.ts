@@ -24,7 +24,7 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
   const limits = [
     ...(maxCostMicros === undefined ? [] : [usdText(maxCostMicros)]),
     ...(maxTokens === undefined ? [] : [`${maxTokens} tokens`]),
-    ...(run.hardBudget ? ['hard'] : []),
+    ...(roster.hardBudget ? ['hard'] : []),
   ];
   return [
     ['agents', [...executors].map(([name, count]) => `${count} x ${name}`).join(', ') + testerText(run)],

@@ -19,8 +19,9 @@ export class BudgetSupport {
   /** The kinds of usage that each model has reported. Kept so that not every task makes one call outside the budget. */
   readonly #seen = new Map<string | undefined, Reported>();
 
-  constructor(client: Pick<AgentClient, 'reports' | 'title'>) {
-    this.#client = client;
+  constructor({ lacksPrices, reports, title }: Pick<AgentClient, 'lacksPrices' | 'reports' | 'title'>) {
+    // Only an answer shows whether such a client knows the price of its model.
+    this.#client = { reports: lacksPrices ? 'unknown' : reports, title };
   }
 
   /** Returns a failure if it is known before the call that a budget cannot be enforced. */

@@ -4,6 +4,7 @@ import { ANTHROPIC_MODELS } from '../../clients/model-names.ts';
 /** The executor `claude`, which calls the Messages API itself. */
 export const MESSAGES_API: ExecutorDescriptor = {
   reports: 'cost',
+  priceList: 'always',
   models: ANTHROPIC_MODELS,
   limitsTurns: true,
   ignoresSettings: true,

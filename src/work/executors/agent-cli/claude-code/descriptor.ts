@@ -22,6 +22,7 @@ export const CLAUDE_CODE: ClientDescriptor = {
   configDirVariable: 'CLAUDE_CONFIG_DIR',
   login: 'run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN',
   reports: 'cost',
+  priceList: 'during-call',
   forks: 'anywhere',
   resumeCommand: 'claude --resume',
   // A version without this command rejects `--json`, instead of taking the words for a prompt.
