@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { swarmFolder } from '#base/state/state-layout.ts';
+import { stateOf, swarmFolder } from '#base/state/state-layout.ts';
 import { withClient } from '#swarm/client/client.ts';
 import { addPastRuns } from './runs/past-runs.ts';
 
@@ -55,8 +55,7 @@ try {
   await fill(many, MANY);
   for (let round = 0; round < ROUNDS; round++) {
     const inTurn = (projects: Project[]) => (round % 2 === 0 ? projects : projects.toReversed());
-    for (const { folder } of [baseline, current])
-      rmSync(join(folder, '.raft-manager'), { recursive: true, force: true });
+    for (const { folder } of [baseline, current]) rmSync(stateOf(folder), { recursive: true, force: true });
     for (const project of inTurn([few, many])) measureList(project);
     for (const project of inTurn([baseline, current, baselineAgain, currentAgain, few, many])) measureStart(project);
   }
@@ -82,7 +81,7 @@ function openProject(checkout: string): Project {
 
 /** Gives the project `count` finished runs, the first of which hosts the swarm for the others. */
 async function fill(project: Project, count: number): Promise<void> {
-  const [holding, state] = [join(project.folder, 'holding'), join(project.folder, '.raft-manager')];
+  const [holding, state] = [join(project.folder, 'holding'), stateOf(project.folder)];
   const host = spawn(process.execPath, argsOf(project, ['run', 'hold.json']), {
     ...optionsOf(project),
     stdio: 'ignore',

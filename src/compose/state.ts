@@ -1,6 +1,5 @@
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { removeAbandonedFolders } from '#base/shell/files.ts';
-import { updateSavedState } from '#base/state/saved-state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
@@ -59,7 +58,6 @@ export async function openState(options: StateOptions, onRevoked: (error: SwarmE
   const runKey = stored.seeds === undefined ? undefined : assignment?.runKey;
   const security = await openInstanceSecurity({ ...self, memberId, former, machine, onRevoked, runKey });
   const log: OpenLog = await openLog({ folder, name, clusterId, machine, member, memberId, onTrouble, roster });
-  updateSavedState(folder.nodeFolder(name));
   removeAbandonedFolders().catch(onTrouble);
 
   // The URLs of the other members are in the log, which a new instance does not have yet.

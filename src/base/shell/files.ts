@@ -39,6 +39,7 @@ function checkedLater<F extends Operation>(operation: F, lastLink: LastLink, pat
 
 export const appendFileSync = checked(fs.appendFileSync, 'followed');
 export const chmodSync = checked(fs.chmodSync, 'followed');
+export const cpSync = checked(fs.cpSync, 'not followed', 2);
 export const linkSync = checked(fs.linkSync, 'not followed', 2);
 export const mkdirSync = checked(fs.mkdirSync, 'followed');
 export const renameSync = checked(fs.renameSync, 'not followed', 2);

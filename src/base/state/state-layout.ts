@@ -1,5 +1,6 @@
-import { existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { ifSystemError, orElse } from '../errors/errors.ts';
 import { gitFolderOf, isGitFolder, sharedFolder } from '../shell/git.ts';
 import type { NodeId } from '../values/ids.ts';
 import { stateAround } from './user-folder.ts';
@@ -67,12 +68,61 @@ export function swarmFolder(root: string) {
 
 const STATE = '.raft-manager';
 
+/** The names of a git directory that belongs to the directory around it. `.bare` has its working trees as neighbours. */
+const GIT_NAMES = ['.git', '.bare'];
+
+/** What commands go by in a state folder, and in the folder of one swarm. Anything else there is no business of ours. */
+export const STATE_ENTRY =
+  /^(swarm(\.json|\.recovering)?|runs|costs|transcripts|joined|sessions|security|supervisor|incarnations|nodes|token|machine-name|run\.json|mark\.json)$/i;
+
+/** The state directory of a repository, and the places in which releases up to 0.11.0 kept its files. */
+export interface StatePlaces {
+  readonly inGit: string;
+  /** Beside the git directory. */
+  readonly former: string;
+  /** Hard links to the files of `former`, made while a swarm was running. */
+  readonly saved: string;
+}
+
+/** The places of the repository to which `state` belongs, if it is the `inGit` or the `former` of one. */
+export function statePlaces(state: string): StatePlaces | undefined {
+  const former = besideGit(state);
+  if (basename(former) !== STATE) return undefined;
+  const gitFolder = GIT_NAMES.map((name) => join(dirname(former), name)).find((path) =>
+    orElse(() => lstatSync(path, { throwIfNoEntry: false })?.isDirectory(), ifSystemError),
+  );
+  if (gitFolder === undefined) return undefined;
+  return { inGit: join(gitFolder, STATE), former, saved: join(gitFolder, 'raft-manager', 'saved', STATE) };
+}
+
+/**
+ * A path in a state directory, as it would be if that were beside `.git` instead of inside it. Stored paths are relative to
+ * this form, so they mean the same before and after the state has moved, and on machines with either layout.
+ */
+export function besideGit(path: string): string {
+  return path.replace(/\/\.(?:git|bare)(?=\/\.raft-manager(?:\/|$))/, '');
+}
+
+/** The state directory of the repository or plain directory `home`. The former one serves until it has been moved. */
+export function stateOf(home: string): string {
+  const former = join(home, STATE);
+  const inGit = statePlaces(former)?.inGit;
+  return inGit !== undefined && (existsSync(inGit) || !hasState(former)) ? inGit : former;
+}
+
+/** Whether `path` may have a state. A link or an unreadable directory counts, so that `openProject` says what is wrong. */
+export function hasState(path: string): boolean {
+  const entry = lstatSync(path, { throwIfNoEntry: false });
+  if (entry?.isDirectory() !== true) return entry !== undefined;
+  return orElse(() => readdirSync(path).some((name) => STATE_ENTRY.test(name)), ifSystemError) ?? existsSync(path);
+}
+
 /** Where the state of one project lies, or would lie: its standing swarm, and one folder a run. */
 export type ProjectPlace = Readonly<ReturnType<typeof locateProject>>;
 
 /**
- * Finds the project's state folder: `--dir`, else `RAFT_MANAGER_DIR`, else the `.raft-manager` that all working trees
- * of the repository share; else the one in the current folder. `--dir` may also name the folder of one swarm, as its
+ * Finds the project's state folder: `--dir`, else `RAFT_MANAGER_DIR`, else the `.raft-manager` in the git directory
+ * that all working trees share; else the one in the current folder. `--dir` may also name the folder of one swarm, as its
  * processes do for the tasks that they start.
  *
  * Paths alone: whose folder it is, `openProject` checks before anything in it is read.
@@ -86,7 +136,7 @@ export function locateProject(
   const explicit = dir ?? environment.RAFT_MANAGER_DIR;
   const isExplicit = explicit !== undefined;
   const home = isExplicit ? undefined : findRepository(cwd, environment);
-  const place = isExplicit ? withoutLinks(resolve(cwd, explicit)) : join(home ?? cwd, STATE);
+  const place = isExplicit ? withoutLinks(afterMove(resolve(cwd, explicit))) : stateOf(home ?? cwd);
   const isSwarm = isExplicit && existsSync(swarmFolder(place).roster);
   const state = isSwarm ? stateAround(place) : place;
   return {
@@ -123,6 +173,14 @@ function sharedStateOf(home: string): string | undefined {
   return isGitFolder(home) && existsSync(swarmFolder(join(state, 'swarm')).roster) ? state : undefined;
 }
 
+/** A script or a setting that names the former state directory means the project's state, also after that has moved. */
+function afterMove(path: string): string {
+  const state = stateAround(path);
+  const places = statePlaces(state);
+  const hasMoved = places !== undefined && existsSync(places.inGit) && !hasState(state);
+  return hasMoved ? join(places.inGit, relative(state, path)) : path;
+}
+
 /** A link that a person names stands for what it leads to. */
 function withoutLinks(path: string): string {
   return existsSync(path) ? realpathSync.native(path) : path;
@@ -131,13 +189,13 @@ function withoutLinks(path: string): string {
 /** A working tree of a repository. */
 export interface WorkingTree {
   readonly top: string;
-  /** The folder that holds the state folder of the repository, which all its working trees share. */
+  /** The directory that stands for the repository, which all its working trees share. See `homeOf`. */
   readonly home: string;
 }
 
 /**
- * The folder that holds the state folder of the repository around `cwd`: that of `GIT_DIR`, else of the nearest working
- * tree, else a bare one. Undefined without a repository.
+ * The home of the repository around `cwd`: that of `GIT_DIR`, else of the nearest working tree, else a bare one.
+ * Undefined without a repository.
  */
 function repositoryOf(
   cwd: string,
@@ -171,14 +229,12 @@ function repositoryAt(top: string): string | undefined {
 }
 
 /**
- * The folder in which a repository's state is kept, given its common git folder.
- *
- * The state lies beside `.git`, or beside the `.bare` of people who keep all working trees next to it. Other git
- * folders may have neighbours: submodules lie in one folder, and so do the bare repositories of a server. The state is
- * then inside the git folder.
+ * The directory that stands for a repository, given its common git directory: the one around `.git` or `.bare`. Other git
+ * directories stand for themselves, because they may have neighbours: submodules lie in one directory, and so do the bare
+ * repositories of a server.
  */
 function homeOf(common: string): string {
-  return ['.git', '.bare'].includes(basename(common)) ? dirname(common) : common;
+  return GIT_NAMES.includes(basename(common)) ? dirname(common) : common;
 }
 
 function bareRepositoryAround(folder: string): string | undefined {

@@ -3,7 +3,6 @@ import { invariant } from '#base/errors/errors.ts';
 import type { LogWrite } from '#base/protocol/state.ts';
 import { type PlaceCheck, placeCheckOf } from '#base/shell/file-identity.ts';
 import { rename, syncFolder } from '#base/shell/files.ts';
-import { updateSavedState } from '#base/state/saved-state.ts';
 import {
   cutFile,
   type OpenWalFile,
@@ -112,7 +111,6 @@ export class SegmentWriter {
     this.#checkPlace = placeCheckOf(segmentPath(folder, number));
     // Without a durable directory entry the file is lost in a crash, even if it was synced (etcd 6368).
     await syncFolder(folder);
-    updateSavedState(folder);
   }
 
   /** Continues the last segment of an earlier process. */

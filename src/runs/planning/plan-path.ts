@@ -6,7 +6,7 @@ import { ifSwarmError, ifSystemError, isSystemError, orElse } from '#base/errors
 import { sha256Of } from '#base/shell/digest.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import { runGit } from '#base/shell/git.ts';
-import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
+import { besideGit, DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { readIfThere, writeWhole } from '#swarm/data-dir/files.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
@@ -72,6 +72,6 @@ async function isTracked(file: string): Promise<boolean> {
 
 /** The path is relative to the state directory, so that the record survives a move of the repository. */
 function hashFile(path: string, { cwd, project }: RunContext): string {
-  const name = relative(realPathOf(project.state), realPathOf(resolve(cwd, path)));
+  const name = relative(besideGit(realPathOf(project.state)), realPathOf(resolve(cwd, path)));
   return join(project.planHashes, sha256Of(name).slice(0, 16));
 }

@@ -7,7 +7,7 @@ import { ifSwarmError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_OUTAGE_LIMIT_MS } from '#base/errors/outage.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { realPathOf } from '#base/shell/files.ts';
-import { type ProjectPlace, workingTreesAround } from '#base/state/state-layout.ts';
+import { besideGit, type ProjectPlace, workingTreesAround } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
@@ -86,7 +86,7 @@ const schema = z.object({
    * unknown keys.
    */
   roleFiles: z.exactOptional(z.record(z.string(), z.string())),
-  /** The `runs` directory of the project that stored these settings. */
+  /** The `runs` directory of the project that stored these settings, as `besideGit` gives it. */
   storedIn: z.string(),
   /** Defaults from options (`given`, `tester`), the project file and agent files (`otherwise`), for reading the task file again. */
   besides: z.object({
@@ -190,7 +190,7 @@ export function encodeSettings(project: Project, key: string, settings: RunSetti
   const { effective, given } = settings.merging ?? {};
   const stored = effective &&
     given && { merging: { given: toStoredHistory(given), effective: toStoredHistory(effective) } };
-  return JSON.stringify({ ...settings, ...stored, format: 1, storedIn: project.runs, roster, roleFiles });
+  return JSON.stringify({ ...settings, ...stored, format: 1, storedIn: besideGit(project.runs), roster, roleFiles });
 }
 
 /**
@@ -256,7 +256,7 @@ function readSettings({ id, settings }: RunJson): z.output<typeof schema> {
 }
 
 function homeMove({ runs }: Project, storedIn: string): ProjectMove {
-  return { from: dirname(dirname(storedIn)), to: dirname(dirname(runs)) };
+  return { from: dirname(dirname(storedIn)), to: dirname(dirname(besideGit(runs))) };
 }
 
 function repositoryFor(
@@ -266,7 +266,7 @@ function repositoryFor(
 ): string {
   const home = homeMove({ runs }, storedIn);
   const moved = home.from === home.to ? undefined : followMove(home, stored);
-  if (remote !== undefined && storedIn !== runs) {
+  if (remote !== undefined && storedIn !== besideGit(runs)) {
     // The paths are those of another machine.
     if (moved !== undefined && existsSync(join(moved, '.git'))) return moved;
     const clone = cwd === undefined ? undefined : workingTreesAround(cwd)[0]?.top;

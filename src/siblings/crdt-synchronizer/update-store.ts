@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { ifCode, SwarmError } from '#base/errors/errors.ts';
 import { type PlaceCheck, placeCheckOf } from '#base/shell/file-identity.ts';
 import { mkdir, open, rename, syncFolder, unlink } from '#base/shell/files.ts';
-import { updateSavedState } from '#base/state/saved-state.ts';
 import {
   diskError,
   encodeRecord,
@@ -168,7 +167,6 @@ export class UpdateStore {
     this.#checkPlace = placeCheckOf(path);
     await log.appendFile(Buffer.concat([FILE_HEADER, encodeRecord({ type: 'writer', ...writerId })]));
     await syncFolder(folder);
-    updateSavedState(path);
     return log;
   }
 

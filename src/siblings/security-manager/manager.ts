@@ -253,7 +253,7 @@ function checkSecured(folder: SwarmFolder): void {
 
 export interface SecurityManagerOptions {
   /**
-   * State folder, or that of one swarm. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` of the current
+   * State folder, or that of one swarm. Default: `RAFT_MANAGER_DIR`, or that of the current
    * folder's project.
    */
   readonly dir?: string;

@@ -52,7 +52,7 @@ export interface SwarmStatus extends ClusterStatus {
 }
 
 export interface ClientOptions {
-  /** State directory. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the current project. */
+  /** State directory. Default: `RAFT_MANAGER_DIR`, or that of the current project. */
   readonly dir?: string;
   /**
    * The name under which this client claims tasks and reserves paths. 1 to 64 letters, digits, dots, underscores or

@@ -15,7 +15,7 @@ import { openProject, type ProjectFolder } from '#swarm/data-dir/state-folder.ts
 import type { Notice, Swarm } from '#swarm/port.ts';
 
 export interface ConnectOptions {
-  /** State directory. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the current project. */
+  /** State directory. Default: `RAFT_MANAGER_DIR`, or that of the current project. */
   readonly dir?: string;
   /** Client name, shown in node logs. Letters, digits, dots, underscores and dashes. */
   readonly name?: string;

@@ -29,7 +29,7 @@ export interface JoinSwarmOptions extends WorkOptions {
   readonly advertise?: string;
   /**
    * State directory. The instance stores its data there under its name, so it rejoins as the same member after a restart.
-   * Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the current project.
+   * Default: `RAFT_MANAGER_DIR`, or that of the current project.
    */
   readonly dir?: string;
   /** Called for errors that the instance recovers from, such as a dropped connection or a late renewal. */

@@ -40,7 +40,7 @@ export const TASK_NAME = 'task id, or RUN/TASK';
 export const dirOption = (): Option =>
   new Option(
     '--dir <dir>',
-    'state directory, or the directory of one swarm (default: RAFT_MANAGER_DIR, or .raft-manager in this project)',
+    'state directory, or the directory of one swarm (default: RAFT_MANAGER_DIR, or .git/.raft-manager)',
   );
 
 export const jsonOption = (): Option => new Option('--json', 'print only JSON on stdout');

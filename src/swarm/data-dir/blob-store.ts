@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_BLOB_BYTES, MAX_STORED_BLOB_BYTES } from '#base/limits/tasks.ts';
 import { mkdirSync, open, rename, rm, rmSync, syncFolder } from '#base/shell/files.ts';
-import { updateSavedState } from '#base/state/saved-state.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { BlobName } from '#consensus/tasks/commands/command.ts';
 import { isMissing } from './files.ts';
@@ -137,7 +136,6 @@ export class BlobStore {
     }
     await rename(draft, path);
     await syncFolder(this.#folder);
-    updateSavedState(path);
   }
 
   #path(sha256: string): string {

@@ -4,10 +4,12 @@ import { ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import {
+  besideGit,
   foldersAround,
   type ProjectPlace,
   ROSTER_FORMAT,
   type SwarmFolder,
+  stateOf,
   swarmFolder,
   type WorkingTree,
   workingTreesAround,
@@ -162,9 +164,9 @@ export interface OtherProject {
 export function surroundingsOf(folder: string, own: Pick<ProjectPlace, 'project' | 'state'>): Surroundings {
   const trees = projectsAround(folder);
   const topsOf = (place: string): readonly string[] => trees.filter(({ home }) => home === place).map(({ top }) => top);
-  const ownHome = dirname(realPathOf(own.state));
+  const ownHome = dirname(besideGit(realPathOf(own.state)));
   const places = new Set(trees.map((tree) => tree.home).filter((place) => place !== ownHome));
-  const others = [...places].filter((place) => existsSync(join(place, STATE)));
+  const others = [...places].filter((place) => existsSync(stateOf(place)));
   const isElsewhere = basename(own.state) !== STATE && topsOf(ownHome).length === 0;
   return {
     ownTops: isElsewhere ? topsOfAny(folder, trees, own) : topsOf(ownHome),

@@ -3,7 +3,6 @@ import { dirname } from 'node:path';
 import { ifMissing, isCode, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { chmodSync, linkSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from '#base/shell/files.ts';
-import { updateSavedState } from '#base/state/saved-state.ts';
 
 // Claude Code's hooks and "raft-manager status" load this file: no schema library here.
 
@@ -13,7 +12,6 @@ import { updateSavedState } from '#base/state/saved-state.ts';
  */
 export function writeWhole(path: string, text: string | Uint8Array, mode: number): void {
   renameSync(writeDraft(path, text, mode), path);
-  updateSavedState(path);
 }
 
 /** Writes a file that is not there yet, whole or not at all; false when there is one. */

@@ -6,7 +6,7 @@ import { isCode, SwarmError } from '#base/errors/errors.ts';
 import { type Configuration, configuration } from '#base/protocol/state.ts';
 import { checkFormat, parseJson } from '#base/protocol/stored-format.ts';
 import { isWithin, renameSync, rmSync } from '#base/shell/files.ts';
-import { ROSTER_FORMAT, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { besideGit, ROSTER_FORMAT, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import { stateAround } from '#base/state/user-folder.ts';
 import { isId, type NodeId } from '#base/values/ids.ts';
 import { hasLimits, isBound, type UsageLimits } from '#consensus/tasks/task/usage.ts';
@@ -207,14 +207,14 @@ export function changePaths(roster: Roster, { agentFile, place }: PathChange): R
 }
 
 /**
- * Paths within the project are stored relative to the swarm's folder, agents of this package by their file name, and
- * all others as absolute paths.
+ * Paths within the project are stored relative to the swarm's folder (see `besideGit`), agents of this package by their
+ * file name, and all others as absolute paths.
  */
 function storedPaths(folder: SwarmFolder): PathChange {
   const project = projectAround(folder);
   const place = (path: string): string => {
     if (!isAbsolute(path) || !isWithin(project, path)) return path;
-    const inside = relative(folder.root, path);
+    const inside = relative(besideGit(folder.root), besideGit(path));
     // A name alone would be that of an agent of this package.
     return inside.includes(sep) ? inside : `.${sep}${inside}`;
   };
@@ -222,7 +222,11 @@ function storedPaths(folder: SwarmFolder): PathChange {
 }
 
 function presentPaths({ root }: SwarmFolder): PathChange {
-  const place = (path: string): string => resolve(root, path);
+  const state = stateAround(root);
+  const place = (stored: string): string => {
+    const path = resolve(besideGit(root), stored);
+    return isWithin(besideGit(state), path) ? join(state, relative(besideGit(state), path)) : path;
+  };
   const isName = (path: string): boolean => basename(path) === path;
   return {
     place,
@@ -230,9 +234,9 @@ function presentPaths({ root }: SwarmFolder): PathChange {
   };
 }
 
-/** The folder that holds the state folder, and moves together with it. */
+/** The folder around the state folder or its `.git`, which moves together with it. */
 function projectAround({ root }: SwarmFolder): string {
-  return dirname(stateAround(root));
+  return dirname(besideGit(stateAround(root)));
 }
 
 /** @throws SwarmError BAD_INPUT on a disk without permissions, such as `/mnt/c` in WSL: other users could read it */

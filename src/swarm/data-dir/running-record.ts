@@ -8,9 +8,8 @@ import { ifSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { fileIdentity } from '#base/shell/file-identity.ts';
 import { mkdirSync, realPathOf, rmSync, writeFileSync } from '#base/shell/files.ts';
-import { findSavedState, saveState, startSavingState } from '#base/state/saved-state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import { stateAround, trustFolder } from '#base/state/user-folder.ts';
+import { trustFolder } from '#base/state/user-folder.ts';
 import { holderOf, lockFolder } from '#consensus/storage/folder-lock.ts';
 import { readIfThere } from './files.ts';
 
@@ -19,8 +18,6 @@ import { readIfThere } from './files.ts';
 /** The file with the identity of the supervisor's directory, or with `REPLACED` once the supervisor has lost that. */
 const IDENTITY = 'identity';
 const REPLACED = 'replaced';
-/** Follows `REPLACED` from the restore of the saved state until the next start. */
-const RESTORED = 'restored';
 
 function recordOf({ root }: SwarmFolder): string {
   return join(trustFolder(process.env), 'running', sha256Of(realPathOf(root)));
@@ -32,7 +29,7 @@ function withRecord<T>(folder: SwarmFolder, work: (record: string) => T): T | un
   return orElse(() => work(recordOf(folder)), ifUnusable);
 }
 
-/** Records that this process supervises the swarm, and saves its state. Returns the function that records how that has ended. */
+/** Records that this process supervises the swarm. Returns the function that records how that has ended. */
 export function recordRunning(folder: SwarmFolder): (end: 'stopped' | 'replaced') => void {
   forgetRunning(folder);
   const unlock = withRecord(folder, (record) => {
@@ -40,20 +37,11 @@ export function recordRunning(folder: SwarmFolder): (end: 'stopped' | 'replaced'
     writeFileSync(join(record, IDENTITY), fileIdentity(folder.supervisor) ?? '', { mode: 0o600 });
     return lockFolder(record);
   });
-  // Without the record, no start would look for the saved state.
-  const endSaving = unlock && startSavingState(stateAround(folder.root));
   return (end) => {
-    endSaving?.(end);
     if (end === 'stopped') return forgetRunning(folder);
     withRecord(folder, (record) => writeFileSync(join(record, IDENTITY), REPLACED));
     unlock?.();
   };
-}
-
-/** Saves a restored state again. The command may not start the swarm, and a second deletion must lose nothing either. */
-export function recordRestored(folder: SwarmFolder): void {
-  saveState(stateAround(folder.root));
-  withRecord(folder, (record) => writeFileSync(join(record, IDENTITY), RESTORED));
 }
 
 export function forgetRunning(folder: SwarmFolder): void {
@@ -72,7 +60,6 @@ export function wasReplaced(folder: SwarmFolder): boolean {
     const current = fileIdentity(folder.supervisor);
     // Read last, so that a supervisor that stops meanwhile has removed it.
     const recorded = readIfThere(join(record, IDENTITY));
-    if (recorded === RESTORED) return findSavedState(stateAround(folder.root)) !== undefined;
     return recorded === REPLACED || (isRunning && recorded !== undefined && recorded !== current);
   });
   return isReplaced === true;
@@ -80,15 +67,12 @@ export function wasReplaced(folder: SwarmFolder): boolean {
 
 /** Says why a swarm that `wasReplaced` has stopped. */
 export function replacedText({ root }: SwarmFolder): string {
-  return `the swarm has stopped, because ${root} was deleted, moved or replaced while it was running, as by "git clean -x" or "git stash --all"`;
+  return `the swarm has stopped, because ${root} was deleted, moved or replaced while it was running`;
 }
 
 /** The error of every command but a start, for a swarm that `wasReplaced`. */
 export function replacedError(folder: SwarmFolder): SwarmError {
   const start = 'run "raft-manager runs resume" to continue a run, or "raft-manager up"';
-  const remedy =
-    findSavedState(stateAround(folder.root)) === undefined
-      ? `Its state was not saved. If you can put the directory or a copy back, do that, and ${start}. Otherwise its tasks are lost, but not their files or branches: start again with "raft-manager run FILE" or "raft-manager up"`
-      : `Its state is saved in the git directory. After a stash, run "git stash pop" first. To restore the state, ${start}`;
+  const remedy = `If you can put the directory or a copy back, do that, and ${start}. Otherwise its tasks are lost, but not their files or branches: start again with "raft-manager run FILE" or "raft-manager up"`;
   return new SwarmError('NOT_RUNNING', `${replacedText(folder)}. ${remedy}`);
 }

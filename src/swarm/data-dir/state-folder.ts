@@ -1,13 +1,21 @@
 import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { ifCode, isBadInput, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 import { git, gitFolderOf } from '#base/shell/git.ts';
 import { actForClone, hostName, MACHINE_NAME_FILE, storedMachineName } from '#base/shell/machine-name.ts';
-import { locateProject, type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import {
+  locateProject,
+  type ProjectPlace,
+  STATE_ENTRY,
+  type SwarmFolder,
+  statePlaces,
+  swarmFolder,
+} from '#base/state/state-layout.ts';
 import { writeWhole } from './files.ts';
 import { replacedError, wasReplaced } from './running-record.ts';
 import { type FoundMark, isMarkOf, MARK_NAME, readMark, readOwnJson, writeMark } from './state-mark.ts';
+import { moveState } from './state-move.ts';
 
 // Claude Code's hooks ask at every tool call whose a folder is: no schema library here, and no git where nothing
 // changed.
@@ -34,11 +42,6 @@ export type Ownership =
   | { readonly kind: 'unmarked'; readonly doubt: string | undefined }
   | { readonly kind: 'foreign'; readonly found: string };
 
-/**
- * What commands go by in a state folder, and in the folder of one swarm. Anything else there is no business of ours.
- */
-const OURS =
-  /^(swarm(\.json|\.recovering)?|runs|costs|transcripts|joined|sessions|security|supervisor|incarnations|nodes|token|machine-name|run\.json|mark\.json)$/i;
 const IGNORE = '.gitignore';
 
 /**
@@ -68,6 +71,27 @@ export function placeOf({ dir, environment = process.env, cwd = process.cwd(), f
   return locateProject(dir, environment, cwd, findRepository);
 }
 
+/** Whether the user has named the state directory. */
+export function isNamed({ dir, environment = process.env }: Where): boolean {
+  return (dir ?? environment.RAFT_MANAGER_DIR) !== undefined;
+}
+
+/**
+ * Moves the project's state from its former place into the git directory, unless the user has named that place. Only this
+ * user's own directory moves, so the move never vouches for one that came with a repository. One that was copied, moved or
+ * replaced waits until `takeOverProject` has adopted it.
+ */
+export function moveIntoGit(where: Where): void {
+  const places = statePlaces(placeOf(where).state);
+  if (places === undefined) return;
+  moveState(places, () => {
+    const place = placeOf(where);
+    if (place.state !== places.former) return 'leave';
+    if (isNamed(where)) return 'use';
+    return ownershipOf(place).kind === 'own' && !wasReplaced(swarmFolder(place.standing)) ? 'move' : 'leave';
+  });
+}
+
 /**
  * Opens the project that `--dir`, `RAFT_MANAGER_DIR` or the current folder names, to look at its swarm or talk to it.
  * What starts or founds something calls `takeOverProject`.
@@ -76,6 +100,7 @@ export function placeOf({ dir, environment = process.env, cwd = process.cwd(), f
  *   started, or after the folder was deleted or replaced under its swarm.
  */
 export function openProject(where: Where = {}): ProjectFolder {
+  moveIntoGit(where);
   const project = openOtherProject(where);
   actForClone(project.state);
   return project;
@@ -183,7 +208,7 @@ export function storeMachineName(state: string, name: string): void {
 
 /** Files that commands would go by, and that git tracks. */
 function trackedOf(folder: string): readonly string[] {
-  return trackedFiles(folder).filter((path) => OURS.test(path.split('/')[0] ?? ''));
+  return trackedFiles(folder).filter((path) => STATE_ENTRY.test(path.split('/')[0] ?? ''));
 }
 
 /** Writes the mark that records a state folder as this user's, at its current path. */
@@ -254,7 +279,10 @@ function ownershipAt({ named, state }: ProjectPlace): Ownership {
 
 function judgeMarked(folder: string, mark: FoundMark, indexes: string): Ownership {
   if (mark.wasTracked) return { kind: 'unmarked', doubt: WAS_TRACKED };
-  if (!isMarkOf(mark, folder) && isMarkOf(mark, mark.path)) return { kind: 'copied', of: mark.path };
+  // The original may have moved into its git directory since the copy was made.
+  const originals = isMarkOf(mark, folder) ? [] : [mark.path, statePlaces(mark.path)?.inGit];
+  const of = originals.find((path) => path !== undefined && isMarkOf(mark, path));
+  if (of !== undefined) return { kind: 'copied', of };
   writeMark(folder, { ...mark, indexes });
   return ownAt(folder, mark);
 }
@@ -266,7 +294,7 @@ function ownAt(folder: string, { path }: FoundMark): Ownership {
 }
 
 function judgeUnmarked(folder: string, mark: FoundMark | undefined, isAccess: boolean): Ownership {
-  const names = readdirSync(folder).filter((name) => OURS.test(name));
+  const names = readdirSync(folder).filter((name) => STATE_ENTRY.test(name));
   const odd = firstOdd(folder, [...names, IGNORE], oddness);
   if (odd !== undefined) return { kind: 'foreign', found: odd };
   // It names a swarm elsewhere and starts nothing: a person has copied it here, and named it.
@@ -408,10 +436,11 @@ function listing(args: readonly string[], cwd: string): string {
   }
 }
 
-/** The nearest first. An outer repository may track what lies in an inner one's working tree. */
+/** The nearest first. An outer repository may track what lies in an inner one's working tree, but nothing in a `.git`. */
 function repositoriesAround(folder: string): readonly Repository[] {
   const found: Repository[] = [];
   for (let top = dirname(folder); ; top = dirname(top)) {
+    if (relative(top, folder).split(sep).includes('.git')) return found;
     const gitFolder = gitFolderOf(top);
     const index = gitFolder && statSync(join(gitFolder, 'index'), { throwIfNoEntry: false });
     if (gitFolder !== undefined && index)

@@ -41,7 +41,7 @@ export async function replaceSwarm(
     [...former].sort((a, b) => isStanding(a) - isStanding(b)),
   );
   await renameDurably(next, project.standing);
-  // A saved state of the former swarm must not return.
+  // The new swarm has not lost its directory, even if the former one had.
   forgetRunning(standingSwarm(project));
   return kept;
 }

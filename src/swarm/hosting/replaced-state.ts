@@ -1,21 +1,19 @@
 /** Prepares the start of a swarm whose directory was deleted or replaced while it was running. */
 
 import { existsSync, lstatSync, readdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { ifCode, SwarmError } from '#base/errors/errors.ts';
 import { haveMajority, isBefore, isVoter, members } from '#base/protocol/state.ts';
-import { chmodSync, renameSync } from '#base/shell/files.ts';
-import { findSavedState } from '#base/state/saved-state.ts';
+import { chmodSync } from '#base/shell/files.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
-import { forgetLocks, releaseAllLocks } from '#consensus/storage/folder-lock.ts';
+import { forgetLocks } from '#consensus/storage/folder-lock.ts';
 import { replaceLog } from '#consensus/storage/offline-log.ts';
 import { fetchMemberStatus } from '../client/fetch-status.ts';
 import { outlineOf, standingSwarm } from '../data-dir/discovery.ts';
 import { isLeftDown, memberIdOf } from '../data-dir/identity.ts';
-import { forgetRunning, recordRestored, wasReplaced } from '../data-dir/running-record.ts';
+import { forgetRunning, wasReplaced } from '../data-dir/running-record.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
-import { MARK_NAME, readMark } from '../data-dir/state-mark.ts';
 import { findSurvivingData, foldersOf, type SurvivingData } from '../data-dir/surviving-data.ts';
 import { waitForReplacedSwarm } from './background-swarm.ts';
 import { putAside } from './replace-swarm.ts';
@@ -25,21 +23,15 @@ import { learnerFolders } from './wanted-roster.ts';
 /** Time for a member elsewhere to say where its log ends. */
 const RESPONSE_MS: Millis = 5_000;
 
-/** Restores the project's saved state. Without one, makes whatever is in the place of the state directory ready to start. */
+/** Makes whatever is in the place of the state directory ready to start. */
 export async function adoptReplacedState(project: ProjectFolder): Promise<void> {
   const folder = standingSwarm(project);
   await waitForReplacedSwarm(folder);
-  const saved = findSavedState(project.state);
-  // An archive can bring a git directory, but no valid mark.
-  const isSaved = saved !== undefined && readMark(saved)?.isSigned === true;
-  if (!isSaved && !existsSync(folder.root)) return forgetRunning(folder);
+  if (!existsSync(folder.root)) return forgetRunning(folder);
   await withStartLock(project, async () => {
     // Another command was first.
     if (!wasReplaced(folder)) return;
-    if (isSaved) await restoreSavedState(project, saved);
     makePrivate(project.state);
-    // The saved logs are the originals, so the swarm starts as after a crash.
-    if (isSaved) return recordRestored(folder);
     const folders = [...foldersOf(project), ...learnerFolders(project)];
     // The locks are copies, and may name a session or a program that lives on.
     for (const one of folders) {
@@ -50,19 +42,6 @@ export async function adoptReplacedState(project: ProjectFolder): Promise<void> 
     await (existsSync(folder.roster) ? keepLatestLog(project, folders) : putAside(project.state, [folder.root]));
     forgetRunning(folder);
   });
-}
-
-/** Moves the saved files back. What is in their place, such as the earlier copy from a stash, is put aside. */
-async function restoreSavedState({ standing, state }: ProjectFolder, saved: string): Promise<void> {
-  releaseAllLocks(saved);
-  // The mark stays and the swarm goes last, so that the next start completes an interrupted restore.
-  const swarm = basename(standing);
-  const names = [...readdirSync(saved).filter((name) => ![MARK_NAME, '.gitignore', swarm].includes(name)), swarm];
-  const taken = names
-    .map((name) => join(state, name))
-    .filter((path) => lstatSync(path, { throwIfNoEntry: false })?.isDirectory());
-  if (taken.length > 0) await putAside(state, taken);
-  for (const name of names) renameSync(join(saved, name), join(state, name));
 }
 
 /** Takes access away from other users. Git restores files with the modes of the umask. */

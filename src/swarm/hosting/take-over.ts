@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { renameSync } from '#base/shell/files.ts';
 import { actForClone } from '#base/shell/machine-name.ts';
-import { locateProject } from '#base/state/state-layout.ts';
+import { besideGit, locateProject, stateOf, statePlaces } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { forgetLocks, lockFolder } from '#consensus/storage/folder-lock.ts';
 import { standingSwarm, swarmFolders } from '../data-dir/discovery.ts';
@@ -13,8 +13,10 @@ import {
   CONFIRMATION,
   expectReadable,
   firstOdd,
+  isNamed,
   linkOrDevice,
   markAsOwn,
+  moveIntoGit,
   type Ownership,
   ownershipOf,
   type ProjectFolder,
@@ -24,7 +26,7 @@ import {
   untrack,
   type Where,
 } from '../data-dir/state-folder.ts';
-import { readOwnJson } from '../data-dir/state-mark.ts';
+import { readMark, readOwnJson } from '../data-dir/state-mark.ts';
 import type { InitialState, SurvivingData } from '../data-dir/surviving-data.ts';
 import { finishReplacement, putAside, replaceSwarm } from './replace-swarm.ts';
 
@@ -46,10 +48,31 @@ const refuse: Confirm = async (doubt) => {
  *
  * @throws SwarmError DATA_FOREIGN when it is not this user's, and `confirm` does not say so either.
  */
-export async function takeOverProject(
-  where: Where & { warn?(text: string): void } = {},
-  confirm: Confirm = refuse,
-): Promise<ProjectFolder> {
+export async function takeOverProject(where: Start = {}, confirm: Confirm = refuse): Promise<ProjectFolder> {
+  moveIntoGit(where);
+  await adopt(where, confirm);
+  // A directory that had to be adopted first can move now.
+  moveIntoGit(where);
+  const project = placeOf(where) as ProjectFolder;
+  actForClone(project.state);
+  if (!isNamed(where)) warnOfFormerState(project, where);
+  return project;
+}
+
+type Start = Where & { warn?(text: string): void };
+
+function warnOfFormerState({ state }: ProjectFolder, { warn }: Start): void {
+  const { former, inGit } = statePlaces(state) ?? {};
+  if (former === state) {
+    warn?.(
+      `${former} is in use or cannot be moved, so "git clean -x" can still delete it; it moves to ${inGit} once all raft-manager processes of this project have ended`,
+    );
+  } else if (former !== undefined && readMark(former)?.isSigned === true) {
+    warn?.(`${former} is not used, because the state is in ${state}; delete it, or use --dir to reach its runs`);
+  }
+}
+
+async function adopt(where: Start, confirm: Confirm): Promise<void> {
   const place = placeOf(where);
   const ownership = ownershipOf(place);
   if (ownership.kind === 'foreign') throw refusalOf(place.state, ownership.found);
@@ -62,14 +85,13 @@ export async function takeOverProject(
     where.warn?.(replacedText(standingSwarm(project)));
     await (await import('./replaced-state.ts')).adoptReplacedState(project);
   }
-  if (ownership.kind === 'new' || ownership.kind === 'own') return project;
+  if (ownership.kind === 'new' || ownership.kind === 'own') return;
   const unlock = lockFolder(project.state);
   try {
     await settle(project, ownership);
   } finally {
     unlock();
   }
-  return project;
 }
 
 async function settle(project: ProjectFolder, ownership: Ownership): Promise<void> {
@@ -78,7 +100,7 @@ async function settle(project: ProjectFolder, ownership: Ownership): Promise<voi
   for (const folder of swarmFolders(project).filter(({ roster }) => existsSync(roster))) {
     const { workspace } = loadRoster(folder);
     // Moved before it had a mark: its tasks ran at the top of the project, as most do.
-    const from = former === undefined ? workspace : dirname(former);
+    const from = former === undefined ? workspace : dirname(besideGit(former));
     if (former !== undefined || !existsSync(workspace)) moveRoster(folder, from);
   }
   if (original !== undefined) await separate(project);
@@ -95,7 +117,7 @@ function originalOf(project: ProjectFolder): string | undefined {
   const { clusterId, workspace } = loadRoster(folder);
   const here = lstatSync(project.state).ino;
   for (let at = workspace; dirname(at) !== at; at = dirname(at)) {
-    const other = join(at, basename(project.state));
+    const other = statePlaces(project.state) === undefined ? join(at, basename(project.state)) : stateOf(at);
     const roster = readOwnJson(join(other, 'swarm', 'swarm.json')) as { readonly clusterId?: unknown } | undefined;
     if (roster?.clusterId === clusterId) return lstatSync(other).ino === here ? undefined : other;
   }

@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import { PACKAGE_ROOT } from '#base/package-root.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { gitFolderOf, sharedFolder } from '#base/shell/git.ts';
-import { savedStatePath } from '#base/state/saved-state.ts';
+import { statePlaces } from '#base/state/state-layout.ts';
 import { stateAround, trustFolder } from '#base/state/user-folder.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { clientFiles } from '../clients/catalog.ts';
@@ -122,7 +122,7 @@ function installationOf(path: string): string {
  */
 export function stateSecrets(swarm: string): readonly string[] {
   const state = stateAround(swarm);
-  if (basename(state) === '.raft-manager') return [state, savedStatePath(state)].flatMap((path) => path ?? []);
+  if (basename(state) === '.raft-manager') return Object.values(statePlaces(state) ?? { state });
   const parts = ['swarm', 'runs', 'joined', 'sessions', 'security', 'transcripts'];
   return [swarm, ...parts.map((name) => join(state, name))];
 }

@@ -35,8 +35,8 @@ const CONE = ['contested', 'packages', SUBMODULE, 't1', 't2', 't3', 't4', 'user'
 /** The keys of `state()` that the user's git commands change. */
 const HISTORY_KEYS = /^(file|index|head|operation) |^ref refs\/(bisect|heads\/(?!agent\/))/;
 
-/** Below the main checkout: a nested worktree, and the state of the product. */
-const OTHER_FILES = /^(\.claude\/worktrees\/linked|\.raft-manager)\//;
+/** Below the main checkout: a nested worktree. */
+const OTHER_FILES = /^\.claude\/worktrees\/linked\//;
 
 const ODD_NAMES = [' a b', '-rf', 'größe-日本', '[x]*?', ':(top)', 'q"\'\\', '#!', 'two\nlines'];
 

@@ -137,7 +137,7 @@ test('a subagent starts a run that outlives its client and the coordinator, and 
 
   expect(await client('Do these three tasks in parallel, verified and merged.')).toMatch(/started run-\d{4}-\d{4}/);
   await started.isOpen;
-  const folder = swarmFolder(join(cwd, '.raft-manager/swarm'));
+  const folder = swarmFolder(join(cwd, '.git/.raft-manager/swarm'));
   kill((await coordinatorOf(folder)).pid, 'SIGKILL');
   killed.open();
   await eventually('the run to stop', async () => (await ask(folder, { kind: 'runs' }))[0]?.state !== 'running');

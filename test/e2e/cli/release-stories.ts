@@ -174,7 +174,7 @@ async function finishInterruptedRun(release: string): Promise<void> {
   expect(files).toEqual(['early\n', 'blue\n', 'blue\n', 'begun\nresumed\n', 'fixed\n']);
   expect(git(cwd, 'status', '--porcelain')).toBe('');
   expect(git(cwd, 'branch', '--format=%(refname:short)')).toBe('main\n');
-  const directory = join(cwd, '.raft-manager/runs');
+  const directory = join(cwd, '.git/.raft-manager/runs');
   expect(readdirSync(directory).flatMap((key) => readdirSync(join(directory, key)))).toEqual(['history.json']);
   expect(await list()).toMatchObject([{ id: run, state: 'finished', result: { into: 'main' } }]);
 }

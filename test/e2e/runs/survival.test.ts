@@ -7,7 +7,7 @@ import { listRuns } from '#surfaces/api/run-plan.ts';
 import { replyTo } from '#surfaces/claude-code/main.ts';
 import { eventually, killAll, MAIN } from '../../support/process/harness.ts';
 import { connectMcp } from '../../support/process/mcp-client.ts';
-import { HOLD, LandingProject, MOVES } from '../../support/runs/landing.ts';
+import { LandingProject, MOVES } from '../../support/runs/landing.ts';
 
 test('a run without a terminal lands although its process group gets a hangup during every git command', async () => {
   const story = new LandingProject();
@@ -71,29 +71,25 @@ test('after a reboot every view says "interrupted", with a command that resumes 
   expect([story.history(), other.signalCode]).toEqual([['work', 'a', 'b'], null]);
 });
 
-test('a run lands after "git clean" during a task, again before the resume, and a stash during its landing', async () => {
+test('a run lands after "git clean" during a task and while it is stopped, and a stash during its landing', async () => {
   const work = 'echo >> draft.txt; echo >> "$here/calls"; [ -e "$here/cleaned" ] || exec sleep 600';
-  const story = new LandingProject({ during: `${work}; ${MOVES}`, onLanding: HOLD });
+  const onLanding = 'touch "$here/held"; until [ -e "$here/go" ]; do sleep 0.05; done';
+  const story = new LandingProject({ during: `${work}; ${MOVES}`, onLanding });
   const { git, project } = story;
   delete project.env.RAFT_MANAGER_DIR;
-  const stopped = { exitCode: 3, stderr: expect.stringMatching(/Its state is saved.*raft-manager runs resume/) };
-  const run = story.startRun('--into', 'main');
+  story.startRun('--into', 'main');
   await eventually('the second task', () => existsSync(story.path('calls')));
   git('clean', '-fdx');
-  expect(await run.ended).toMatchObject(stopped);
+  expect(await story.command('runs')).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('running') });
+  await killAll(project.folder);
   project.write('cleaned', '');
-  // This command restores the state, and starts no swarm.
-  expect((await story.command('land')).stderr).toContain('(interrupted)');
   git('clean', '-ffdx');
-  expect(await story.command('runs')).toMatchObject(stopped);
 
   const resumed = story.start('runs', 'resume');
   await eventually('the landing', () => existsSync(story.path('held')));
   git('stash', '--all');
-  git('stash', 'pop');
-  expect(await resumed.ended).toMatchObject(stopped);
-
-  expect(await story.command('runs', 'resume')).toMatchObject({ exitCode: 0 });
+  project.write('go', '');
+  expect(await resumed.ended).toMatchObject({ exitCode: 0 });
   expect(story.history()).toEqual(['work', 'user: user.txt', 'a', 'b']);
   expect((await story.show()).tasks).toMatchObject([{ attempts: 1 }, { attempts: 2 }]);
   expect(git('cat-file', '-s', 'main:draft.txt'), 'a line from each attempt').toBe('2');

@@ -82,7 +82,7 @@ describe('files', () => {
 
   test('credentials, the state directory and the user directory are unreadable', async () => {
     const { checkout, run } = makeMachine();
-    const secrets = `~/.ssh/id_ed25519 ~/.local/state/raft-manager/note ${checkout}/.raft-manager/swarm/token`;
+    const secrets = `~/.ssh/id_ed25519 ~/.local/state/raft-manager/note ${checkout}/.git/.raft-manager/swarm/token`;
     expect((await run(`cat ${secrets} ${checkout}/README.md`)).stdout).toBe('hello\n');
   });
 

@@ -24,7 +24,7 @@ function setUp(script: string, args = '') {
 test('under strict a custom agent reads its prompt, and writes only its worktree', async () => {
   const { checkout, execute, root, write } = setUp(
     `grep -c prune "$1"; echo pruned > roses; touch ../checkout/outside "$1.new"
-    cat ~/.ssh/id_ed25519 ~/.codex/sessions/one ../checkout/.raft-manager/swarm/token; true`,
+    cat ~/.ssh/id_ed25519 ~/.codex/sessions/one ../checkout/.git/.raft-manager/swarm/token; true`,
     '{promptFile}',
   );
   write('home/.codex/sessions/one', 'made-up session');
@@ -64,7 +64,7 @@ test('a cancelled agent gets SIGTERM and time to clean up', async () => {
 
 test('raft-manager says that the swarm cannot be reached from the sandbox', async () => {
   const { checkout, environment, execute } = setUp(`${CLI} task list 2>&1; echo "exit $?"`);
-  const named = { ...environment, RAFT_MANAGER_DIR: join(checkout, '.raft-manager/swarm') };
+  const named = { ...environment, RAFT_MANAGER_DIR: join(checkout, '.git/.raft-manager/swarm') };
   const { output } = await execute({}, { environment: named });
   expect(output).toMatch(/the swarm cannot be reached from inside a sandbox.*\nexit 3$/);
 });

@@ -29,8 +29,8 @@ export function makeMachine() {
   git('add', '.');
   git('commit', '-m', 'first');
   git('worktree', 'add', '-b', 'task', root);
-  write('checkout/.raft-manager/swarm/token', 'made-up token');
-  const stateDirs = [join(checkout, '.raft-manager/swarm')];
+  write('checkout/.git/.raft-manager/swarm/token', 'made-up token');
+  const stateDirs = [join(checkout, '.git/.raft-manager/swarm')];
   const policy = (request: Partial<PolicyRequest> = {}): SandboxPolicy =>
     sandboxPolicy({ mode: 'strict', root, stateDirs, environment, ...request });
   const run = (script: string, under = policy(), more: Partial<ProgramRun> = {}) => {

@@ -93,6 +93,7 @@ export const WAYS: readonly {
     why: 'a link to a file of the person in it',
     prepare(repository, home) {
       rmSync(join(repository, '.raft-manager/swarm'), { recursive: true });
+      symlinkSync(join(home, 'notes'), join(repository, '.raft-manager/machine-name'));
       symlinkSync(join(home, 'notes'), join(repository, '.raft-manager/.gitignore'));
     },
   },

@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdtempSync, realpathSync, renameSync, rmSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { stateOf } from '#base/state/state-layout.ts';
 import { createProgram } from '#surfaces/cli/program.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
@@ -28,12 +29,10 @@ beforeEach(() => {
   execFileSync('git', ['init', '-q', top]);
 });
 
-const stateOf = (project: string): string => join(project, '.raft-manager');
-
 /** A swarm as a release without marks has left it, with one open task. */
 function layOut(createdAt?: string): Promise<void> {
   const when = createdAt === undefined ? {} : { createdAt };
-  return layOutSwarm(stateOf(top), { trace: join(folder, 'trace'), url: 'ws://127.0.0.1:9', ...when });
+  return layOutSwarm(join(top, '.raft-manager'), { trace: join(folder, 'trace'), url: 'ws://127.0.0.1:9', ...when });
 }
 
 const now = (): string => new Date().toISOString();
@@ -65,7 +64,7 @@ test('a folder of unknown age is taken over once a person has confirmed it, and 
   await takeOverProject(where, confirm);
   await takeOverProject(where, confirm);
   expect(confirm).toHaveBeenCalledOnce();
-  expect(openProject(where).state).toBe(stateOf(top));
+  expect(openProject(where).state).toBe(join(top, '.git/.raft-manager'));
 });
 
 test('a project that was moved works where it lies now', async () => {

@@ -68,7 +68,7 @@ export function openPlayground(): Playground {
   const path = (name: string): string => join(folder, name);
   return {
     folder,
-    project: openProject({ dir: join(folder, '.raft-manager'), cwd: folder }),
+    project: openProject({ environment: {}, cwd: folder }),
     environment,
     write(name, text) {
       mkdirSync(dirname(path(name)), { recursive: true });

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Command } from 'commander';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { stateOf } from '#base/state/state-layout.ts';
 import { counted } from '#base/values/text.ts';
 import { examineProject } from '#runs/config/readiness.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
@@ -21,7 +21,7 @@ export function defineDoctor(command: Command): void {
   command
     .argument(
       '[dir]',
-      'state directory, swarm directory or project (default: RAFT_MANAGER_DIR, or .raft-manager in this project)',
+      'state directory, swarm directory or project (default: RAFT_MANAGER_DIR, or that of this project)',
     )
     .option('--sandbox', 'check only that the sandbox works on this machine; needs no state directory')
     .addOption(jsonOption())
@@ -39,7 +39,7 @@ Exit codes: 1 problems were found, 2 there is nothing to check.
 
 Examples:
   raft-manager doctor
-  raft-manager doctor .raft-manager`,
+  raft-manager doctor ../other-project`,
     )
     .action(executeDoctor);
 }
@@ -47,7 +47,7 @@ Examples:
 async function executeDoctor(dir: string | undefined, options: PlaceOptions & { sandbox?: true }): Promise<void> {
   if (options.sandbox) return checkSandboxOnly(options);
   const project = openProject({
-    dir: stateOf(dir),
+    dir: stateIn(dir),
     allowReplaced: true,
     // The report names each folder that cannot be read.
     expectAccess: () => undefined,
@@ -84,9 +84,9 @@ async function sandboxRemarks(): Promise<readonly Remark[]> {
 }
 
 /** The state folder of a project, where `dir` is one. */
-function stateOf(dir: string | undefined): string | undefined {
+function stateIn(dir: string | undefined): string | undefined {
   if (dir === undefined) return undefined;
-  const inside = join(dir, '.raft-manager');
+  const inside = stateOf(dir);
   return existsSync(inside) ? inside : dir;
 }
 

@@ -231,7 +231,7 @@ test('a plan replaces a file only if asked to, and is never written through a li
   checkPlanPath({ path: 'new/plan.yaml' }, context.cwd);
   expect(existsSync(join(top, 'new'))).toBe(false);
   const saved = savePlan('one', { path: 'new/plan.yaml' }, context);
-  expect(saved.text).toBe('# yaml-language-server: $schema=../.raft-manager/task-file.schema.json\none');
+  expect(saved.text).toBe('# yaml-language-server: $schema=../.git/.raft-manager/task-file.schema.json\none');
   expect(readFileSync(saved.file, 'utf8')).toBe(saved.text);
 
   const file = join(top, 'private.yaml');
@@ -253,7 +253,7 @@ test('a plan replaces a file only if asked to, and is never written through a li
   for (const [path, error] of Object.entries(errors)) {
     expect(() => checkPlanPath({ path, overwrite: true }, context.cwd)).toThrow(error);
   }
-  expect(readdirSync(top).sort()).toEqual(['.git', '.raft-manager', 'link', 'new', 'private.yaml']);
+  expect(readdirSync(top).sort()).toEqual(['.git', 'link', 'new', 'private.yaml']);
 });
 
 test('a custom planner gets the variables that the project file lists, and no others', async () => {

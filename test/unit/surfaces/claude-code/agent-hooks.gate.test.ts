@@ -173,7 +173,7 @@ describe('the hooks of an agent’s definition', () => {
     expect(await play.hook(ofAgent(CALL))).toMatchObject({ exitCode: 0 });
     expect(notes(play)).toEqual(['pre start an election (builder, leader , quorum false)']);
     // The state folder must not appear in git.
-    expect(play.read('.raft-manager/.gitignore')).toBe('*\n');
+    expect(play.read('.git/.raft-manager/.gitignore')).toBe('*\n');
   });
 });
 

@@ -104,7 +104,7 @@ describe('a repository inside another one', () => {
     const library = join(play.folder, LIBRARY);
     mkdirSync(join(library, '.git'), { recursive: true });
     await startSwarm(play);
-    const project = openProject({ dir: join(library, '.raft-manager'), cwd: library });
+    const project = openProject({ environment: {}, cwd: library });
     await reserve(await startSwarm({ ...play, project }), 'alice', ['src/**']);
     expect(await play.hook(edit(join(library, 'src/a.ts')))).toMatchObject(DENIED);
     expect(await play.hook(edit(join(play.folder, 'src/a.ts')))).toEqual(ALLOWED);
@@ -114,7 +114,7 @@ describe('a repository inside another one', () => {
     const play = openPlayground();
     const library = join(play.folder, LIBRARY);
     mkdirSync(join(library, '.git'), { recursive: true });
-    const project = openProject({ dir: join(library, '.raft-manager'), cwd: library });
+    const project = openProject({ environment: {}, cwd: library });
     await startSwarm({ ...play, project });
     play.environment.CLAUDE_PROJECT_DIR = library;
     mkdirSync(play.project.standing, { recursive: true });

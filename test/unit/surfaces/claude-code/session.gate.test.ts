@@ -1,5 +1,4 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { ClaimCommand } from '#consensus/tasks/commands/command.ts';
 import {
@@ -202,7 +201,7 @@ describe('a subagent', () => {
     const play = openPlayground();
     await play.hook(recorded('SubagentStart'));
     await play.hook(recorded('SubagentStop'));
-    expect(existsSync(join(play.folder, '.raft-manager'))).toBe(false);
+    expect(existsSync(play.project.state)).toBe(false);
   });
 });
 

@@ -38,15 +38,15 @@ const stateOf = (cwd: string, environment = {}) =>
 
 describe('a repository has one state folder, and shares it with no other', () => {
   test.each([
-    { why: 'a folder of a clone', cwd: 'app/src/deep', state: 'app/.raft-manager' },
-    { why: 'a linked working tree', cwd: 'tree-of-app', state: 'app/.raft-manager' },
+    { why: 'a folder of a clone', cwd: 'app/src/deep', state: 'app/.git/.raft-manager' },
+    { why: 'a linked working tree', cwd: 'tree-of-app', state: 'app/.git/.raft-manager' },
     { why: 'a submodule', cwd: 'app/a', state: 'app/.git/modules/a/.raft-manager' },
     { why: 'its neighbour', cwd: 'app/b', state: 'app/.git/modules/b/.raft-manager' },
     { why: 'a linked working tree of a submodule', cwd: 'tree-of-a', state: 'app/.git/modules/a/.raft-manager' },
     { why: 'a bare repository', cwd: 'one.git', state: 'one.git/.raft-manager' },
     { why: 'a folder of another bare one', cwd: 'two.git/objects', state: 'two.git/.raft-manager' },
-    { why: 'a project with .bare', cwd: 'project/main', state: 'project/.raft-manager' },
-    { why: 'the .bare itself', cwd: 'project/.bare', state: 'project/.raft-manager' },
+    { why: 'a project with .bare', cwd: 'project/main', state: 'project/.bare/.raft-manager' },
+    { why: 'the .bare itself', cwd: 'project/.bare', state: 'project/.bare/.raft-manager' },
     { why: 'a repository whose data lie elsewhere', cwd: 'apart', state: 'metadata/apart/.raft-manager' },
     { why: 'no repository', cwd: 'plain', state: 'plain/.raft-manager' },
   ])('$why', ({ cwd, state }) => {
@@ -54,9 +54,9 @@ describe('a repository has one state folder, and shares it with no other', () =>
   });
 
   test('GIT_DIR names it, as git does for its hooks', () => {
-    expect(stateOf('plain', { GIT_DIR: '../app/.git/worktrees/tree-of-app' })).toBe('app/.raft-manager');
-    expect(stateOf('app', { GIT_DIR: '.git' })).toBe('app/.raft-manager');
-    expect(stateOf('app', { GIT_DIR: join(home, 'nothing') })).toBe('app/.raft-manager');
+    expect(stateOf('plain', { GIT_DIR: '../app/.git/worktrees/tree-of-app' })).toBe('app/.git/.raft-manager');
+    expect(stateOf('app', { GIT_DIR: '.git' })).toBe('app/.git/.raft-manager');
+    expect(stateOf('app', { GIT_DIR: join(home, 'nothing') })).toBe('app/.git/.raft-manager');
   });
 });
 

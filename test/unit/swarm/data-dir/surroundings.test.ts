@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { realPathOf } from '#base/shell/files.ts';
-import { locateProject } from '#base/state/state-layout.ts';
+import { besideGit, locateProject } from '#base/state/state-layout.ts';
 import { pathFrom, surroundingsOf } from '#swarm/data-dir/discovery.ts';
 
 /**
@@ -36,7 +36,8 @@ beforeAll(() => {
   git('outer', 'submodule', '--quiet', 'add', join(home, 'origin'), 'sub');
   git('outer', 'worktree', 'add', '--quiet', 'trees/two');
   git('outer', 'worktree', 'add', '--quiet', '../three');
-  for (const project of ['outer', 'outer/vendor/lib', 'loose']) mkdirSync(join(home, project, '.raft-manager'));
+  for (const project of ['outer/.git', 'outer/vendor/lib/.git', 'loose'])
+    mkdirSync(join(home, project, '.raft-manager'));
   symlinkSync('vendor/lib', join(home, 'outer/link'));
 });
 
@@ -54,7 +55,7 @@ function asked(file: string, cwd: string, dir?: string): Record<string, readonly
   const { ownTops, others } = surroundingsOf(dirname(real), own);
   return Object.fromEntries(
     [{ project: own, tops: ownTops }, ...others].map(({ project, tops }) => [
-      relative(home, dirname(project.state)),
+      relative(home, dirname(besideGit(project.state))),
       tops.map((top) => pathFrom(top, real)),
     ]),
   );

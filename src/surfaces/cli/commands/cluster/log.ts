@@ -27,7 +27,7 @@ corruption starts. Exit code 1: the log is corrupt.`,
     command,
     'raft-manager log --follow --json',
     'raft-manager log --raw raft-manager-1',
-    'raft-manager log --raw .raft-manager/swarm/nodes/raft-manager-1/wal/00000001.wal --json',
+    'raft-manager log --raw .git/.raft-manager/swarm/nodes/raft-manager-1/wal/00000001.wal --json',
   ).action((options: LogOptions) =>
     options.raw === undefined ? printLog(options) : printRawLog(options.raw, options),
   );

@@ -26,7 +26,7 @@ mistake. Tasks that were running at the time of the backup are reassigned.
 From a state directory that came with a repository, only the tasks are restored.
 The swarm stays paused until you have inspected them and run
 "raft-manager swarm resume". The directory is moved to
-.raft-manager/before-recovery-1 and removed from the git index.`,
+before-recovery-1 in the new state directory, and removed from the git index.`,
     );
   withPlace(
     command,
