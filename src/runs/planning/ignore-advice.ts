@@ -1,4 +1,4 @@
-/** Tells the user what to ignore if a formatter of the project would check the plan or the state directory. */
+/** Tells the user what to ignore if a formatter of the project would check the plan. */
 
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -9,7 +9,6 @@ import { plain } from '#base/shell/plain-text.ts';
 import { foldersAround, PLAN_FILE_NAME, workingTreesAround } from '#base/state/state-layout.ts';
 import { readIfThere, writeNew } from '#swarm/data-dir/files.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
-import { MARK_NAME } from '#swarm/data-dir/state-mark.ts';
 import { type Formatter, findFormatters } from '../config/detect/formatters.ts';
 import type { RunContext } from '../record/context.ts';
 
@@ -23,45 +22,40 @@ export function adviseIgnoring(file: string, context: Context): void {
   const marker = join(context.project.state, ADVISED);
   if (existsSync(marker)) return;
   const advise = (): void => {
-    const advice = listAdvice(realPathOf(file), context);
-    if (advice.length > 0 && writeNew(marker, '')) for (const text of advice) context.warn(plain(text));
+    const advice = listAdvice(realPathOf(file), context.cwd);
+    if (advice.length === 0) return;
+    prepareStateFolder(context.project.state);
+    if (writeNew(marker, '')) for (const text of advice) context.warn(plain(text));
   };
   orElse(advise, (error) => (isSystemError(error) ? undefined : ifSwarmError(error)));
 }
 
-/** One sentence for each formatter that runs in a directory around the plan or the user, and reads one of our files. */
-function listAdvice(plan: string, { cwd, project }: Context): readonly string[] {
+/** One sentence for each formatter that runs in a directory around the plan or the user, and reads the plan. */
+function listAdvice(plan: string, cwd: string): readonly string[] {
   const here = realPathOf(cwd);
   const top = workingTreesAround(here)[0]?.top ?? here;
   const directories = new Set([here, dirname(plan)].flatMap(foldersAround).filter((one) => isWithin(top, one)));
   return [...directories].flatMap((directory) =>
     findFormatters(readdirSync(directory), (name) => readIfThere(join(directory, name))).flatMap((formatter) => {
-      prepareStateFolder(project.state);
-      const lines = listMissingLines(formatter, { directory, plan, state: realPathOf(project.state) });
-      if (lines.length === 0) return [];
+      const line = findMissingLine(formatter, { directory, plan });
+      if (line === undefined) return [];
       const { ignoreFiles, missingSetting, name } = formatter;
-      const quoted = `${lines.length > 1 ? 'lines' : 'line'} ${lines.map((line) => `"${line}"`).join(' and ')}`;
-      const remedy = `add the ${quoted} to ${relative(here, resolve(directory, ignoreFiles[0]))}`;
+      const remedy = `add the line "${line}" to ${relative(here, resolve(directory, ignoreFiles[0]))}`;
       const setting = missingSetting === undefined ? '' : `, and set ${missingSetting}`;
       return `${name} may reject the files that raft-manager writes; to ignore them, ${remedy}${setting}`;
     }),
   );
 }
 
-/** The lines that the first ignore file of a formatter in `directory` lacks. */
-function listMissingLines(
+/** The line that the first ignore file of a formatter in `directory` lacks, if any. */
+function findMissingLine(
   formatter: Formatter,
-  { directory, plan, state }: Record<'directory' | 'plan' | 'state', string>,
-): readonly string[] {
+  { directory, plan }: Record<'directory' | 'plan', string>,
+): string | undefined {
   const base = dirname(resolve(directory, formatter.ignoreFiles[0]));
-  const isRead = (path: string): boolean =>
-    isWithin(directory, path) && isWithin(base, path) && !isIgnored(path, directory, formatter);
-  const anchored = (folder: string): string => escaped(join('/', relative(base, folder), '/'));
-  const pattern = isRead(plan) ? findPattern(plan) : undefined;
-  return [
-    ...(isRead(join(state, MARK_NAME)) ? [anchored(state)] : []),
-    ...(pattern === undefined ? [] : [anchored(dirname(plan)) + pattern]),
-  ];
+  const isRead = isWithin(directory, plan) && isWithin(base, plan) && !isIgnored(plan, directory, formatter);
+  const pattern = isRead ? findPattern(plan) : undefined;
+  return pattern && escaped(join('/', relative(base, dirname(plan)), '/')) + pattern;
 }
 
 /** Whether a formatter in `directory` skips the file at `path`. Its patterns have git's syntax, but not git's sources. */

@@ -10,17 +10,17 @@ const manifest = (check: string, devDependencies = {}): string =>
 
 const PRETTIER = { 'package.json': manifest('prettier --check .') };
 const PRETTIER_2 = { 'package.json': manifest('prettier -c .', { prettier: '^2.8.8' }) };
-const [STATE, PLANS] = ['/.raft-manager/', '/plan*.yaml'];
-const BOTH = ['.gitignore', STATE, PLANS];
-const IGNORED = '.raft-manager\nplan.yaml\n';
+const PLANS = '/plan*.yaml';
+const USUAL = ['.gitignore', PLANS] as const;
+const IGNORED = 'plan.yaml\n';
 
 interface Row {
   readonly why: string;
   readonly files: Readonly<Record<string, string>>;
   readonly plan?: string;
   readonly cwd?: string;
-  /** The ignore file, relative to `cwd`, and its new lines. */
-  readonly advice?: readonly string[];
+  /** The ignore file, relative to `cwd`, and its new line. */
+  readonly advice?: readonly [file: string, line: string];
 }
 
 function planIn({ cwd = '.', files, plan = 'plan.yaml' }: Omit<Row, 'why'>) {
@@ -38,63 +38,63 @@ function planIn({ cwd = '.', files, plan = 'plan.yaml' }: Omit<Row, 'why'>) {
 
 test.each<Row>([
   { why: 'no formatter', files: { 'package.json': manifest('eslint .', { 'eslint-config-prettier': '9' }) } },
-  { why: 'a script', files: PRETTIER, advice: BOTH },
-  { why: 'only a configuration', files: { '.prettierrc.json': '{}' }, advice: BOTH },
-  { why: 'both in .gitignore', files: { ...PRETTIER, '.gitignore': IGNORED } },
-  { why: 'one in each file', files: { ...PRETTIER, '.gitignore': '.*/', '.prettierignore': '*.yaml' } },
+  { why: 'a script', files: PRETTIER, advice: USUAL },
+  { why: 'only a configuration', files: { '.prettierrc.json': '{}' }, advice: USUAL },
+  { why: 'in .gitignore', files: { ...PRETTIER, '.gitignore': IGNORED } },
+  { why: 'in .prettierignore', files: { ...PRETTIER, '.gitignore': '.*/', '.prettierignore': '*.yaml' } },
   { why: 'a negation', files: { ...PRETTIER, '.gitignore': `${IGNORED}!*.yaml` }, advice: ['.gitignore', PLANS] },
   {
     why: 'Prettier 2 reads no .gitignore',
     files: { ...PRETTIER_2, '.gitignore': IGNORED },
-    advice: ['.prettierignore', STATE, PLANS],
+    advice: ['.prettierignore', PLANS],
   },
   {
     why: '--ignore-path replaces the usual files',
     files: { 'package.json': manifest('prettier -c . --ignore-path ".skip"'), '.gitignore': IGNORED },
-    advice: ['.skip', STATE, PLANS],
+    advice: ['.skip', PLANS],
   },
-  { why: 'Oxfmt reads the .gitignore of the state', files: { '.oxfmtrc.json': '{}' }, advice: ['.gitignore', PLANS] },
-  { why: 'so does Biome', files: { 'biome.json': '{"vcs": {"useIgnoreFile": true}}' }, advice: ['.gitignore', PLANS] },
+  { why: 'Oxfmt', files: { '.oxfmtrc.json': '{}' }, advice: ['.gitignore', PLANS] },
+  { why: 'Biome', files: { 'biome.json': '{"vcs": {"useIgnoreFile": true}}' }, advice: ['.gitignore', PLANS] },
   { why: 'Biome with a list of its files', files: { 'biome.json': '{"files": {"includes": ["src/**"]}}' } },
   {
     why: 'a tracked plan.yaml stays visible',
     files: { ...PRETTIER, 'plan.yaml': '' },
     plan: 'plan-2.yaml',
-    advice: ['.gitignore', STATE, '/plan-[0-9]*.yaml'],
+    advice: ['.gitignore', '/plan-[0-9]*.yaml'],
   },
   {
     why: 'so does a similar name',
     files: { ...PRETTIER, 'planets.yaml': '' },
-    advice: ['.gitignore', STATE, '/plan.yaml'],
+    advice: ['.gitignore', '/plan.yaml'],
   },
-  { why: 'the plan is tracked', files: { ...PRETTIER, 'plan.yaml': '' }, advice: ['.gitignore', STATE] },
+  { why: 'the plan is tracked', files: { ...PRETTIER, 'plan.yaml': '' } },
   {
     why: 'wildcards in a name',
     files: PRETTIER,
     plan: '[a]/b*.yml',
-    advice: ['.gitignore', STATE, '/\\[a\\]/b\\*.yml'],
+    advice: ['.gitignore', '/\\[a\\]/b\\*.yml'],
   },
-  { why: 'a plan outside the repository', files: PRETTIER, plan: '../plan.yaml', advice: ['.gitignore', STATE] },
+  { why: 'a plan outside the repository', files: PRETTIER, plan: '../plan.yaml' },
   {
     why: 'Prettier reads no .gitignore of a subdirectory',
     files: { ...PRETTIER, 'app/.gitignore': IGNORED },
     cwd: 'app',
-    advice: ['../.gitignore', STATE, '/app/plan*.yaml'],
+    advice: ['../.gitignore', '/app/plan*.yaml'],
   },
   {
-    why: 'a package reads neither the state nor the top .gitignore',
+    why: 'a package does not read the top .gitignore',
     files: { 'app/package.json': PRETTIER['package.json'], '.gitignore': IGNORED },
     cwd: 'app',
     advice: ['.gitignore', PLANS],
   },
-])('the lines to ignore are named once, and suffice: $why', ({ advice: [file, ...lines] = [], ...row }) => {
+])('the line to ignore is named once, and suffices: $why', ({ advice: [file, line] = [], ...row }) => {
   const { advise, forget, here } = planIn(row);
-  const addition = `${lines.length > 1 ? 'lines' : 'line'} ${lines.map((line) => `"${line}"`).join(' and ')} to ${file}`;
+  const addition = `line "${line}" to ${file}`;
   expect(advise()).toEqual(file === undefined ? [] : [expect.stringContaining(addition)]);
   if (file === undefined) return;
   expect(advise()).toEqual([]);
   forget();
-  appendFileSync(join(here, file), `\n${lines.join('\n')}\n`);
+  appendFileSync(join(here, file), `\n${line}\n`);
   expect(advise()).toEqual([]);
 });
 
