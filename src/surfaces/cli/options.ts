@@ -153,12 +153,16 @@ export function budgetOptions(): Option[] {
   return [
     new Option(
       '--budget-usd <amount>',
-      'stop scheduling when the total cost of all tasks reaches this amount',
+      'stop the agents when the total cost, including the planning, reaches this amount',
     ).argParser(parseUsd),
-    new Option('--budget-tokens <n>', 'stop scheduling when all tasks together have used this many tokens').argParser(
+    new Option('--budget-tokens <n>', 'stop the agents when they have used this many tokens together').argParser(
       parseInteger(1, MAX_USAGE),
     ),
-    new Option('--hard-budget', 'also stop running agents at the budget; they continue when it is raised'),
+    new Option('--hard-budget', 'stop running agents at the budget (default); they continue when it is raised'),
+    new Option(
+      '--no-hard-budget',
+      'let running agents finish their tasks beyond the budget, and leave out the planning',
+    ),
   ];
 }
 
