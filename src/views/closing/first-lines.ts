@@ -45,7 +45,7 @@ export function listFirstLines({ dismissed, goal, place, tasks, waiting }: Outco
     ...say(inState('no-change'), 'needed no work and can be closed'),
   ];
   const doubts = [
-    items.some(isClaimed) && 'The agents claim this, and no tester has confirmed it.',
+    items.some(isClaimed) && 'The agents claim these outcomes, and no tester has confirmed them.',
     isCheckedEarlier(goal) && 'The result has changed since the tester saw it.',
     isInRepair && 'A repair is in progress.',
     acceptedBy && `${markup.text(acceptedBy)} has accepted the result as it is.`,

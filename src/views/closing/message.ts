@@ -64,7 +64,7 @@ export function writeClosingMessage(backlog: ClosedBacklog, given: Markup): Clos
     items,
     markup,
     risks: backlog.isPublic ? countOlderRisks(remarks) : [],
-    tests: listUnchecked(goal, markup),
+    tests: [...listUntried(backlog, markup), ...listUnchecked(goal, markup)],
     unmet: listUnmet({ ...goal, items: wanted }, { markup, waiting }),
   });
   const questions = listQuestions(wanted, { isOnPullRequest: backlog.isPublic, markup, runId: ownRun });
@@ -162,6 +162,19 @@ function listUnmet(
     ...others.map(
       ({ evidence, status, text }) =>
         `${status === 'unmet' ? 'Not met' : 'Not checked'}: ${markup.text(`${text} (${evidence})`)}`,
+    ),
+  ];
+}
+
+/** What no agent has tried in a run without a tester, as with `sandbox: off`. */
+function listUntried({ goal, tasks }: ClosedBacklog, markup: Markup): readonly string[] {
+  const kept = withoutRemovedWork(goal, tasks).filter(isInResult);
+  if (goal.status !== 'off' || kept.length === 0) return [];
+  const hasPass = kept.some(({ secondPass }) => secondPass?.state === 'done');
+  return [
+    ...(hasPass ? [] : ['No agent has tried the finished work: it had neither a second pass nor a tester.']),
+    ...plainCriteria(goal).flatMap(({ isExempt, status, text }) =>
+      status === 'unchecked' && !isExempt ? `Not checked: ${markup.text(text)}` : [],
     ),
   ];
 }

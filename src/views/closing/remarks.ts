@@ -121,7 +121,16 @@ function listNotes({ evidence, id, result, secondPass }: ReportedTask, all: read
   );
   const isEdited = tests !== undefined && !(tests.outcome === 'passed' && tests.onlyAdded);
   const unsearched = secondPass?.state === 'done' ? secondPass.notSearched : undefined;
+  const whyNoPass = secondPass?.state === 'not-done' ? secondPass.reason : 'it has not finished';
   return [
+    ...(secondPass === undefined || secondPass.state === 'done'
+      ? []
+      : [
+          {
+            ...note(`Task ${bareId(id)} had no second pass: ${whyNoPass}`, 'major'),
+            items: own.map((item) => item.id),
+          },
+        ]),
     ...(isEdited
       ? [
           {

@@ -236,3 +236,29 @@ test.each([
   const { lists } = closingMessageOf({ ...run, goal: { ...run.goal, items } }, tasks);
   expect(lists.find(({ heading }) => heading === 'Tests').items[0].text).toMatch(row);
 });
+
+const withPass = (log: BacklogLog, secondPass?: object) =>
+  log.tasks.map((task) => (task.id.endsWith('a') ? { ...task, secondPass } : task));
+
+test.each([
+  { secondPass: { state: 'not-done', reason: 'it has run no command' }, reason: 'it has run no command' },
+  { secondPass: { state: 'due' }, reason: 'it has not finished' },
+])('a second pass that is $secondPass.state is named, with its issues', ({ reason, secondPass }) => {
+  const log = checked([]);
+  expect(listsOf(log, withPass(log, secondPass)).Tests).toEqual([`#1 and #2: Task a had no second pass: ${reason}`]);
+});
+
+test('without a tester, the message says what no agent has tried', () => {
+  const criteria = [
+    { id: 'i1', text: 'Add codes.', item: {}, coveredBy: ['a'] },
+    { id: 'docs', text: 'The manual is true.' },
+  ];
+  const log = new BacklogLog({ criteria, tester: undefined }).deliver();
+  expect(listsOf(log).Tests).toEqual([
+    'No agent has tried the finished work: it had neither a second pass nor a tester.',
+    'Not checked: The manual is true.',
+  ]);
+  expect(listsOf(log, withPass(log, { state: 'done', authorCommit: 'c', commit: 'c' })).Tests).toEqual([
+    'Not checked: The manual is true.',
+  ]);
+});
