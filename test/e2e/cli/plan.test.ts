@@ -23,6 +23,16 @@ test('what can fail without a planner fails before it is called', async () => {
   expect([plannerCalls(), planText()]).toEqual([0, 'mine']);
 });
 
+test('--run stops without a test command, and after its remedy the report says that nothing was verified', async () => {
+  const { plan, plannerCalls, planText, repository } = plannedProject();
+  repository.commit({ 'package.json': '{}' });
+  const night = ['goal', '--run', '--yes', '--agents', '1', '--no-review'];
+  expect(await plan(...night)).toEqual({ exitCode: 2, stdout: '', stderr: expect.stringContaining('--verify ""') });
+  expect([plannerCalls(), planText()]).toEqual([0, undefined]);
+  const stdout = expect.stringContaining('not verified: no verify command was set');
+  expect(await plan(...night, '--verify', '')).toMatchObject({ exitCode: 0, stdout });
+});
+
 test('without --run, the plan is only written', async () => {
   const { plan, planText, project, repository } = plannedProject();
   write(repository.top, { 'plan.yaml': 'mine' });

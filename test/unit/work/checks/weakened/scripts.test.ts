@@ -124,9 +124,19 @@ describe('other programs', () => {
 
 test.each([
   { verify: 'npx playwright test', path: 'playwright.config.ts', isFound: true },
+  { verify: 'bun test', path: 'bunfig.toml', isFound: true },
   { verify: 'run-tests', path: 'vitest.config.ts', isFound: true },
   { verify: 'npx vitest', path: 'vitest.config.ts', isFound: false },
   { verify: 'npx vitest', path: 'playwright.config.ts', isFound: false },
 ])('any change of $path matters only if $verify runs its tests without counts', async ({ verify, path, isFound }) => {
   expect(await findings({ [path]: 'a' }, { [path]: 'b' }, { verify })).toHaveLength(isFound ? 1 : 0);
+});
+
+test("a change of Deno's test task is found, and one of its imports is not", async () => {
+  const settings = (command: string, version: number) => ({
+    'deno.json': JSON.stringify({ tasks: { test: command }, imports: { bdd: `jsr:@std/testing@${version}` } }, null, 2),
+  });
+  const check = (after: object) => findings(settings('deno test', 1), after, { verify: 'deno task test' });
+  expect(await check(settings('true', 1))).toHaveLength(1);
+  expect(await check(settings('deno test', 2))).toEqual([]);
 });
