@@ -1,18 +1,20 @@
 /** What the surfaces say about where a GitHub issue stands. */
 
 import type { IssueNews, IssueStanding, PastAttempt } from '#consensus/tasks/issue/record.ts';
+import { describeArrival } from './pending-reverts.ts';
 
 /** Why an issue is not ready, as a clause that follows its name. */
 export function describeStanding(standing: Exclude<IssueStanding, { state: 'ready' }>): string {
   if (standing.state === 'in-planning') return `is being planned by process ${standing.pid}`;
   const { attempt, state } = standing;
-  const { isMerged, landedOn, pullRequest, run } = attempt;
+  const { isMerged, landedOn, pendingRevert, pullRequest, run } = attempt;
   if (state === 'waits') return describeWait(attempt);
   if (state === 'in-run') {
     const command =
       run?.state === 'needs-review' ? 'review --run' : run?.state === 'interrupted' ? 'runs resume' : 'runs watch';
     return `is in the unfinished run ${run?.id} (to continue that: raft-manager ${command} ${run?.id})`;
   }
+  if (pendingRevert !== undefined) return `has a revert, which ${describeArrival(pendingRevert)}`;
   if (landedOn !== undefined) return `has landed on ${landedOn} with run ${run?.id}`;
   if (isMerged) return `was merged as a part of run ${run?.id}`;
   return `is done in the ${state === 'delivered' ? 'merged' : 'open'} pull request ${pullRequest}`;

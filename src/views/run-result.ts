@@ -9,6 +9,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { StateCounts, TaskJson } from '#consensus/tasks/task/task.ts';
 import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import type { RevertedTask } from '#consensus/tasks/task/worktree.ts';
+import { describePendingReverts } from './pending-reverts.ts';
 
 const MAX_NAMED = 3;
 
@@ -53,9 +54,13 @@ export function remainingBranch(run: RunJson): string | null {
 
 /**
  * The reverted tasks of a run, as in `a reverted; b, c reverted in run R`, and whether the result with the later reverts is
- * still to land. Undefined if there are none.
+ * still to land, followed by the pending reverts. Undefined if there are none.
  */
-export function revertedText({ id, reverted, revertedTasks = [] }: RunJson): string | undefined {
+export function revertedText(run: RunJson): string | undefined {
+  return [...[arrivedText(run) ?? []].flat(), ...describePendingReverts(run)].join('; ') || undefined;
+}
+
+function arrivedText({ id, reverted, revertedTasks = [] }: RunJson): string | undefined {
   const runOf = ({ by }: RevertedTask) => splitTaskId(by).run;
   const runs = [...new Set(revertedTasks.map(runOf))];
   const parts = runs.map((run) => {

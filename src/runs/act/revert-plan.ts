@@ -4,10 +4,12 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { findPendingRevert, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import { isPrompt, PROMPT_WORK, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
+import { describeArrival } from '#views/pending-reverts.ts';
 import { commitOf } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
@@ -16,8 +18,8 @@ import { planContinuation } from '../prepare/continuation.ts';
 import { destinationAfter, destinationIn, type RunDestination } from '../prepare/destination.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { planResume } from '../prepare/resume.ts';
-import { findTaskOrItem } from '../project/items.ts';
-import type { Project } from '../project/project.ts';
+import { type FoundItem, findTaskOrItem } from '../project/items.ts';
+import type { FoundTask, Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
 import { findBacklogKey } from '../read/later-items.ts';
 import type { RunContext } from '../record/context.ts';
@@ -54,7 +56,8 @@ export interface PlannedRevert {
 export async function planRevert(project: Project, name: string, runName?: string): Promise<PlannedRevert> {
   const { context } = project;
   const named = await findTaskOrItem(project, name, runName);
-  const [origin, tasks] = [named.run, await project.tasks()];
+  const [origin, tasks] = [named.run, markReverted(await project.tasks())];
+  await checkNotPending(project, named);
   const target = selectWork(named, tasks);
   const { sources, task } = target;
   const run = origin.record && (await latestRun(project, origin.record, tasks));
@@ -92,6 +95,18 @@ export async function planRevert(project: Project, name: string, runName?: strin
   if (run !== undefined && run.state !== 'running')
     await planResume({ run: run.key }, {}, { ...context, warn: () => undefined });
   return { ...plan, destination: destinationIn(context, run) };
+}
+
+/** Refuses to repeat a revert that has only failed to arrive, and says how to deliver it. */
+async function checkNotPending(project: Project, named: FoundItem | FoundTask): Promise<void> {
+  const run = named.run.record && (await project.run(named.run.record.key)).record;
+  const work = 'item' in named ? named.item : { id: '', tasks: [bareId(named.task.id)] };
+  const pending = run && findPendingRevert(run, work);
+  if (pending !== undefined)
+    throw new SwarmError(
+      'WRONG_STATE',
+      `${pending.id} already has the revert ${pending.by}, which ${describeArrival(pending)}`,
+    );
 }
 
 /** The commits of a target with what identifies them in git. */

@@ -138,7 +138,7 @@ export function reportJson(report: RunReport): unknown {
     run: run.id,
     state: run.state,
     ...present({ reason: run.reason, follow: run.follow, incidents: run.incidents }),
-    ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks }),
+    ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks, pendingReverts: run.pendingReverts }),
     ...present({ landedPart: run.landedPart }),
     goal: run.goal ?? null,
     concerns: openConcerns(tasks, run.goal),

@@ -3,6 +3,7 @@
 import { hasCode, reworded } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { BareId, FullId, TaskId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
@@ -18,6 +19,7 @@ import type { UserDecisions } from '../host/start.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { withReverts } from '../read/later-reverts.ts';
 import type { SwarmLog } from '../read/log-reader.ts';
+import { withOwnPendingReverts } from '../read/pending-reverts.ts';
 import { pollRun, type RunChange, type RunWaitOptions, subscribe, type WatchEnd, watchRun } from '../read/watch.ts';
 import { checkUnattendedKeys } from '../record/unattended-keys.ts';
 import type { AddRequest, AddResult } from '../submit/add.ts';
@@ -85,13 +87,16 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
     const { log, record } = this;
     if (record === undefined) return record;
     const current = withReverts(findRun(await log.runs(record.id), record.key), record);
+    if (!hasEnded(record.state)) return current as RunRecord;
     // Only later runs change the items of a run that has ended, and its own log does not know those.
-    return (hasEnded(record.state) && record.goal?.items ? { ...current, goal: record.goal } : current) as RunRecord;
+    const { goal, pendingReverts } = record;
+    return { ...current, ...present({ pendingReverts }), ...(goal?.items && { goal }) } as RunRecord;
   }
 
   /** The current record and tasks. @throws SwarmError UNKNOWN_RUN if the run was deleted. */
   async read(): Promise<{ readonly run: RunRecord; readonly tasks: readonly TaskJson<BareId>[] }> {
-    return { run: await this.refresh(), tasks: await this.tasks() };
+    const [run, tasks] = [await this.refresh(), await this.tasks()];
+    return { run: (run && withOwnPendingReverts(run, tasks)) as RunRecord, tasks };
   }
 
   async tasks(): Promise<readonly TaskJson<BareId>[]> {

@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { ifCode, ifSwarmError, orElse, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import { isRevert, markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { ifUnanswered, isUnanswered } from '#swarm/client/lost-quorum.ts';
 import { findRun } from '#swarm/client/run-scope.ts';
@@ -103,9 +103,12 @@ export class Catalog {
     });
   }
 
-  /** All tasks, with full ids. */
+  /** All tasks, with full ids. A revert that is pending marks nothing as reverted. */
   async tasks(): Promise<readonly TaskJson[]> {
-    return markReverted(await this.collect((log) => log.tasks()));
+    const all = await this.collect((log) => log.tasks());
+    const runs = all.some(isRevert) ? await this.currentRuns() : [];
+    const pending = new Set(runs.flatMap(({ run }) => run.pendingReverts?.map(({ by }) => by) ?? []));
+    return [...markReverted(all.filter(({ id }) => !pending.has(id))), ...all.filter(({ id }) => pending.has(id))];
   }
 
   /** Reads each log. A private log that cannot be read is skipped with one warning, and so is a stopped log in etcd. */

@@ -8,11 +8,13 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { type ClosingMessage, writeClosingMessage } from '#views/closing/message.ts';
 import { nameItems } from '#views/closing/names.ts';
 import type { Markup } from '#views/markup.ts';
+import { describePendingReverts } from '#views/pending-reverts.ts';
 import type { ReportList } from '#views/report.ts';
 import type { ReportedTask } from '#views/report-row.ts';
 import { readMessages } from '#work/worktree/record/task-commits.ts';
 import type { ReadContext } from '../record/context.ts';
 import { worktreesOf } from '../record/settings.ts';
+import { withOwnPendingReverts } from './pending-reverts.ts';
 import { wholeCostOf } from './whole-cost.ts';
 
 const PLAIN: Markup = {
@@ -25,14 +27,17 @@ const PLAIN: Markup = {
 
 /** Undefined unless the run is a backlog. Without `subjects`, its table has the titles of the items. */
 export function closingMessageOf(
-  run: RunJson,
+  logged: RunJson,
   tasks: readonly ReportedTask[],
   subjects?: ReadonlyMap<string, string>,
 ): ClosingMessage | undefined {
+  const run = withOwnPendingReverts(logged, tasks);
   const { goal } = run;
   if (goal?.items === undefined) return undefined;
   const { usage } = wholeCostOf(run).total;
-  return writeClosingMessage({ goal, run, subjects, tasks, usage, place: describePlace(run) }, PLAIN);
+  const message = writeClosingMessage({ goal, run, subjects, tasks, usage, place: describePlace(run) }, PLAIN);
+  const pending = describePendingReverts(run).map((clause) => `Not reverted yet: ${clause}`);
+  return { ...message, firstLines: message.firstLines.toSpliced(1, 0, ...pending) };
 }
 
 /** The message of a backlog that has stopped, as lists. Empty for any other run. */
@@ -52,6 +57,7 @@ function describePlace(run: RunJson): string {
     return ` and ${count}.${lacking.length === 0 ? '' : ` There is none for ${nameItems(lacking, PLAIN)}.`}`;
   }
   if (pullRequest != null) return `: ${pullRequest}`;
+  if (run.reverted?.isDelivered) return `, delivered with run ${run.reverted.run}.`;
   if (run.landedPart === undefined) return ', which have not landed.';
   const hasRest = run.goal?.items?.some(({ delivery, state }) => state === 'done' && delivery !== 'landed');
   return `${hasRest ? ', of which only a part is' : ''} on the local branch ${run.landedPart.into}.`;

@@ -3,9 +3,11 @@
 import { existsSync } from 'node:fs';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
+import { present } from '#base/values/present.ts';
+import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
 import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { findPendingRevert, type RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import { findLastFetched } from '#integrations/pull-request/last-fetched.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
@@ -31,12 +33,18 @@ export async function withGoneItems({ log, run }: CatalogEntry, { project }: Rea
   if (tip === undefined) return run;
   const isWhole = (result?.into ?? result?.pullRequest) != null;
   const tasks = markReverted(await log.tasks(run.id));
-  const landed = goal.items.filter(
-    (item) => item.state === 'done' && item.run === undefined && (isWhole || item.delivery === 'landed'),
-  );
+  // Of the items with their own pull requests, the base is known to have had only those whose revert needed another one.
+  const isReceived = (item: ItemJson): boolean =>
+    run.pulls && result?.into == null
+      ? findPendingRevert(run, item)?.pullRequest !== undefined
+      : isWhole || item.delivery === 'landed';
+  const landed = goal.items.filter((item) => item.state === 'done' && item.run === undefined && isReceived(item));
   const work = new Map(landed.map((item) => [item.id, listKeptCommits(item, tasks).map(({ commit }) => commit)]));
   const gone = await findGoneWork(place, work, tip);
-  return { ...run, goal: { ...goal, items: withFates(goal.items, { gone: [...gone], landed: [] }) } };
+  const arrived = landed.filter(({ id }) => gone.has(id)).map((item) => findPendingRevert(run, item));
+  const pendingReverts = run.pendingReverts?.filter((one) => !arrived.includes(one));
+  const items = withFates(goal.items, { gone: [...gone], landed: [] });
+  return { ...run, ...present({ pendingReverts }), goal: { ...goal, items } };
 }
 
 /** The tip of the branch that has received a run's work: a local one, or the base of its merged pull request as of the last fetch. */
@@ -45,7 +53,8 @@ async function findReceivingTip(run: RunJson, place: RunWorktrees): Promise<stri
   const into = result?.into ?? landedPart?.into;
   if (into !== undefined) return hasLandedElsewhere(run) ? undefined : commitOf(place, `refs/heads/${into}`);
   const { pullRequest: plan } = place;
-  if (plan === undefined || proposal === undefined) return undefined;
+  if (plan === undefined || (proposal ?? run.pendingReverts) === undefined) return undefined;
   const base = await findLastFetched(place, await baseRemoteFor(place, plan), plan.base);
-  return base !== undefined && (await hasLandedIn(place, proposal.commit, base.commit)) ? base.commit : undefined;
+  if (run.pulls !== undefined) return base?.commit;
+  return base && proposal && (await hasLandedIn(place, proposal.commit, base.commit)) ? base.commit : undefined;
 }

@@ -65,7 +65,9 @@ async function readPulls(read: SelectedIssues, { attempts, branches, pulls: own 
   const { listResultPulls, readPastPulls } = await loadPastPulls();
   const listed = await listResultPulls(Math.min(...read.selected.map(({ number }) => number)), read);
   const unknown = [...listed.keys()].filter((url) => !own.has(url));
-  const known = ofSelected(attempts, read).flatMap(({ pullRequest }) => pullRequest ?? []);
+  const known = ofSelected(attempts, read).flatMap((one) =>
+    [one.pullRequest ?? [], one.pendingRevert?.pullRequest ?? []].flat(),
+  );
   const pulls = new Map(await readPastPulls([...unknown, ...known], read));
   // Some merge queues close a pull request that they have landed.
   for (const [url, pull] of pulls) if (own.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });

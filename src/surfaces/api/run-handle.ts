@@ -56,6 +56,7 @@ export function summaryOf(run: RunJson): RunSummary {
     state,
     ...present({ reason: run.reason, goal: run.goal, follow: run.follow, landedPart: run.landedPart }),
     ...(incidents.length > 0 && { incidents }),
+    ...present({ pendingReverts: run.pendingReverts }),
     ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks, workCounts: run.workCounts }),
     ...(state === 'interrupted' && { resumeCommand: `raft-manager ${resumeArguments(run)}` }),
     file,

@@ -96,6 +96,7 @@ export type RunSummary = Pick<
   | 'landedPart'
   | 'reason'
   | 'paused'
+  | 'pendingReverts'
   | 'queue'
   | 'result'
   | 'reverted'

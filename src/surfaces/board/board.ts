@@ -368,7 +368,7 @@ function outcomeOf(run: RunJson): string | null {
     part === undefined ? '' : `; ${part}`,
     result?.pullRequest == null ? '' : `; ${requestName(result.pullRequest)} ${result.pullRequest}`,
     result?.error == null ? '' : `; landing failed: ${result.error.split('\n', 1)[0]}`,
-    run.revertedTasks === undefined ? '' : `; ${revertedText(run)}`,
+    revertedText(run) === undefined ? '' : `; ${revertedText(run)}`,
   ];
   return `the run has ended: ${countsText(workCountsOf(run)) || 'no tasks'}${NEXT_STEPS[state]}${landing.join('')}`;
 }

@@ -124,7 +124,12 @@ function rowOf(run: RunJson) {
     run: id,
     state,
     ...present({ reason, goalStatus: currentGoalStatus(run.goal), followState: run.follow?.state }),
-    ...present({ landedPart: run.landedPart, reverted: run.reverted, revertedTasks }),
+    ...present({
+      landedPart: run.landedPart,
+      pendingReverts: run.pendingReverts,
+      reverted: run.reverted,
+      revertedTasks,
+    }),
     file,
     counts: runCountsText({ counts, state, ...present({ revertedTasks }) }),
     ...present({ workCounts: run.workCounts && runCountsText(run) }),
@@ -245,8 +250,8 @@ function afterFinish(run: RunJson): string {
   const { id, result } = run;
   const branch = remainingBranch(run);
   const isDelivered = branch === null || result?.pullRequest != null;
-  if (run.reverted !== undefined)
-    return `Report the results, and this: ${revertedText(run) ?? `it was delivered with run ${run.reverted.run}`}.`;
+  if (run.reverted !== undefined || run.pendingReverts?.length)
+    return `Report the results, and this: ${revertedText(run) ?? `it was delivered with run ${run.reverted?.run}`}.`;
   if (!goalStanding(run.goal).mayLand) {
     const land = thenFollow(landCommand(id), run);
     return `${OPEN_GOAL}.${isDelivered ? '' : ` Only the user may land ${branch}, with "${land}".`}`;

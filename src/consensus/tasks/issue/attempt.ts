@@ -5,7 +5,7 @@ import type { ItemJson } from '../goal/item.ts';
 import { needsNoWork } from '../goal/item.ts';
 import { listKeptCommits } from '../goal/item-delivery.ts';
 import { findProposedCommit } from '../run/item-pulls.ts';
-import { hasEnded, pullRequestOf, type RunJson } from '../run/run.ts';
+import { findPendingRevert, hasEnded, type PendingRevert, pullRequestOf, type RunJson } from '../run/run.ts';
 import { listMergedCommits } from '../task/division.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
@@ -46,6 +46,8 @@ export interface IssueAttempt {
   readonly pullRequest?: string | undefined;
   /** The tip of its target, if git shows that this no longer has the change. */
   readonly goneFrom?: string | undefined;
+  /** Present if its change has a revert that has not reached it. */
+  readonly pendingRevert?: PendingRevert | undefined;
 }
 
 /** The attempts of a run, as items or as imported tasks. `tasks` have their reverts marked. */
@@ -55,7 +57,7 @@ export function listAttempts(run: RunJson, tasks: readonly TaskJson[]): readonly
   const items = goal?.items?.filter((item) => item.run === undefined || item.tasks.length === 0) ?? [];
   const work = [
     ...items.map((item) => describeItem(item, run, tasks)),
-    ...tasks.filter(({ source }) => parseIssueSource(source)).map(describeTask),
+    ...tasks.filter(({ source }) => parseIssueSource(source)).map((task) => describeTask(task, run)),
   ];
   return work.flatMap(({ isHeld, isInPart, pullRequest, source, ...attempt }) => {
     if (source == null || parseIssueSource(source) === undefined) return [];
@@ -76,7 +78,10 @@ function findSharedPull(run: RunJson, { isInPart, outcome }: Pick<Work, 'isInPar
   return outcome === 'fixed' && !isInPart ? (run.result?.pullRequest ?? undefined) : pullRequestOf(run);
 }
 
-type Work = Pick<IssueAttempt, 'account' | 'commits' | 'isCutShort' | 'of' | 'outcome' | 'pullRequest'> & {
+type Work = Pick<
+  IssueAttempt,
+  'account' | 'commits' | 'isCutShort' | 'of' | 'outcome' | 'pendingRevert' | 'pullRequest'
+> & {
   readonly source: string | null | undefined;
   readonly isHeld: boolean;
   /** Whether it has landed before the rest of its run. */
@@ -96,6 +101,7 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
   const hasEvidence = outcome === 'given-up' || outcome === 'needless';
   return {
     ...{ source, outcome, of, pullRequest, isHeld, isInPart: delivery === 'landed' },
+    pendingRevert: findPendingRevert(run, item),
     isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
     account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
     commits: (outcome === 'fixed' ? listKeptCommits(item, all) : commits).map(({ commit }) =>
@@ -120,12 +126,13 @@ function lackedBudget({ budget }: RunJson, { all, tasks }: Record<'all' | 'tasks
   return isSpent && (!wasPlanned || tasks.some(({ state }) => state !== 'completed'));
 }
 
-function describeTask(task: TaskJson): Work {
+function describeTask(task: TaskJson, run: RunJson): Work {
   const { isLanded, merged, revertedBy, source, state } = task;
   const isFixed = state === 'completed' && whyNotFixed(task) === undefined;
   return {
     ...{ source, account: '', isHeld: isKept(task), isInPart: isLanded === true },
     outcome: revertedBy !== undefined ? 'reverted' : isFixed ? 'fixed' : 'unfinished',
+    pendingRevert: findPendingRevert(run, { id: '', tasks: [bareId(task.id)] }),
     commits: merged ? listMergedCommits(task) : [],
   };
 }

@@ -112,6 +112,8 @@ function findNews(attempt: PastAttempt, issue: KnownIssue, facts: IssueFacts): I
   const { fate } = attempt;
   const { activity, eventsSince, source } = issue;
   if (fate === 'reverted') return 'revert';
+  // Agents would find the change that is about to be reverted, and report that the issue needs no work.
+  if (attempt.pendingRevert !== undefined && fate !== 'rejected') return undefined;
   if (fate === 'delivered' || fate === 'in-review') return isReopened(attempt, facts) ? 'reopening' : undefined;
   if (facts.answered?.has(source)) return 'request';
   if (fate === 'rejected' && findPull(attempt, facts)?.comments.length) return 'comment';
@@ -127,20 +129,26 @@ function isReopened({ endedAt, fate, seen, source }: PastAttempt, { issues }: Is
 }
 
 function listHistory(source: string, facts: IssueFacts): readonly PastAttempt[] {
-  return (facts.attempts.get(source) ?? []).map((attempt) => ({ ...attempt, fate: findFate(attempt, facts) }));
+  return (facts.attempts.get(source) ?? []).map((attempt) => {
+    const isWithdrawn = findPull(attempt.pendingRevert ?? {}, facts)?.state === 'CLOSED';
+    return { ...attempt, ...(isWithdrawn && { pendingRevert: undefined }), fate: findFate(attempt, facts) };
+  });
 }
 
 function findFate(attempt: IssueAttempt, facts: IssueFacts): Fate {
   const { goneFrom, isMerged, landedOn, outcome, pullRequest, run } = attempt;
   if (outcome !== 'fixed') return outcome;
-  if (goneFrom !== undefined) return 'reverted';
+  if (goneFrom !== undefined || findPull(attempt.pendingRevert ?? {}, facts)?.state === 'MERGED') return 'reverted';
   if (landedOn !== undefined || isMerged) return 'delivered';
   if (pullRequest === undefined) return run?.state === 'finished' ? 'undelivered' : 'unfinished';
   const fates = { CLOSED: 'rejected', MERGED: 'delivered', OPEN: 'in-review' } as const;
   return fates[findPull(attempt, facts)?.state ?? 'OPEN'];
 }
 
-function findPull({ pullRequest = '' }: IssueAttempt, { pulls }: IssueFacts): PastPullFacts | undefined {
+function findPull(
+  { pullRequest = '' }: Pick<IssueAttempt, 'pullRequest'>,
+  { pulls }: IssueFacts,
+): PastPullFacts | undefined {
   return pulls?.get(pullRequest);
 }
 

@@ -122,6 +122,8 @@ export interface RunJson {
     /** That run has landed, or is in a pull request. */
     readonly isDelivered: boolean;
   };
+  /** Its delivered tasks and items whose revert has not reached them, and which are therefore not reverted yet. Readers add it. */
+  readonly pendingReverts?: readonly PendingRevert[];
   /** The items of an earlier run that its repairs of a pull request have taken out, wholly or in part. Absent if there are none. */
   readonly droppedItems?: readonly ItemClaim[];
   /** Absent unless its pull request has been followed. */
@@ -153,6 +155,22 @@ export function awaitsLanding({ base, counts, queue, result, state }: RunJson): 
   return (
     state === 'finished' && hasWork && result?.into == null && (result?.pullRequest == null || result.error !== null)
   );
+}
+
+/** A task or an item with a merged revert that the branch or the pull request with its work has not received. */
+export interface PendingRevert extends RevertedTask {
+  /** The command that delivers the revert. */
+  readonly command: string;
+  /** Present if the revert is in a pull request of its own, and arrives with the merge of that. */
+  readonly pullRequest?: string;
+}
+
+/** The pending revert of an item, or of one of its tasks. */
+export function findPendingRevert(
+  { pendingReverts }: Pick<RunJson, 'pendingReverts'>,
+  item: { readonly id: string; readonly tasks: readonly string[] },
+): PendingRevert | undefined {
+  return pendingReverts?.find(({ id, partOf }) => (partOf === undefined ? item.tasks.includes(id) : id === item.id));
 }
 
 /** The URL of a run's latest pull request, also after a landing that has failed. */

@@ -101,6 +101,7 @@ function wholeCostCell(run: RunJson): string {
 function resultCell(run: RunJson): string {
   const { reverted, revertedTasks } = run;
   const result = reverted === undefined ? resultAndGoal(run) : deliveryText(run);
+  if (run.pendingReverts?.length) return joinFacts('a revert is pending', result);
   if (revertedTasks === undefined) return result;
   const items = revertedTasks.filter(({ partOf }) => partOf !== undefined).length;
   const counts = Object.entries({ task: revertedTasks.length - items, item: items }).filter(([, count]) => count > 0);
