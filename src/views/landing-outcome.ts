@@ -120,7 +120,17 @@ export type Refusal = Readonly<
   | { kind: 'base-removed'; base: string }
   | { kind: 'landed-without-base'; branch: string | undefined }
   | BaseRefusal
+  | MissingRevert
 >;
+
+/** The refusal to deliver `work`, which names tasks and items, because another run reverts it. */
+export interface MissingRevert {
+  readonly kind: 'revert-missing';
+  readonly work: readonly string[];
+  readonly revert: Readonly<{ run: string; hasEnded: boolean; isDelivered: boolean }>;
+  /** Present if the result has commits that the revert's run lacks: the commit below those. */
+  readonly ownBase: string | undefined;
+}
 
 /** The refusal to land work without the commits that it builds on and the target lacks, which `commits` names. */
 export interface BaseRefusal {

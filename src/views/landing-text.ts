@@ -4,7 +4,15 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { namesText } from './evidence-text.ts';
-import type { BaseRefusal, LandingFacts, LandingOutcome, Mismatch, Refusal, Tally } from './landing-outcome.ts';
+import type {
+  BaseRefusal,
+  LandingFacts,
+  LandingOutcome,
+  Mismatch,
+  MissingRevert,
+  Refusal,
+  Tally,
+} from './landing-outcome.ts';
 import { isMergeRequest, requestName } from './request-name.ts';
 import { setupLines } from './run-result.ts';
 
@@ -289,9 +297,24 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
       const { mismatch } = refusal;
       return [`${mismatch.into} has moved: ${mismatchText(mismatch)}`, `merge them into ${result}, then run: ${retry}`];
     }
+    case 'revert-missing':
+      return explainMissingRevert(refusal, facts);
     default:
       return explainHistory(refusal, facts);
   }
+}
+
+function explainMissingRevert({ ownBase, revert, work }: MissingRevert, facts: LandingFacts): Explanation {
+  const land = targetCommand({ ...facts, run: { id: revert.run, into: null } });
+  const first: Explanation = [
+    `the result still has ${namesText(work)}, which run ${revert.run} reverts`,
+    ...(revert.hasEnded ? [] : [`first finish or cancel that run; see: raft-manager runs show ${revert.run}`]),
+    `to deliver ${ownBase === undefined ? 'the result with ' : ''}the revert: ${land}`,
+  ];
+  if (ownBase === undefined) return first;
+  const pick = `git cherry-pick --no-merges ${ownBase.slice(0, 12)}..${facts.result}`;
+  const byHand = revert.isDelivered ? [`if the revert was squashed, apply the rest by hand, unverified: ${pick}`] : [];
+  return [...first, `once the target has it, run: ${retryCommand(facts)}`, ...byHand];
 }
 
 /** Explains a refusal that is due to commits which the target has or lacks. */

@@ -1,4 +1,5 @@
 /** The result of a run while this process holds its merge queue. */
+
 import { hasCode, ifSwarmError, invariant, SwarmError } from '#base/errors/errors.ts';
 import { type Outage, outageOfError } from '#base/errors/outage.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
@@ -12,6 +13,7 @@ import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import type { Refusal } from '#views/landing-outcome.ts';
 import { tipOf } from '#work/git/branches.ts';
 import { headRef, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { lineOf } from '#work/merge-queue/output.ts';
@@ -22,6 +24,7 @@ import type { RunListener } from '../record/events.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import type { ResultWork } from '../result/result-work.ts';
 import type { CommitVerdict } from '../result/verify-commit.ts';
+import type { Shipment } from './missing-revert.ts';
 import type { LandingPort } from './port.ts';
 
 export interface ResultOptions {
@@ -46,6 +49,7 @@ export interface ResultOptions {
   readonly signal: AbortSignal;
   readonly onEvent: RunListener;
   readWork(): Promise<ResultWork>;
+  findMissingRevert(shipment: Shipment): Promise<Refusal | undefined>;
   /** Receives what the user must know about the result branch. */
   onNotice(notice: string): void;
 }
@@ -158,6 +162,11 @@ export class HeldResult {
   async work(): Promise<ResultWork> {
     this.#work ??= await this.#options.readWork();
     return this.#work;
+  }
+
+  /** The refusal to deliver `shipment`, if it would add work that the user has reverted. */
+  findMissingRevert(shipment: Shipment): Promise<Refusal | undefined> {
+    return this.#options.findMissingRevert(shipment);
   }
 
   /** Adds a line to the report of this landing. */

@@ -17,7 +17,10 @@ export async function proposeItems(
   options: StepOptions,
   backlog: ProposedBacklog,
 ): Promise<Noted<Delivery> | undefined> {
-  const { notices, value } = await attempt(options, (held) => planPullOrders(options, held, backlog));
+  const { notices, value } = await attempt(options, async (held) => {
+    const missing = await held.findMissingRevert({ commit: (await held.read()).head, beyond: [] });
+    return missing ?? planPullOrders(options, held, backlog);
+  });
   const delivery = await (value.kind === 'ordered'
     ? sendAll(options, value, backlog)
     : failedAt('open', value, options));

@@ -112,6 +112,7 @@ async function holding<T, Failure>(
     place: { repository: worktrees.repository, root: worktrees.root, run: run.id },
     base: run.base ?? 'HEAD',
     readWork: () => readResultWork(context, store),
+    findMissingRevert: (shipment) => options.port.findMissingRevert({ context, place: worktrees, run }, shipment),
     remote: settings.worktrees?.remote,
     environment: context.environment,
     stateDir: context.project.state,

@@ -23,6 +23,7 @@ import {
 import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
 import { type ResultUpdate, updateResult } from '#work/worktree/result/stack.ts';
 import { verifyCommit } from '../result/verify-commit.ts';
+import { findMissingRevert } from './missing-revert.ts';
 import { neededSetup } from './needed-setup.ts';
 
 export type LandingPort = Readonly<typeof SYSTEM_PORT>;
@@ -31,7 +32,7 @@ export const SYSTEM_PORT = {
   ...{ clock: systemClock as Clock, machineName, random: Math.random },
   ...{ commitOf, divideResult, haveSameFiles, isAncestor, isMergedInto, mergeCommand, neededSetup, operationOn, tipOf },
   ...{ dropStaging, fetchCommits, findBranchEdit, followDecision, followHead, pinCandidate, readResultTip },
-  ...{ advanceBranch, findGoneWork, updateRefs, verifyCommit },
+  ...{ advanceBranch, findGoneWork, findMissingRevert, updateRefs, verifyCommit },
   /** Calls `updateResult` in a temporary checkout. */
   async updateResult(place: RunPlace, options: Parameters<typeof updateResult>[1]): Promise<ResultUpdate> {
     const checkout = await openCheckout(place);

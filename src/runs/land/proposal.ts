@@ -65,6 +65,8 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     // The agents of the run have had their turn.
     if (isMismatch(blocker)) return { kind: 'pull-branch-moved', mismatch: blocker } as const;
     if (blocker !== undefined) return blocker;
+    const missing = await held.findMissingRevert({ commit: (await held.read()).head, beyond: [base, proposed.open] });
+    if (missing !== undefined) return missing;
     const baseCommits = await baseLackedBy(options, base);
     const remaining = await withoutReceivedItems(options, await describedWork(context, store), proposed);
     const described = { ...remaining, commitCount: await countCommits(options, base) };

@@ -215,6 +215,12 @@ async function updateOnce(result: HeldResult, round: Round): Promise<Update> {
   }
   // Landing the head would undo the user's edit, and landing the branch could drop completed tasks.
   if (result.edit?.kind === 'rewritten') return { kind: 'result-rewritten', head };
+  // An update leaves out the commits that the target already has, so only its outcome shows what would be added.
+  const missing = await result.findMissingRevert({
+    commit: built.kind === 'updated' ? built.commit : start,
+    beyond: [onto],
+  });
+  if (missing !== undefined) return missing;
   if (built.kind === 'base-needed') return built;
   if (built.kind === 'conflict') {
     invariant(onto !== undefined, 'only a target can conflict');

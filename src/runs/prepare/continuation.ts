@@ -7,7 +7,7 @@ import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { isItemAnswer } from '#consensus/tasks/goal/item.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
-import { limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import { readRejectedIssues } from '#integrations/import/proposal.ts';
@@ -21,6 +21,7 @@ import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { usableRoot } from '#work/worktree/checkout/worktree-root.ts';
 import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import { Catalog } from '../read/catalog.ts';
+import { readOrigins } from '../read/later-reverts.ts';
 import type { RunContext } from '../record/context.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import { fetchBase } from '../result/landing-base.ts';
@@ -59,16 +60,16 @@ export async function planContinuation(
   const onForge = await (itemPlan
     ? baseOfItem({ ...place, run: run.id }, { plan: itemPlan, pull, spec })
     : baseOnForge(run, { ...place, run: run.id }, stored));
-  const later = (onForge ?? itemPlan) === undefined ? await findLaterProposal(context, run) : undefined;
-  const latest = later ?? run;
+  const proposed = (onForge ?? itemPlan) === undefined ? await findLatestProposal(context, run) : run;
+  const latest = onForge ? run : await findLatestRevert(context, { origin: run, run: proposed });
   const { base, isResult } =
     onForge ??
     (await baseAfterDecision(
-      latest,
-      { ...place, run: latest.id },
+      proposed,
+      { ...place, run: proposed.id },
       { pullRequest: itemPlan ? undefined : stored, spec },
     )) ??
-    (await baseAfter(latest, { ...place, run: later?.id ?? spec.worktree.run }));
+    (await baseAfter(latest, { ...place, run: latest === run ? spec.worktree.run : latest.id }));
   const pullRequest = onForge?.pullRequest ?? stored;
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
   const target = keepsTarget(context, run) ? { into: run.into ?? undefined, pullRequest } : {};
@@ -87,8 +88,8 @@ export async function planContinuation(
   };
 }
 
-/** The latest run that has added work to the pull request of `run`. A result without that work would open a second one. */
-async function findLaterProposal(context: RunContext, run: RunJson): Promise<RunJson | undefined> {
+/** The latest run that has added work to the pull request of `run`, or else `run`. A result without that work would open a second one. */
+async function findLatestProposal(context: RunContext, run: RunJson): Promise<RunJson> {
   const url = run.result?.pullRequest;
   const runs = url == null ? [] : (await new Catalog(context).runs()).map((entry) => entry.run);
   const later = runs.find(
@@ -98,7 +99,22 @@ async function findLaterProposal(context: RunContext, run: RunJson): Promise<Run
       settingsOf(context.project, other).worktrees?.continues?.includes(run.id),
   );
   if (later !== undefined) await fetchRunResult(context, later);
-  return later;
+  return later ?? run;
+}
+
+/** The latest ended run that has added a revert of work in `origin` to the result of `run`, or else `run`. */
+async function findLatestRevert(
+  context: RunContext,
+  { origin, run }: Record<'origin' | 'run', RunJson>,
+): Promise<RunJson> {
+  const first = readOrigins(origin).revertsIn ?? origin.key;
+  const later = (await new Catalog(context, 'reachable').runs()).find(({ run: other }) => {
+    const { revertsIn, worktrees } = readOrigins(other);
+    const hasRevert = revertsIn === first && hasEnded(other.state) && (other.queue?.head ?? other.base) !== other.base;
+    return hasRevert && worktrees?.continues?.includes(run.id);
+  })?.run;
+  if (later !== undefined) await fetchRunResult(context, later);
+  return later ?? run;
 }
 
 const EARLIER_MESSAGES =

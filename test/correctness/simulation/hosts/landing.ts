@@ -70,6 +70,7 @@ export function landingPort(process: HostProcess, by: LandingActor): LandingPort
     divideResult: async () => ({ base: [], baseTips: [], isEntangled: false, work: [] }),
     findBranchEdit: async () => undefined,
     findGoneWork: async () => new Set(),
+    findMissingRevert: async () => undefined,
     haveSameFiles: async () => false,
     isAncestor: async (_place, commit, tip) => repository.contains(tip, commit),
     mergeCommand: async () => 'git merge',
