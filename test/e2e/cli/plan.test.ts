@@ -89,7 +89,10 @@ test('--run --yes warns once, keeps the plan of the user, and works again on the
 
 /** What husky installs, in short, with a hook that needs a package. */
 const HUSKY = {
-  'package.json': JSON.stringify({ scripts: { test: 'true' }, devDependencies: { 'lint-staged': 'file:tool' } }),
+  'package.json': JSON.stringify({
+    scripts: { test: 'test -f package.json' },
+    devDependencies: { 'lint-staged': 'file:tool' },
+  }),
   '.husky/pre-commit': 'npx lint-staged\n',
   '.husky/_/pre-commit': '#!/bin/sh\nPATH="node_modules/.bin:$PATH" sh -e "$(dirname "$0")/../pre-commit"\n',
   '.husky/_/h': '',
