@@ -5,7 +5,7 @@ import { findingsBlock } from './findings.ts';
 import { baseText } from './passages.ts';
 
 /** Tells the planner and the coders of a repair which remedy to choose. */
-export const REMEDY_RULES = `Taking back is the first remedy. If a regression comes from a change that the goal did not need, such as a rewrite of shared code, the repair restores the base's code there, removes the tests and documentation of that change, and keeps only what the goal needs. A fault of the base that then returns is an older fault and stays, unless the goal asks for that very use. If only a new mechanism would cure a defect that is not "high" and that breaks no criterion, leave that defect, and say so in your summary; the work is done without it.`;
+export const REMEDY_RULES = `Taking back is the first remedy. If a regression comes from a change that the goal did not need, such as a rewrite of shared code, the repair restores the base's code there, removes the tests and documentation of that change, and keeps only what the goal needs. A fault of the base that then returns is an older fault and stays, unless the goal asks for that very use. A "high" regression or a risk to security that is not "low" must be repaired, because the work does not land with it. If only a new mechanism would cure any other defect that is not "high" and that breaks no criterion, leave that defect, and say so in your summary; the work is done without it.`;
 
 /** The base, the rules for remedies, and the defects of the task. Empty for a task that is no repair. */
 export function repairParagraphs({ repair }: Pick<PlanContext, 'repair'>): readonly string[] {

@@ -181,6 +181,11 @@ function findingBlocks(subject: TaskRecord, tasks: readonly TaskRecord[]): reado
   return Object.entries(lists).flatMap(([label, list]) => (list.length === 0 ? [] : findingsBlock(label, list)));
 }
 
+/** The prompt of the task that repairs damage for which the planner has written none. `ids` are those of the findings and their items. */
+export function damageRepairPrompt(ids: readonly string[]): string {
+  return `A tester has reproduced a severe regression or a new risk to security, and the work does not land with it. Remove its cause, add a test, and keep what the goal asks for. Change nothing else. This task is for: ${ids.join(', ')}.`;
+}
+
 const TO_CODER =
   'Each coder gets these rules too, and can compare with the base. Unless you see which change has caused a regression, leave the remedy to its coder. Name in each prompt the ids of the defects that it repairs. Its coder then gets their reproductions, and no other finding.';
 

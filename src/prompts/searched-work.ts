@@ -13,7 +13,7 @@ const RISKS = `Whatever was searched before, look for risks in all of the work. 
 - text with quotes, markup, separators or line breaks, wherever it reaches a page, a query, a command, a path or a header
 - whether each new path, option or shortcut passes the checks of permission, validation and limits that the old paths do
 - whether a cache or other state lets one user or request see or change that of another
-Report each risk with "security": true. One that the base lacks is a regression, also in new code, and if its severity is high, its criterion is unmet. One that the base has too is an older fault; search for no further ones.`;
+Report each risk with "security": true. One that the base lacks is a regression, also in new code. One that the base has too is an older fault; search for no further ones.`;
 
 /** The paragraphs on the depth of a check. `searched` is an earlier check of another commit, if there is one. */
 export function searchParagraphs(tasks: readonly TaskJson[], searched: GoalCheck | undefined): readonly string[] {

@@ -44,7 +44,8 @@ searches it after you.
    result is silently wrong, or if a few lines suffice. If a change that the task did not need has caused a regression,
    restore the start's code. Otherwise remove the cause instead of adding a special case or turning a feature off. Add the
    case to the project's tests. What you leave of these may cost another round of agents, so leave one only if its repair
-   would be larger than the author's whole change, or if step 4 forbids it.
+   would be larger than the author's whole change, or if step 4 forbids it. Always try to repair a regression of high
+   severity and a new risk to security, because the work does not land with them.
 4. **Bound your repairs.** Never redesign shared code for a fault that the run's base has too: if no local change cures
    it, report it. After each repair, run your cases beside the start again, also on the other callers of the changed code. If
    your repair breaks a use that worked, take it back, and report the fault that it was for.

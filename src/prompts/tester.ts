@@ -31,6 +31,8 @@ import { searchParagraphs } from './searched-work.ts';
 
 /** The part of a goal check that one tester does. */
 export interface TesterShare {
+  /** The summaries of the damage that the user has accepted. */
+  readonly accepted: readonly string[];
   readonly criteria: readonly Criterion[];
   /** The items of the run, with what the planner and the coders claim. */
   readonly items: readonly ItemJson[];
@@ -114,6 +116,8 @@ export function testerMessage(brief: TesterBrief): string {
     ...unrunTestParagraphs(brief),
     ...earlierCheckParagraphs(brief),
     ...findingParagraphs(brief),
+    brief.accepted.length > 0 &&
+      `The user has accepted this damage. If it occurs, report it with exactly the same summary, and leave its criterion met. Anything worse is a finding of its own.\n${asBlock('accepted damage', brief.accepted.join('\n'))}`,
     setup && asBlock('setup command, which has run in this checkout', setup),
     verify && asBlock('verification command, which raft-manager runs itself; do not repeat it', verify),
     restored.length > 0 &&
@@ -262,5 +266,6 @@ const FIELDS = `Your answer has three fields. The user does not know the ids of 
 - "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a use that it covers and that the goal asks for fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it.
 ${FINDINGS_FIELD}
   - Regressions and defects are sent for repair if they are of high or medium severity, or concern security. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
+  - A reproduced regression of high severity, or a new risk to security that is not low, makes its items unmet whatever status you give, until an answer says that it is repaired. In its "items", name those whose changes cause it: without them, it can keep all work from landing. If the user has been told of that very fault and has accepted it, it is a behavior change, and its "quote" has their words.
   - A further kind is "unbuilt": the goal explicitly asks for a part that no criterion covers, and the result lacks it altogether. The plan may have missed some, so go through the goal item by item, unless another tester does. The summary names the part. It counts as an unmet criterion. What the user has taken out, or calls optional or future work, is no finding.
 ${ANSWERS_FIELD}`;

@@ -252,6 +252,7 @@ const HOLD_NAMES: Readonly<Record<Hold['kind'], string>> = {
   'earlier-tests': 'failing earlier tests',
   'test-loss': 'lost tests',
   review: 'an earlier verdict',
+  damage: 'known damage',
 };
 
 function kindsText(holds: readonly Hold[]): string {

@@ -5,7 +5,7 @@ import { listText, oneLine } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import { isGap, isOpenFinding, listFindingItems } from '#consensus/tasks/findings/finding.ts';
 import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
-import { isLeftOut, needsNoWork, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { ACCEPTING_ANSWER, isLeftOut, needsNoWork, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { listMergedCommits, readUndividedReason } from '#consensus/tasks/task/division.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -122,7 +122,8 @@ function toRow(item: ItemJson, context: RowContext): ReportRow {
 function nextStepOf(item: ItemJson, runId: string): readonly string[] {
   const command = `raft-manager task follow-up ${item.run ?? runId}/${item.id}`;
   if (item.state === 'open') return [`to continue: ${command} "ANSWER"`];
-  if (isLeftOut(item)) return [`to try again: ${command} "TEXT"`];
+  const acceptance = item.damage ? [`to take it with what was found: ${command} ${ACCEPTING_ANSWER}`] : [];
+  if (isLeftOut(item)) return [`to try again: ${command} "TEXT"`, ...acceptance];
   return item.run === undefined ? [] : [`continued in run ${item.run}`];
 }
 

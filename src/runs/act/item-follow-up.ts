@@ -8,7 +8,7 @@ import { clip, oneLine, withoutMiddle } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { PlannedCriterion, RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { formatAnswerSource, isItemAnswer, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { ACCEPTING_ANSWER, formatAnswerSource, isItemAnswer, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import { settingsOf } from '#consensus/tasks/goal/proposal.ts';
 import { latestCheck } from '#consensus/tasks/goal/round.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
@@ -20,6 +20,10 @@ import { type FoundItem, readPlannedGoal } from '../project/items.ts';
 import { findBacklogKey } from '../read/later-items.ts';
 import { checkedFollowUp, followUpId, MAX_QUOTED_CHARS } from './follow-up-task.ts';
 import { listRemovedWork } from './removed-work.ts';
+
+/** What a coder is told in place of the answer that accepts an item's damage. */
+const ACCEPTANCE =
+  'The user has chosen to accept the regressions and risks above, which overrides the goal. Bring the earlier work back, and do not try to repair them.';
 
 /**
  * Builds what adds the answer to the item's run, or if that has ended, a run that continues it. The new run has all items
@@ -45,8 +49,11 @@ export async function planItemFollowUp(
       `run ${record.id} has no task whose settings ${item.id} could take; use "raft-manager plan"`,
     );
   const { gate: _gate, ...defaults } = settingsOf(settings as TaskSpec<FullId>);
+  const text = checkedFollowUp(request.text);
+  const accepts = text.toLowerCase() === ACCEPTING_ANSWER ? item.damage : undefined;
   const spec = {
     ...defaults,
+    ...(accepts && defaults.worktree && { worktree: { ...defaults.worktree, accepts } }),
     id:
       request.id ??
       followUpId(
@@ -55,7 +62,7 @@ export async function planItemFollowUp(
       ),
     ...(await describeAnswer(
       found,
-      `The user has answered, which overrides the goal:\n${checkedFollowUp(request.text)}`,
+      accepts ? ACCEPTANCE : `The user has answered, which overrides the goal:\n${text}`,
     )),
   };
   if (!hasEnded(record.state)) return { spec };

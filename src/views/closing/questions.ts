@@ -1,7 +1,7 @@
 /** The sections of the closing message about what gets no further without the user. */
 
 import { oneLine } from '#base/values/text.ts';
-import { type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { ACCEPTING_ANSWER, type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import type { Markup } from '../markup.ts';
 import { isTakenOut } from '../removed-work.ts';
 import type { ReportRow } from '../report-row.ts';
@@ -44,10 +44,17 @@ export function listQuestions(
   });
   const [first] = items;
   if (first === undefined) return { rows, advice: [] };
-  const command = markup.command(`raft-manager task follow-up ${first.run ?? runId}/${first.id} "ANSWER"`);
+  const command = ({ id, run = runId }: ItemJson, answer: string): string =>
+    markup.command(`raft-manager task follow-up ${run}/${id} ${answer}`);
+  const acceptances = items
+    .filter(({ damage }) => damage)
+    .map((item) => `To take ${nameItems([item], markup)} with what was found: ${command(item, ACCEPTING_ANSWER)}`);
   const place = isOnPullRequest ? 'in a comment here that names the issue, on the issue' : 'on the issue';
   const verb = items.some(({ source }) => source !== undefined) ? `Answer ${place}, or at once` : 'To answer';
-  return { rows, advice: [`${verb}${items.length > 1 ? ', for example' : ''}: ${command}`] };
+  return {
+    rows,
+    advice: [`${verb}${items.length > 1 ? ', for example' : ''}: ${command(first, '"ANSWER"')}`, ...acceptances],
+  };
 }
 
 /** Shortens a text to three sentences, and marks the cut. It prefers questions, then recommendations, and keeps their order. */

@@ -110,6 +110,7 @@ const taskSpec = record<command.TaskSpec>(
         reverts: text,
         revertsAlso: texts,
         takesOut: texts,
+        accepts: texts,
         directory: text,
         maxFileBytes: positive,
         testChanges: oneOf('allow'),

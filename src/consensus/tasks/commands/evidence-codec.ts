@@ -84,7 +84,7 @@ const check = record<goal.GoalCheck>(
     criteria: list(
       record<goal.CriterionVerdict>(
         { id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text },
-        { isUnbuilt: (value) => value === true, outcome },
+        { isUnbuilt: (value) => value === true, outcome, damage: texts },
       ),
     ),
     uncovered: texts,

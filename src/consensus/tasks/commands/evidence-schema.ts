@@ -127,9 +127,11 @@ const check = z.strictObject({
         evidence: statement,
         isUnbuilt: z.literal(true).exactOptional(),
         outcome: outcome.exactOptional(),
+        damage: firstOf(statement).exactOptional(),
       }),
     )
-    .max(MAX_CRITERIA + MAX_ITEMS + MAX_EVIDENCE_ITEMS),
+    // The last one is `NO_DAMAGE`.
+    .max(MAX_CRITERIA + MAX_ITEMS + MAX_EVIDENCE_ITEMS + 1),
   uncovered: firstOf(statement),
   resolvedConcerns: z.array(name),
   defects: firstOf(

@@ -3,6 +3,7 @@ import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import { EVIDENCE_LEVEL, FINDING_LEVEL, findingsAt } from '../findings/finding.ts';
 import { areasOf } from '../goal/areas.ts';
+import { DAMAGE_LEVEL, damageVerdicts } from '../goal/damage.ts';
 import { DIGEST_LEVEL } from '../goal/digest.ts';
 import {
   type AgentChoice,
@@ -136,9 +137,15 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (usesDamage(command)) return DAMAGE_LEVEL;
   if (usesFolds(command)) return FOLD_LEVEL;
   if (usesEvidence(command)) return EVIDENCE_LEVEL;
   return LEVELS[command.kind] === TARGET_LEVEL ? TARGET_LEVEL : releasedLevelOf(command);
+}
+
+function usesDamage(command: TaskCommand): boolean {
+  if ('work' in command && command.work?.checks?.holds?.some(({ kind }) => kind === 'damage')) return true;
+  return hasWorktreeKey(command, 'accepts') || damageVerdicts(Object(command).result?.check).length > 0;
 }
 
 function usesFolds(command: TaskCommand): boolean {

@@ -188,6 +188,17 @@ export function needsRepair(finding: Finding): boolean {
   return finding.state.is === 'reproduced' && deservesRepair(finding);
 }
 
+/**
+ * Whether the finding is known damage, which must not land: a reproduced regression of high severity, or a reproduced new risk
+ * to security that is not `low`. A gap is not new, since the base may have it too.
+ */
+export function isDamage(finding: Finding): boolean {
+  const { about, kind, severity } = finding;
+  if (!needsRepair(finding)) return false;
+  const isNewRisk = about?.isSecurity === true && !isGap(finding) && severity !== 'low';
+  return isNewRisk || (kind === 'regression' && severity === 'high');
+}
+
 /** Whether every further goal check must try the finding. That includes a repaired one, which a later repair can bring back. */
 export function isTriedAgain(finding: Finding): boolean {
   const { is, role } = finding.state;

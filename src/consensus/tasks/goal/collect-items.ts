@@ -20,7 +20,7 @@ export interface ItemVerdicts {
   readonly startedAt: number;
 }
 
-type Outcome = Pick<ItemJson, 'evidence' | 'of' | 'reason' | 'state'>;
+type Outcome = Pick<ItemJson, 'damage' | 'evidence' | 'of' | 'reason' | 'state'>;
 
 interface RunFacts {
   readonly goal: RunGoal;
@@ -94,7 +94,8 @@ function exemptOutcome(
   if (delivery === 'landed') return latest === undefined ? claimed : judgedOutcome(latest);
   if (!isGivenUp) return claimed;
   const evidence = latest === undefined || isPassing(latest) ? undefined : latest.evidence;
-  return { state: 'unmet', ...present({ reason: claimed.state === 'unmet' ? claimed.reason : undefined, evidence }) };
+  const reason = claimed.state === 'unmet' ? claimed.reason : undefined;
+  return { state: 'unmet', ...present({ reason, evidence, damage: latest?.damage }) };
 }
 
 /** The latest verdict on a criterion, unless one of its `tasks` has been completed since that check began. */
@@ -107,7 +108,10 @@ export function findLatestVerdict(
   const tester = all.findLast(verdictBy);
   const isLater = ({ finishedIndex, state }: TaskJson): boolean =>
     state === 'completed' && (finishedIndex ?? 0) > (tester?.fence ?? 0);
-  return tester === undefined || tasks.some(isLater) ? undefined : verdictBy(tester);
+  if (tester === undefined || tasks.some(isLater)) return undefined;
+  // Damage counts whichever tester of the round has found it.
+  const round = all.filter((task) => task.round !== undefined && task.round === tester.round);
+  return round.map(verdictBy).findLast((verdict) => verdict?.damage) ?? verdictBy(tester);
 }
 
 /** The parts of the run's `work` that name an item, and the undivided commits of its `tasks`. Undefined if there are none. */
@@ -174,8 +178,8 @@ function claimedOutcome(
   return isUnchanged ? { state: 'no-change', ...present({ reason: tasks[0]?.result?.summary }) } : { state: 'done' };
 }
 
-function judgedOutcome({ evidence, outcome, status }: CriterionVerdict): Outcome {
-  return { ...toOutcome(outcome ?? { is: status === 'met' ? 'done' : 'partial' }), evidence };
+function judgedOutcome({ damage, evidence, outcome, status }: CriterionVerdict): Outcome {
+  return { ...toOutcome(outcome ?? { is: status === 'met' ? 'done' : 'partial' }), evidence, ...present({ damage }) };
 }
 
 function toOutcome({ is, of, reason }: ItemOutcome): Outcome {

@@ -96,6 +96,8 @@ export interface CriterionVerdict extends Criterion {
   readonly isUnbuilt?: true;
   /** Present for an item that is `met` without being done, and for an open one, which is `unmet`. From `ITEM_LEVEL`. */
   readonly outcome?: ItemOutcome;
+  /** The summaries of the findings that make it `unmet` because they are known damage. From `DAMAGE_LEVEL`. */
+  readonly damage?: readonly string[];
 }
 
 /** A way in which the run's own work does not do what the goal says, although no criterion covers it. */
@@ -150,7 +152,7 @@ export interface GoalJson {
    * - `off`: there are no criteria, or the tester is turned off.
    */
   readonly status: 'met' | 'unmet' | 'unchecked' | 'accepted' | 'off';
-  /** The criteria with the verdicts of `check`, then its unbuilt parts. The evidence of an `unchecked` criterion is empty. */
+  /** The criteria with the verdicts of `check`, then its unbuilt parts and any damage outside items. The evidence of an `unchecked` criterion is empty. */
   readonly criteria: readonly (Omit<CriterionVerdict, 'status'> & {
     readonly status: CriterionVerdict['status'] | 'unchecked';
     /** Present if the check leaves it out, because its work has landed or is skipped. Any verdict is an earlier one. */

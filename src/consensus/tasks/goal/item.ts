@@ -73,6 +73,8 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly state: Exclude<ItemOutcome['is'], 'partial'> | 'pending' | 'reverted' | 'unmet';
   /** What the tester ran and saw. Absent if no tester has judged the item, so that its state is only a claim. */
   readonly evidence?: string;
+  /** Present if it is unmet because of known damage: the summaries of those findings. */
+  readonly damage?: readonly string[];
   /** Present if it is done, and its tests were tried on the base during a check. */
   readonly tests?: TestProof;
   /** The bare ids of the tasks that were to do it, and of those that were to repair it while it was unmet. */
@@ -108,6 +110,9 @@ export function isLeftOut({ delivery, state }: Pick<ItemJson, 'delivery' | 'stat
 export function takesFollowUp(item: Pick<ItemJson, 'delivery' | 'state'>): boolean {
   return item.state === 'open' || isLeftOut(item);
 }
+
+/** The answer with which a user accepts the `damage` of an item. */
+export const ACCEPTING_ANSWER = 'accept';
 
 /** The `source` of a task that continues an open item with the user's answer. */
 export function formatAnswerSource(itemId: string): string {

@@ -5,6 +5,8 @@ import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip, listText, oneLine } from '#base/values/text.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
+import { collectFindings } from '../findings/collect.ts';
+import { type Finding, isDamage } from '../findings/finding.ts';
 import { extendChains } from '../machine/chain.ts';
 import { addNote, type Change, putQueue, putTask } from '../machine/change.ts';
 import { taskExhaustion } from '../machine/controls.ts';
@@ -21,8 +23,10 @@ import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { collectItems } from './collect-items.ts';
 import { isCorrectionDue, isCorrectionOfDefectsDue } from './correction.ts';
+import { damageVerdicts } from './damage.ts';
 import {
   type AgentChoice,
+  type GoalJson,
   type GoalMarks,
   isPassing,
   LANDING_SOURCE,
@@ -30,6 +34,7 @@ import {
   type RunGoal,
 } from './goal.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
+import { measureRepair } from './repair-effect.ts';
 import { checkRounds, isCheck, roundOf } from './round.ts';
 import { isAtRest, narrowGoal } from './scope.ts';
 import { countNotMet, roundsIn, verdictsIn } from './status.ts';
@@ -57,15 +62,38 @@ export function referIfDue(change: Change, record: TaskRecord, failure?: Command
 }
 
 /**
- * Ends a repair of defects whose check has found an unbuilt part. The result before the repair lacks that part too, so the run
- * must not return to it and call the goal met.
+ * Ends a repair of defects whose check has found an unbuilt part, or damage that the repair has not caused. The result before
+ * the repair has that fault too, so the run must not return to it and call the goal met.
  */
 function discardIncompleteFallback(change: Change, record: TaskRecord): void {
   const merging = change.state.queues.get(record.runId ?? '');
   if (merging?.fallback === undefined || !isCheck(record)) return;
-  const round = roundOf(record, tasksOfRun(change.state, merging.name));
+  const tasks = tasksOfRun(change.state, merging.name);
+  const round = roundOf(record, tasks);
+  const reports = round.map(reportOf);
+  const caused = measureRepair(tasks, { isOfRepair: (task) => round.includes(task), level: change.state.level }).damage;
+  const found = findDamage(reports.flatMap(damageVerdicts), tasks);
+  const hasOlderDamage = found.some(({ id }) => !caused.some((one) => one.id === id));
   const { fallback: _incomplete, ...ended } = merging;
-  if (round.some((tester) => unbuiltParts(reportOf(tester)).length > 0)) putQueue(change, ended);
+  if (hasOlderDamage || reports.flatMap(unbuiltParts).length > 0) putQueue(change, ended);
+}
+
+/** A finding in the `damage` of a verdict, with the id of that verdict's criterion. */
+type Damage = Finding & { readonly criterion: string };
+
+function findDamage(verdicts: GoalJson['criteria'], tasks: readonly TaskRecord[]): readonly Damage[] {
+  const findings = collectFindings(tasks.map(toJson)).filter(isDamage);
+  return verdicts.flatMap(({ damage, id }) =>
+    findings.flatMap((finding) => (damage?.includes(finding.summary) ? { ...finding, criterion: id } : [])),
+  );
+}
+
+/** The damage to the criteria of `goal` that the round of `check` has found, and that no earlier round has sent to the planner. */
+export function listUntriedDamage(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): readonly Damage[] {
+  const round = roundOf(check, tasks);
+  const referred = checkRounds(tasks).filter((one) => one[0] !== round[0] && one.some(({ referral }) => referral));
+  const tried = referred.flat().flatMap((tester) => damageVerdicts(reportOf(tester)).flatMap(({ damage }) => damage));
+  return findDamage(verdictsIn(goal, verdictOf(round, goal)), tasks).filter(({ summary }) => !tried.includes(summary));
 }
 
 /** How a task has ended, and the planner to which it goes. */
@@ -151,12 +179,16 @@ export function canLeaveOutItem(
   return collectItems(goal, tasks.map(toJson)).filter((item) => item.tasks.includes(bareId(id))).length > 1;
 }
 
-/** Whether fewer criteria are open than before, and a round is left. A user's new message allows an extra round. */
+/**
+ * Whether fewer criteria are open than before, and a round is left. A user's new message allows an extra round. New damage
+ * needs no progress, and may have one round beyond the limit.
+ */
 function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): boolean {
   const round = roundOf(check, tasks);
   const report = verdictOf(round, goal);
   const referredAt = Math.max(...round.map(({ referral }) => referral?.index ?? 0));
   if (round.some(({ notes }) => hasMessageAfter(notes, referredAt))) return true;
+  if (roundsIn(tasks) <= MAX_GOAL_ROUNDS && listUntriedDamage(check, goal, tasks).length > 0) return true;
   const previous = checkRounds(tasks).findLast(([first]) => first.id !== round[0].id);
   const before = previous?.some(({ referral }) => referral) ? countNotMet(goal, verdictOf(previous, goal)) : 0;
   return roundsIn(tasks) < MAX_GOAL_ROUNDS && (before === 0 || countNotMet(goal, report) < before);

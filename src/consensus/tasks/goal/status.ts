@@ -6,6 +6,7 @@ import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { collectItems, findLatestVerdict, isAnswerAfter } from './collect-items.ts';
+import { damageVerdicts, NO_DAMAGE } from './damage.ts';
 import { isAllUndone } from './folds.ts';
 import {
   type Criterion,
@@ -22,13 +23,13 @@ import { hasWorkToLand, listExemptCriteria } from './scope.ts';
 import { isExcerpt } from './specification.ts';
 import { latestReportedRound, unbuiltParts, verdictOf } from './verdict.ts';
 
-/** Each criterion with its verdict in `check`, then the unbuilt parts. A criterion that was edited since has none. */
+/** Each criterion with its verdict in `check`, then the unbuilt parts and `NO_DAMAGE`. A criterion that was edited since has none. */
 export function verdictsIn(goal: RunGoal, check: GoalCheck | undefined): GoalJson['criteria'] {
   const planned: GoalJson['criteria'] = goal.criteria.map(({ id, text }) => {
     const [verdict, other] = check?.criteria.filter((one) => one.id === id && one.text === text) ?? [];
     return verdict === undefined || other !== undefined ? { id, text, status: 'unchecked', evidence: '' } : verdict;
   });
-  return [...planned, ...unbuiltParts(check)];
+  return [...planned, ...unbuiltParts(check), ...damageVerdicts(check).filter(({ id }) => id === NO_DAMAGE.id)];
 }
 
 /** The number of criteria that `check` shows to be neither met nor open items. */

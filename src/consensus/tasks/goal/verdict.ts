@@ -3,6 +3,7 @@
 import { isSettled, type TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { shareOf } from './areas.ts';
+import { damageVerdicts } from './damage.ts';
 import type { CriterionVerdict, Defect, GoalCheck, RunGoal } from './goal.ts';
 import { type CheckRound, checkRounds } from './round.ts';
 
@@ -33,8 +34,11 @@ export function verdictOf(round: CheckRound, goal: RunGoal): GoalCheck | undefin
   if (first === undefined || round.length === 1) return first;
   if (!round.every(hasEnded) || commitsOf(round).size > 1) return undefined;
   const unbuilt = new Map(reports.flatMap(unbuiltParts).map((part) => [part.text, part]));
+  // Damage counts whichever tester has found it.
+  const damaged = new Map(reports.flatMap(damageVerdicts).map((verdict) => [verdict.id, verdict]));
   const criteria = [
-    ...round.flatMap((tester) => verdictsBy(tester, shareOf(tester, round, goal))),
+    ...round.flatMap((tester) => verdictsBy(tester, shareOf(tester, round, goal))).filter(({ id }) => !damaged.has(id)),
+    ...damaged.values(),
     ...[...unbuilt.values()].map((part, at) => ({ ...part, id: unbuiltId(at) })),
   ];
   return { commit: first.commit, tree: first.tree, criteria, ...mergeFindings(reports) };

@@ -4,7 +4,7 @@ import { withoutMarkers } from '#base/values/markers.ts';
 import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '../findings/collect.ts';
-import { bySeverity, type Finding, isOpenFinding, needsRepair, readFindingIds } from '../findings/finding.ts';
+import { bySeverity, type Finding, isDamage, isOpenFinding, needsRepair, readFindingIds } from '../findings/finding.ts';
 import { readFollowUp } from '../goal/collect-items.ts';
 import { listUnlandedCommits, type WorkCommit } from '../goal/folds.ts';
 import { hasItems, LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
@@ -58,6 +58,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
   const baseMessages = baseMessagesOf(task, machine);
   const items = listRunItems(task, machine);
   const repair = task.replannedFor && repairFor(task, machine);
+  const damage = goal?.tester && goal.criteria.length > 0 ? [] : findingsOfTask(toJson(task)).filter(isDamage);
   return present({
     baseMessages: baseMessages.length === 0 ? undefined : baseMessages,
     goal: spec.goal,
@@ -73,6 +74,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     dependencies: dependencies.length === 0 ? undefined : dependencies,
     unresolvedReviews: task.replannedFor && unresolvedReviewsFor(task, machine),
     repair,
+    unjudgedDamage: damage.length === 0 ? undefined : damage.map(({ summary }) => summary),
     amendable: items && listAmendable(task, { items, machine }),
   });
 }

@@ -73,7 +73,7 @@ export interface EarlierTests {
   readonly onlyAdded?: boolean;
 }
 
-export const HOLD_KINDS = ['content', 'weakened', 'earlier-tests', 'test-loss', 'review'] as const;
+export const HOLD_KINDS = ['content', 'weakened', 'earlier-tests', 'test-loss', 'review', 'damage'] as const;
 
 /** A finding that keeps a commit from being merged until a user or the reviewer accepts it. */
 export interface Hold {
@@ -83,6 +83,7 @@ export interface Hold {
    * - `earlier-tests`: the earlier versions of changed tests fail.
    * - `test-loss`: no test passes, or tests that passed before no longer do.
    * - `review`: the reviewer has not approved.
+   * - `damage`: the second pass has left known damage, and no tester follows. Only a user can accept it. From log level 15.
    */
   readonly kind: (typeof HOLD_KINDS)[number];
   /** A description of the finding, in one line. */

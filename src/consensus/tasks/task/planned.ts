@@ -29,6 +29,8 @@ export interface PlanContext {
   readonly unresolvedReviews?: readonly (UnresolvedReview & { readonly task: BareId })[];
   /** Present if the planner has added it after a goal check: the commit id of the run's base, and its first 50 defects. */
   readonly repair?: { readonly base: string; readonly defects: readonly Finding[] };
+  /** The summaries of the known damage in its work. Absent if there is none, or if a tester will judge the result. */
+  readonly unjudgedDamage?: readonly string[];
   /** The commits into which its work may be folded. Present for a repair or a removal, if there are any. */
   readonly amendable?: readonly AmendableCommit[];
 }

@@ -2,6 +2,7 @@
 
 import { ifCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { oneLine } from '#base/values/text.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
 import type { Hold, Review } from '#consensus/tasks/task/evidence.ts';
 import { isReviewRequired, isReviewUpToDate, PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
@@ -15,7 +16,7 @@ import { type AroundRuns, checkEarlierTests } from './earlier-tests.ts';
 import { lostTestsOf } from './lost-tests.ts';
 
 /**
- * Checks a change for lost tests, weakened checks and failing earlier tests. Kinds of holds with a single finding come
+ * Checks a change for known damage, lost tests, weakened checks and failing earlier tests. Kinds of holds with a single finding come
  * first, so that truncating the list drops no kind. `withoutAgent` wraps the runs of the earlier tests, unless a review will
  * follow whatever they show.
  */
@@ -39,8 +40,9 @@ export async function runChecks(
   const weakenings = [...new Set([...guards, ...removed.texts, ...weakened.map(({ text }) => text)])];
   const losses = lost === undefined ? [] : [holdOf('test-loss', lost.reason)];
   const loosenings = weakenings.map((text) => holdOf('weakened', text));
-  const holds = [...losses, ...loosenings];
-  const isForReviewer = guards.length === 0 && goesToReviewer(attempt, order);
+  const damage = await holdsForDamage(attempt);
+  const holds = [...damage, ...losses, ...loosenings];
+  const isForReviewer = guards.length + damage.length === 0 && goesToReviewer(attempt, order);
   const acceptance = await findKeptAcceptance(attempt, { change: order.change, holds, isForReviewer });
   const checked = await checkEarlierTests(attempt, {
     start,
@@ -58,6 +60,7 @@ export async function runChecks(
     acceptance,
     checked: { earlierTests: earlier?.isUnconfirmed ? 'unconfirmed' : earlier?.evidence.outcome },
     holds: [
+      ...damage,
       // Without an accepted loss, the merge queue would return the work for it again.
       ...(acceptance?.holds.filter(({ kind }) => kind === 'test-loss') ?? losses),
       ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),
@@ -90,6 +93,12 @@ async function findKeptAcceptance(
   const paths = await merger.patiently(() => findResolvedDocuments(worktree, resolution)).catch(ifCode('BAD_INPUT'));
   const named = reviews.flatMap((one) => [one.holds.map(({ text }) => text), one.comments.map(({ file }) => file)]);
   return paths?.every((path) => !named.join().includes(path)) ? last : undefined;
+}
+
+/** The hold for the damage that the second pass has reproduced and left. Empty if there is none, or if a tester follows. */
+async function holdsForDamage({ lease, spec }: ActiveAttempt): Promise<readonly Hold[]> {
+  const summaries = spec.secondPass && (await lease.task()).unjudgedDamage;
+  return summaries ? [holdOf('damage', `the second pass has left damage: ${oneLine(summaries.join(' '))}`)] : [];
 }
 
 /** The author's tests that the second pass or a later round has removed, unless the task may remove tests. */

@@ -2,7 +2,7 @@
 
 import { type Finding, type FindingReport, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { isItemAnswer } from '#consensus/tasks/goal/item.ts';
+import { ACCEPTING_ANSWER, isItemAnswer } from '#consensus/tasks/goal/item.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 
@@ -45,9 +45,18 @@ export function asRegressions(
   reports: readonly FindingReport[],
   unasked: readonly Finding[],
 ): readonly FindingReport[] {
-  const isUnasked = ({ id, summary }: FindingReport): boolean =>
-    unasked.some((one) => one.id === id || one.summary === summary);
+  return reports.map((report) => (reproduces(report, unasked) ? { ...report, kind: 'regression' } : report));
+}
+
+/** `reports` in which those about the findings `accepted` say that the user has asked for these changes of behavior. */
+export function asAccepted(reports: readonly FindingReport[], accepted: readonly Finding[]): readonly FindingReport[] {
   return reports.map((report) =>
-    report.is === 'reproduced' && isUnasked(report) ? { ...report, kind: 'regression' } : report,
+    reproduces(report, accepted)
+      ? { ...report, kind: 'behavior-change', about: { ...report.about, quote: ACCEPTING_ANSWER } }
+      : report,
   );
+}
+
+function reproduces({ id, is, summary }: FindingReport, findings: readonly Finding[]): boolean {
+  return is === 'reproduced' && findings.some((one) => one.id === id || one.summary === summary);
 }

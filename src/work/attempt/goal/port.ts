@@ -36,5 +36,8 @@ export interface RoleQuestion {
    */
   read(
     answer: ExecutionResult & Partial<CheckoutChanges>,
-  ): CompletedAttempt | FailedAttempt | { readonly errors: readonly string[]; readonly fallback?: FailedAttempt };
+  ):
+    | CompletedAttempt
+    | FailedAttempt
+    | { readonly errors: readonly string[]; readonly fallback?: CompletedAttempt | FailedAttempt };
 }

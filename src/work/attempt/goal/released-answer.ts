@@ -4,6 +4,7 @@ import {
   deservesRepair,
   type Finding,
   type FindingReport,
+  isDamage,
   isOpenFinding,
   SEVERITIES,
 } from '#consensus/tasks/findings/finding.ts';
@@ -75,14 +76,15 @@ export function convertReleasedFindings(
 
 /**
  * The reports that precede those of a released answer, which repeats what remains: a model its defects, and a program all
- * its findings.
+ * its findings. A model must answer damage, and a program's omission of it counts only for another commit.
  */
 export function reportOmissions(
   given: readonly Finding[],
-  { isModel }: { readonly isModel: boolean },
+  { commit, isModel }: { readonly commit: string; readonly isModel: boolean },
 ): readonly FindingReport[] {
   return given
     .filter((finding) => isOpenFinding(finding) && finding.state.role === 'tester')
     .filter((finding) => !isModel || (deservesRepair(finding) && finding.state.is === 'reproduced'))
+    .filter((finding) => !isDamage(finding) || (!isModel && finding.state.commit !== commit))
     .map(({ id }) => ({ id, is: 'not-reported-again' }));
 }

@@ -3,15 +3,20 @@
 import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '#base/limits/tasks.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
 import { isObject } from '#consensus/tasks/commands/shape.ts';
+import { readFindingIds } from '#consensus/tasks/findings/finding.ts';
 import type { ProposedTask } from '#consensus/tasks/goal/goal.ts';
-import { proposalErrors } from '#consensus/tasks/goal/proposal.ts';
+import { listWords } from '#consensus/tasks/goal/item.ts';
+import { proposalErrors, subjectOf } from '#consensus/tasks/goal/proposal.ts';
+import { listUntriedDamage, withoutStuckItems } from '#consensus/tasks/goal/referral.ts';
+import { isCheck } from '#consensus/tasks/goal/round.ts';
 import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import { withAcceptance } from '#definitions/task-file/read-task.ts';
 import type { RuntimeVersions } from '#prompts/passages.ts';
-import { REPAIR_FORMAT, REPAIR_RULES, repairMessage } from '#prompts/repair.ts';
+import { damageRepairPrompt, REPAIR_FORMAT, REPAIR_RULES, repairMessage } from '#prompts/repair.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { objectSchema } from '../../executors/results/agent-result.ts';
+import type { CompletedAttempt } from '../outcome.ts';
 import { type AgentOffer, assignmentErrors } from './agent-offer.ts';
 import { type AnsweredTask, findAnswer, readAnswer, tasksSchema } from './planner-answer.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
@@ -25,15 +30,16 @@ export function replanQuestion(setting: RoleSetting, offer: AgentOffer, runtimes
     schema: objectSchema(properties, ['tasks']),
     textFormat: REPAIR_FORMAT,
     message: repairMessage({ ...setting, tasks: setting.tasks(), agents: offer.listed, runtimes }),
-    read: (answer) => read(answer, setting, offer),
+    read(answer) {
+      const reading = read(answer, setting, offer);
+      const repair = 'errors' in reading ? listOmittedRepairs([], setting) : [];
+      return repair.length === 0 ? reading : { ...reading, fallback: toOutcome('', repair) };
+    },
   };
 }
 
-function read(
-  answer: ExecutionResult,
-  { record: planner, tasks }: RoleSetting,
-  offer: AgentOffer,
-): ReturnType<RoleQuestion['read']> {
+function read(answer: ExecutionResult, setting: RoleSetting, offer: AgentOffer): ReturnType<RoleQuestion['read']> {
+  const { record: planner, tasks } = setting;
   const found = answer.structured === undefined ? findAnswer(answer.output, 'tasks') : { value: answer.structured };
   if ('error' in found) return { errors: [found.error] };
   // A program that also writes whole plans may repeat their other keys, which have no effect.
@@ -52,6 +58,31 @@ function read(
   if (errors.length > 0) return { errors };
   const summary =
     typeof said === 'string' ? shortened(said.replaceAll(/\p{Cs}/gu, '\uFFFD').trim(), MAX_NOTE_CHARS) : '';
+  return toOutcome(summary, [...proposed, ...listOmittedRepairs(proposed, setting)]);
+}
+
+/**
+ * The task that repairs the new damage which `proposed` leaves alone; empty if there is none. A task deals with a finding if it
+ * names that finding or one of its items, or if it names no finding and no item at all.
+ */
+function listOmittedRepairs(proposed: readonly ProposedTask[], setting: RoleSetting): readonly ProposedTask[] {
+  const [{ goal, record: planner }, tasks] = [setting, setting.tasks()];
+  const check = subjectOf({ planner, tasks });
+  if (check === undefined || !isCheck(check)) return [];
+  const items = goal.criteria.flatMap((one) => (one.item ? one.id : []));
+  const names = proposed.map(({ prompt, title }) => [
+    ...readFindingIds(prompt),
+    ...listWords(`${title} ${prompt}`).filter((word) => items.includes(word)),
+  ]);
+  const omitted = listUntriedDamage(check, withoutStuckItems(goal, tasks), tasks)
+    .map(({ criterion, id }) => [id, ...items.filter((item) => item === criterion)])
+    .filter((ids) => !names.some((named) => named.length === 0 || named.some((name) => ids.includes(name))));
+  if (omitted.length === 0) return [];
+  const work = { title: 'Repair the known damage', prompt: damageRepairPrompt([...new Set(omitted.flat())]) };
+  return [{ id: unusedId('repair-damage', [...tasks, ...proposed]), ...work, dependsOn: [] }];
+}
+
+function toOutcome(summary: string, proposed: readonly ProposedTask[]): CompletedAttempt {
   const lines = proposed.map(
     ({ agentName, id, title }) => `- ${id}: ${title}${agentName ? ` (agent ${agentName})` : ''}`,
   );

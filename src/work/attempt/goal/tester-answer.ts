@@ -3,10 +3,11 @@
 import * as z from 'zod';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { isTruncated } from '#base/shell/output.ts';
-import { asData, counted, firstItems, shortened } from '#base/values/text.ts';
+import { asData, counted, firstItems, oneLine, shortened } from '#base/values/text.ts';
 import {
   type Finding,
   type FindingReport,
+  isDamage,
   isOpenFinding,
   isTriedAgain,
   needsRepair,
@@ -14,6 +15,7 @@ import {
 } from '#consensus/tasks/findings/finding.ts';
 import { FindingSet } from '#consensus/tasks/findings/finding-set.ts';
 import { toReleasedLists } from '#consensus/tasks/findings/released-lists.ts';
+import { NO_DAMAGE } from '#consensus/tasks/goal/damage.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import {
   CRITERION_STATUSES,
@@ -31,8 +33,9 @@ import { withoutNulls } from '../../executors/results/finding-answer.ts';
 import { outcomeSchema, toItemOutcome } from '../../executors/results/item-answer.ts';
 import { type CompletedAttempt, type FailedAttempt, parked } from '../outcome.ts';
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
-import { asRegressions, type IsUnasked } from './asked-changes.ts';
+import { asAccepted, asRegressions, type IsUnasked } from './asked-changes.ts';
 import type { RoleQuestion } from './port.ts';
+import { withDamage } from './tester-damage.ts';
 import { type FindingContext, findingFieldsSchema, OFFERED_FIELDS, readFindings } from './tester-findings.ts';
 import type { ItemVerdict } from './tester-items.ts';
 import { judgeItem } from './tester-items.ts';
@@ -62,6 +65,8 @@ interface Asked extends FindingContext, Pick<GoalCheck, 'commit' | 'tree'> {
   readonly criteria: readonly Criterion[];
   /** The items of the run, with what was claimed about them. */
   readonly items?: readonly ItemJson[];
+  /** The summaries of the damage that the user has accepted. */
+  readonly accepted?: readonly string[];
   /** Whether an unanswered defect is an error. Otherwise it keeps its state. */
   readonly needsAllAnswers: boolean;
   /** Absent if the tester need not quote the goal for a behavior change. */
@@ -76,7 +81,7 @@ export function readCheck(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
   asked: Asked,
 ): ReturnType<RoleQuestion['read']> {
-  const { commit, criteria, id, tree } = asked;
+  const { accepted = [], commit, criteria, id, tree } = asked;
   const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
   if (value === undefined && isTruncated(output)) return { errors: [NO_VERDICT_IN_END] };
   if (value === undefined || more.length > 0)
@@ -97,10 +102,13 @@ export function readCheck(
     return { id: criterion.id, text: criterion.text, ...said };
   };
   const { isReleasedFormat, reports: given, unbuilt } = readFindings(data, asked);
-  const unasked = withReports(given, asked).all.filter((one) => asked.isUnasked?.(one));
-  const reports = asRegressions(given, unasked);
+  const reported = withReports(given, asked).all;
+  const isAccepted = ({ summary }: Finding): boolean => accepted.includes(summary);
+  const unasked = reported.filter((one) => asked.isUnasked?.(one) && !isAccepted(one));
+  const reports = asAccepted(asRegressions(given, unasked), reported.filter(isAccepted));
   const findings = withReports(reports, asked);
-  const judged = [...criteria.map(verdictOn), ...unbuiltVerdicts(unbuilt)];
+  const damage = findings.all.filter((one) => isDamage(one) && !isAccepted(one));
+  const judged = withDamage([...criteria.map(verdictOn), ...unbuiltVerdicts(unbuilt)], damage, asked);
   const check = { commit, tree, criteria: judged, ...toReleasedLists(findings, reports) };
   const outcome = outcomeOf(check, { findings: findings.all, reports });
   if (errors.size > 0 && outcome.kind === 'failed') return { errors: [...errors], fallback: outcome };
@@ -115,7 +123,8 @@ export function readCheck(
       ? []
       : [`${UNQUOTED} ${asData(unasked.map((one) => (one.id.startsWith(UNLOGGED) ? one.summary : one.id)))}`]),
   ];
-  return omissions.length === 0 || isReleasedFormat || !asked.needsAllAnswers ? outcome : { errors: omissions };
+  const isComplete = omissions.length === 0 || (isReleasedFormat && !unanswered.some(isDamage));
+  return isComplete || !asked.needsAllAnswers ? outcome : { errors: omissions };
 }
 
 const UNQUOTED =
@@ -156,7 +165,11 @@ function outcomeOf(
   const others = findings.filter((one) => isOpenFinding(one) && !needsRepair(one) && one.raisedBy.role === 'tester');
   const open = criteria
     .filter((one) => !isPassing(one))
-    .map(({ id, isUnbuilt, status, text }) => (isUnbuilt ? `not built: ${text}` : `${id} is ${status}`));
+    .map(({ damage, id, isUnbuilt, status, text }) => {
+      if (damage !== undefined)
+        return `${id === NO_DAMAGE.id ? 'the result' : id} does damage: ${oneLine(damage.join(' '))}`;
+      return isUnbuilt ? `not built: ${text}` : `${id} is ${status}`;
+    });
   const met = criteria.filter(({ status }) => status === 'met').length;
   const waiting = criteria.length - open.length - met;
   const count = `${met} of ${criteria.length} criteria met${waiting === 0 ? '' : `, ${waiting} open`}`;

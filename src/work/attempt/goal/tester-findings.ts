@@ -53,6 +53,8 @@ export const findingFieldsSchema = releasedListsSchema.extend({
 export interface FindingContext {
   /** The level of the log. Below `SPECIFICATION_LEVEL`, an unbuilt part is recorded as a defect. */
   readonly level: number;
+  /** The commit that is checked. */
+  readonly commit: string;
   /** The findings that the tester may answer. */
   readonly findings: readonly Finding[];
   /** Whether the tester is a model, and not a program or a function. */

@@ -1,7 +1,7 @@
 /** Divides the criteria and findings of a goal check among its testers. */
 
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
+import { type Finding, isDamage } from '#consensus/tasks/findings/finding.ts';
 import { ownerOf, recipientsOf, shareOf } from '#consensus/tasks/goal/areas.ts';
 import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
@@ -30,12 +30,18 @@ export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): Te
       ? [ownerOf(byId.get(state.task)?.spec.role?.area, round)]
       : recipientsOf(raisedBy, round, goal);
   const reporters = tasks.filter((task) => isOwn(task) || !round.includes(task));
-  const findings = collectFindings(markReverted(reporters.map(toJson))).filter((one) => recipients(one).some(isOwn));
+  // A tester could only find the damage of unmerged work absent, and that work may still be merged.
+  const isUnmergedDamage = (one: Finding): boolean =>
+    isDamage(one) && one.state.role !== 'tester' && byId.get(one.state.task)?.last?.work?.merged !== true;
+  const findings = collectFindings(markReverted(reporters.map(toJson))).filter(
+    (one) => recipients(one).some(isOwn) && !isUnmergedDamage(one),
+  );
   const others = round
     .filter((one) => !isOwn(one))
     .map((one) => ({ area: one.spec.role?.area, criteria: shareOf(one, round, judged).criteria }));
   const shared = findings.filter((one) => recipients(one).length > 1);
   const { criteria } = shareOf(record, round, judged);
   const items = collectItems(goal, tasks.map(toJson));
-  return { criteria, items, findings, earlier, others, hasRemainder: isOwn(round[0]), shared };
+  const accepted = tasks.flatMap(({ phase, spec }) => (phase.state === 'completed' && spec.worktree?.accepts) || []);
+  return { accepted, criteria, items, findings, earlier, others, hasRemainder: isOwn(round[0]), shared };
 }

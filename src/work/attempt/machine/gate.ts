@@ -69,7 +69,7 @@ export function decideGate(
     });
   const askUser = (...added: readonly Hold[]): RoundVerdict => {
     const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
-    const lacksReviewer = spec.review === undefined && held === undefined && !changesGuards;
+    const lacksReviewer = spec.review === undefined && held === undefined && !changesGuards && !hasDamage(findings);
     const said = state.result?.testChanges ?? (state.round.ownSummary || state.result?.summary);
     const reason = holdReason(pending, { said, lacksReviewer });
     return parked({ code: 'NEEDS_APPROVAL', reason, work: { ...work, checks: checksWith([...added, ...holds]) } });
@@ -116,9 +116,14 @@ export function decideGate(
   }
 }
 
-/** Whether a user has decided in the reviewer's place, or must decide first: guards restrict agents, so none may accept their change. */
-function excludesReviewer({ changesGuards }: GateFindings, accepted: ReadonlySet<Hold['kind']>): boolean {
-  return accepted.has('review') || (changesGuards === true && !accepted.has('weakened'));
+/** Whether a user has decided in the reviewer's place, or must decide first: guards restrict agents, so none may accept their change, nor known damage. */
+function excludesReviewer(findings: GateFindings, accepted: ReadonlySet<Hold['kind']>): boolean {
+  if (hasDamage(findings) && !accepted.has('damage')) return true;
+  return accepted.has('review') || (findings.changesGuards === true && !accepted.has('weakened'));
+}
+
+function hasDamage({ holds }: GateFindings): boolean {
+  return holds.some(({ kind }) => kind === 'damage');
 }
 
 /** False if the earlier tests were left to the merge queue, or have failed in their only run. */

@@ -167,14 +167,8 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
     if (!('errors' in reading)) return { ...report, ...reading };
     if (answers === MAX_ANSWERS) {
       const reason = plain(`the ${role.name} gave no valid answer: ${reading.errors.join('; ')}`);
-      return {
-        ...report,
-        kind: 'failed',
-        code: FAILED.BROKEN_ANSWER.code,
-        next: 'final',
-        reason: shortened(reason, MAX_LINE_CHARS),
-        ...reading.fallback,
-      };
+      const broken = { kind: 'failed', code: FAILED.BROKEN_ANSWER.code, next: 'final' } as const;
+      return { ...report, ...(reading.fallback ?? { ...broken, reason: shortened(reason, MAX_LINE_CHARS) }) };
     }
     const failed = changes.modified.length === 0 ? undefined : await checkout.prepare(resumable);
     if (failed !== undefined) return { ...report, ...failed };

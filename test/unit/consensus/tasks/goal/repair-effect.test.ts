@@ -42,7 +42,7 @@ test.each([
 ])('if the only repair $why, the $lands commit lands', ({ answers = [CURED], lands, was = 'medium', ...rest }) => {
   const log = new CheckedLog();
   const earlier = log.view.head;
-  log.answer({ findings: [regression(was, { summary: 'First' }), OLD] });
+  log.answer({ findings: [found('First', { severity: was }), OLD] });
   const repair = log.repair().view.head;
 
   log.answer({ answers, findings: rest.findings ?? [], unmet: rest.unmet });
@@ -59,7 +59,9 @@ test.each([
   const log = new CheckedLog();
   log.answer({ unmet: ['c1'] });
   log.repair().answer({ findings: [damage('medium')] });
-  log.repair().answer({ answers: [{ id: 'check-2#1', state: 'reproduced', severity: 'high', ...mark }] });
+  log
+    .repair()
+    .answer({ answers: [{ id: 'check-2#1', state: 'reproduced', kind: 'defect', severity: 'high', ...mark }] });
   expect(Object.entries(log.states).flatMap(([id, state]) => (id.startsWith('fix') ? state : []))).toEqual(states);
 });
 
@@ -82,7 +84,7 @@ test('whatever its check finds, a repair is the last, and what lands has no new 
   await fc.assert(
     fc.property(story, ({ causes, cures, has, unmet }) => {
       const log = new CheckedLog();
-      log.answer({ findings: [...has, 'low'].map((severity) => regression(severity)) });
+      log.answer({ findings: [...has, 'low'].map((severity) => regression(severity, { kind: 'defect' })) });
       const answers = log.findings.map(({ id, severity }) => ({
         id,
         state: cures.includes(severity) ? 'repaired' : 'reproduced',

@@ -1,0 +1,17 @@
+/** The verdicts that known damage adds to a goal check. They are `unmet`, and take the path of any unmet criterion. */
+
+import type { Criterion, CriterionVerdict, GoalCheck } from './goal.ts';
+
+/** First level at which a verdict has `damage`, a task `accepts` it, and a hold may have that kind. */
+export const DAMAGE_LEVEL = 15;
+
+/** The criterion that fails for damage which belongs to no item. Its id has a space, which that of a plan's criterion cannot have. */
+export const NO_DAMAGE: Criterion = {
+  id: 'no damage',
+  text: 'The result has no severe regression and no new risk to security.',
+};
+
+/** The verdicts of `check` that are unmet because of damage. */
+export function damageVerdicts(check: GoalCheck | undefined): readonly CriterionVerdict[] {
+  return check?.criteria.filter(({ damage }) => damage !== undefined) ?? [];
+}
