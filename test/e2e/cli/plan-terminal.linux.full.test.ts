@@ -48,7 +48,7 @@ test('the planner asks first, and its criteria are shown before the run', async 
 });
 
 test('the detected client is shown, and is not a warning', async () => {
-  const { answer, plan, screen } = openTerminal('--force --no-review --verify true', {
+  const { answer, plan, screen } = openTerminal('--force --no-review --verify true --sandbox off', {
     client: { RAFT_MANAGER_CLAUDE: 'true' },
   });
   await answer(/3 x claude-code[\s\S]*Run this plan\?/, 'q\r');
