@@ -29,6 +29,7 @@ import { useLevel10 } from './level-10.ts';
 import { useLevel11 } from './level-11.ts';
 import { useLevel12 } from './level-12.ts';
 import { useLevel13 } from './level-13.ts';
+import { useLevel14 } from './level-14.ts';
 import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
@@ -97,6 +98,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     await useLevel12(swarm, state);
     hashes.push(await hashOf(swarm));
     await useLevel13(swarm, state);
+    hashes.push(await hashOf(swarm));
+    await useLevel14(swarm, state);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));

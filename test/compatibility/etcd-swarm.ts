@@ -24,6 +24,7 @@ import { useLevel10 } from './level-10.ts';
 import { useLevel11 } from './level-11.ts';
 import { useLevel12 } from './level-12.ts';
 import { useLevel13 } from './level-13.ts';
+import { useLevel14 } from './level-14.ts';
 import type { Release } from './release.ts';
 import { type Answered, answerTo } from './session.ts';
 
@@ -62,6 +63,7 @@ export async function recordEtcdSwarm(release: Release, folder: string): Promise
       await useLevel11(swarm, join(folder, 'state'));
       await useLevel12(swarm, join(folder, 'state'));
       await useLevel13(swarm, join(folder, 'state'));
+      await useLevel14(swarm, join(folder, 'state'));
       await work(swarm);
       await hideAddresses(swarm);
       const runs = await swarm.query({ kind: 'runs' });

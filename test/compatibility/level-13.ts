@@ -1,24 +1,9 @@
 import { MAX_SPECIFICATION_CHARS } from '#base/limits/tasks.ts';
-import type { RunFence, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
-import type { CriterionVerdict, RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
-import type { Swarm, TaskCommand } from '#index.ts';
-import { claimTask, taskOf, USAGE } from './driver.ts';
-import { attemptAsHelper } from './helper-attempt.ts';
+import type { Swarm } from '#index.ts';
+import { Backlog, FIRST, NO_PROPOSAL, RESULT } from './backlog-driver.ts';
+import { USAGE } from './driver.ts';
 import { planIn } from './level-6.ts';
-
-const BASE = 'a'.repeat(40);
-const TREE = 'f'.repeat(40);
-const RESULT = { output: 'said', hooks: [] };
-const NO_PROPOSAL = { status: 'done', summary: 'Nothing helps.', proposed: [] } as const;
-const FIRST = { host: 'first', helpers: 'joined' } as const;
-
-const textOf = (item: string): string => `The wish of ${item}`;
-
-/** The tasks that cover `item-1`, `item-2` and so on. */
-type Coverage = readonly string[];
 
 /** Proposes the commands and fields that log level 13 added: docs/internals/tasks.md. `state`: the state directory. */
 export async function useLevel13(swarm: Swarm, state: string): Promise<void> {
@@ -113,97 +98,4 @@ async function expectRefusal(code: string, outcome: Promise<unknown>): Promise<v
     (refusal) => (refusal.code === code ? undefined : refusal),
   );
   if (error !== undefined) throw error;
-}
-
-/** A shared run with `unfinished: skip`. Takes the parts of its host, its agents and its merge queue. */
-class Backlog {
-  readonly swarm: Swarm;
-  readonly id: string;
-  readonly #state: string;
-
-  constructor(swarm: Swarm, { id, state }: Record<'id' | 'state', string>) {
-    this.swarm = swarm;
-    this.id = id;
-    this.#state = state;
-  }
-
-  /** Starts or resumes the run. */
-  start(coverage: Coverage, limits: { maxTokens?: number; hardBudget?: true } = {}): Promise<RunFence> {
-    const criteria = coverage.map((task, at) => ({
-      id: `item-${at + 1}`,
-      text: textOf(`item-${at + 1}`),
-      coveredBy: [task],
-      item: { source: `acme/app#${at + 1}` },
-    }));
-    const goal: RunGoal = { text: 'Wishes', criteria, assumptions: [], tester: {}, planner: {}, unfinished: 'skip' };
-    const plan = { ...planIn(this.#state), goal, sharing: FIRST };
-    const { id: name } = this;
-    return this.swarm.execute({ kind: 'start-run', key: `key-of-${name}`, name, taken: [], plan, ...limits });
-  }
-
-  async add(task: string, { takesOut, ...more }: { takesOut?: string[]; source?: string; role?: object } = {}) {
-    const worktree = { run: this.id, base: BASE, verify: 'npm test', ...(takesOut && { takesOut }) };
-    await this.swarm.execute(taskOf(`${this.id}/${task}`, { prompt: 'work', worktree, ...more }));
-  }
-
-  claim(task: string): Promise<TaskFence> {
-    return claimTask(this.swarm, `${this.id}/${task}`);
-  }
-
-  async merge(task: string): Promise<void> {
-    const { swarm } = this;
-    const [from, lease] = [await this.readHead(), await this.claim(task)];
-    const commit = String(lease.fence).padStart(40, 'c');
-    const work = { branch: `raft/${this.id}/task/${task}`, commit, merged: false, verified: false };
-    const submitted = { ...lease, ...RESULT, commentsUpTo: lease.fence, work };
-    await swarm.execute({ kind: 'start-queue', queue: this.id, head: from });
-    const request = await swarm.execute({ kind: 'enqueue', ...submitted, requested: { start: from, commit } });
-    await this.withQueue(async (holder) => {
-      const batch = { from, to: commit, tasks: [{ ...request, commit }], rewritten: [], verified: true };
-      await swarm.execute({ kind: 'decide-merge', ...holder, ...batch });
-      await swarm.execute({ kind: 'record-merge', ...holder, head: commit });
-    });
-    await swarm.execute({ kind: 'complete', ...submitted, work: { ...work, merged: true, verified: true } });
-  }
-
-  /** Adds a tester, which reports these verdicts by the ids of the items. */
-  async check(task: string, verdicts: Readonly<Record<string, 'met' | 'unmet'>>, defect?: string): Promise<void> {
-    await this.add(task, { role: { name: 'tester' } });
-    const evidence = 'read it';
-    const criteria = Object.entries(verdicts).map(
-      ([id, status]): CriterionVerdict => ({ id, text: textOf(id), status, evidence }),
-    );
-    const defects = defect === undefined ? [] : [{ summary: defect, evidence }];
-    const check = { commit: await this.readHead(), tree: TREE, criteria, uncovered: [], resolvedConcerns: [], defects };
-    const findings = defects.map((one) => ({ ...one, is: 'reproduced', kind: 'defect', severity: 'high' }) as const);
-    const said = { ...RESULT, result: { status: 'done', summary: 'Checked.', check, findings } } as const;
-    await this.#attempt(`${this.id}/${task}`, (lease) =>
-      criteria.every(({ status }) => status === 'met')
-        ? { kind: 'complete', ...lease, ...said }
-        : { kind: 'fail', ...lease, ...said, next: 'park', code: 'GOAL_UNMET', reason: 'unmet' },
-    );
-  }
-
-  /** Completes the task that the log has added for the planner. */
-  async answerAsPlanner(result: AgentResult): Promise<void> {
-    const tasks = await this.swarm.query({ kind: 'tasks' });
-    const task = tasks.find(({ role, runId, state }) => runId === this.id && role === 'planner' && state === 'queued');
-    if (task === undefined) throw new Error(`no task of run ${this.id} waits for the planner`);
-    await this.#attempt(task.id, (lease) => ({ kind: 'complete', ...lease, ...RESULT, result }));
-  }
-
-  async withQueue(use: (holder: QueueFence) => Promise<unknown>): Promise<void> {
-    const { fence, queue } = await this.swarm.execute({ kind: 'take-queue', queue: this.id, holder: 'writer' });
-    await use({ fence, queue });
-    await this.swarm.execute({ kind: 'release-queue', fence, queue });
-  }
-
-  async readHead(): Promise<string> {
-    return (await this.swarm.query({ kind: 'runs' })).find(({ id }) => id === this.id)?.queue?.head ?? BASE;
-  }
-
-  #attempt(taskId: string, end: (lease: TaskFence) => TaskCommand): Promise<void> {
-    const helper = { taskId, instanceId: 'adviser', machine: 'second', executor: 'codex' };
-    return attemptAsHelper(this.swarm, helper, (lease) => [end(lease)]);
-  }
 }

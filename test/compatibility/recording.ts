@@ -18,6 +18,7 @@ export const RELEASES: readonly string[] = [
   '30b80064',
   '8e3e4ab7',
   '5de160d5',
+  'cf112258',
 ];
 
 /** The newest recording, whose stories with processes run in the gate. Those of the others run with `--full`. */

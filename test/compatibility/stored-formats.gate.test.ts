@@ -46,13 +46,13 @@ const READ_ELSEWHERE = {
   'setup/*.json': 'unattended-runs.gate.test.ts',
   'entry.json': 'unattended-runs.gate.test.ts',
   'output.json': 'unattended-runs.gate.test.ts',
+  'plannings/ID/issues.json': 'unattended-runs.gate.test.ts',
   'passes/KEY.json': 'unfinished-runs.test.ts',
 };
 
 /** Formats that need no test with every release, and why. */
 const NOT_READ = {
   'run.json': 'only releases before log level 6 write it',
-  'plannings/ID/issues.json': 'no recorded release writes it',
   'tests/*.json': 'a cache, which a later release may ignore',
 };
 

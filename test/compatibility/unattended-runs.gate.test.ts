@@ -8,6 +8,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { journalOf } from '#runs/record/follow-journal.ts';
 import { settingsOf } from '#runs/record/settings.ts';
 import { readPlanningCosts, unclaimedPlanningFiles } from '#swarm/data-dir/planning-costs.ts';
+import { readPlannings } from '#swarm/data-dir/plannings.ts';
 import { decodeBackup, initialStateOf } from '#swarm/recovery/backup-file.ts';
 import { lastVerifyTime } from '#work/checks/verify-time.ts';
 import type { Worktree } from '#work/git/place.ts';
@@ -15,7 +16,7 @@ import { readEntry, setAsideOutput } from '#work/worktree/setup/store.ts';
 import { entryDirectory, pathsIn, removeSetupStores } from '#work/worktree/setup/store-directory.ts';
 import { releasesSince, releasesWith, unpack } from './recording.ts';
 import { detailsIn, replay } from './replay.ts';
-import { UNSTARTED_GOAL, type UnattendedRunsFacts } from './unattended-runs.ts';
+import { OPEN_OUTCOME, UNSTARTED_GOAL, type UnattendedRunsFacts } from './unattended-runs.ts';
 
 const jsonIn = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 
@@ -145,4 +146,14 @@ describe.each(releasesSince('077b648a'))('the local records of release %s', (rel
   test('have the duration of `verify`', async () => {
     expect(await lastVerifyTime({ repository }, { verify: 'test -e installed' })).toBeGreaterThanOrEqual(0);
   });
+});
+
+test.each(releasesSince('cf112258'))("the planner's question about an issue is read from release %s", (release) => {
+  const folder = mkdtempSync(join(tmpdir(), 'raft-manager-recorded-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  unpack(release, 'unattended-runs', folder);
+  const state = join(folder, 'repository/.raft-manager');
+  const [planning] = readPlannings({ plannings: join(state, 'plannings'), state });
+  expect(Object.keys(planning?.marks ?? {})).toEqual([expect.stringMatching(/acme\/app#7$/)]);
+  expect(Object.values(planning?.outcomes ?? {})).toEqual([OPEN_OUTCOME]);
 });

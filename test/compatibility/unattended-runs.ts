@@ -25,6 +25,11 @@ export interface UnattendedRunsFacts {
   readonly github: Pick<GitHubModel, 'pulls' | 'runs'>;
 }
 
+/** What a planner has said about issue 7, for which no run followed. */
+export const OPEN_OUTCOME = { is: 'open', reason: 'Which colour?' };
+
+const ONLY_A_QUESTION = { criteria: [{ id: 'item-7', text: 'A logo', item: true, outcome: OPEN_OUTCOME }], tasks: [] };
+
 const FILES = {
   'agent.sh': `prompt=$(cat)
 case "$TASK_ID $prompt" in
@@ -38,6 +43,7 @@ echo DONE
 printf 'VERDICT %s: {"criteria": [{"id": "c1", "status": "%s", "evidence": "ran ls"}]}' "$RAFT_REVIEW_ID" $status
 `,
   'planner.sh': `echo '{"tasks": [{"id": "connect", "title": "Connect", "prompt": "Write connect.txt."}]}'\n`,
+  'asking-planner.sh': `cat >/dev/null; echo '${JSON.stringify(ONLY_A_QUESTION)}'\n`,
   // Waits until the other task runs too, so that each machine gets one.
   'meet.sh': `touch "$HOME/$TASK_ID"
 until [ -e "$HOME/left" ] && [ -e "$HOME/right" ]; do sleep 0.1; done
@@ -120,6 +126,9 @@ async function runPlans(
 
   await planGoal(release, { place, goal: 'Use the library.' });
   await planGoal(release, { place, goal: UNSTARTED_GOAL });
+  github.model.issues.push({ number: 7 });
+  const planner = 'exec: sh asking-planner.sh';
+  await release.start(['plan', '--issue', '7', '--planner', planner, '--executor', 'exec: sh agent.sh'], place).ended;
   await release.run(run('checked'), place);
   git(cwd, 'push', '--quiet', 'origin', 'main');
   cloneRepository(join(folder, 'origin.git'), member.cwd);
