@@ -182,7 +182,7 @@ function stepsOf(worktree: WorktreeSpec): Partial<WorktreeSpec> {
   return {
     directory: TOP_DIRECTORY,
     ...worktreeStepsOf(worktree),
-    ...present({ reverts: worktree.reverts, revertsAlso: worktree.revertsAlso }),
+    ...present({ accepts: worktree.accepts, reverts: worktree.reverts, revertsAlso: worktree.revertsAlso }),
   };
 }
 
