@@ -96,8 +96,10 @@ async function findGoneItems(
   branches: readonly (Recipient | undefined)[],
 ): Promise<readonly string[]> {
   const gone = new Set(items.filter((item) => isGone(item, tasks)).map(({ id }) => id));
+  // The branch lacks an item that the run has taken out, although the tasks of its first try may have landed with a part.
+  const delivered = items.filter(({ state, takenOutBy }) => !takenOutBy || (state !== 'unmet' && state !== 'pending'));
   for (const branch of branches.filter((one) => one !== undefined)) {
-    const work = listReceivedWork(items, tasks, branch);
+    const work = listReceivedWork(delivered, tasks, branch);
     for (const id of work.keys()) gone.delete(id);
     for (const id of await port.findGoneWork(worktrees, work, branch.commit)) gone.add(id);
   }
