@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { type Commit, type Tip, TreeMerger } from '#work/git/tree-merger.ts';
+import { joinNeighbours } from '#work/worktree/conflicts/neighbours.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 
@@ -35,9 +36,9 @@ async function passes(tree: string): Promise<boolean> {
 
 async function tryChange(merger: TreeMerger, onto: Tip, [from, to]: readonly [Commit, Commit]): Promise<Outcome> {
   const merged = await merger.apply(onto, from.id, to);
-  const tree = 'tree' in merged ? merged.tree : await merger.resolveNeighbours();
-  if (tree === undefined) return { merge: 'conflict' };
-  return { merge: 'tree' in merged ? 'git' : 'neighbours', passes: await passes(tree) };
+  const joined = await joinNeighbours(merger, merged);
+  if ('conflicts' in joined) return { merge: 'conflict' };
+  return { merge: 'tree' in merged ? 'git' : 'neighbours', passes: await passes(joined.tree) };
 }
 
 const root = await mkdtemp(join(tmpdir(), 'commits-'));

@@ -20,8 +20,8 @@ interface BaseMerge {
 }
 
 /**
- * Merges the base into a pull request of `run` that conflicts, verifies the merge and pushes it. It `needs-agent` if both have
- * changed the same lines, or if `verify` fails.
+ * Merges the base into a pull request of `run` that conflicts, verifies the merge and pushes it. It `needs-agent` if their
+ * changes are not independent, or if `verify` fails.
  *
  * @throws SwarmError as `publish` and `verifyCommit`; BAD_INPUT if a variable of `verify` is missing.
  */

@@ -10,7 +10,7 @@ type Trial = { readonly copies: readonly Rewrite[] } | { readonly failure: strin
 export interface TrialPort {
   /** The commits on which a new branch may start, the best first. */
   readonly starts: readonly string[];
-  /** `commits`, and those whose lines they change. */
+  /** `commits`, and those whose lines they build on. */
   withChangedLines(commits: readonly string[]): Promise<readonly string[]>;
   /** Copies and verifies a group: on the branch of its only pull request, or else on `start`. */
   attempt(group: WorkGroup, start: string): Promise<Trial>;
@@ -68,7 +68,7 @@ class Search {
       others.length === 0 ? [] : [`${nameGroups([group])} ${cause} ${nameGroups(others)}.`];
     const reasons = [
       ...members.flatMap((one) => one.reasons ?? []),
-      ...say('changes lines of', neighbours.slice(1)),
+      ...say('builds on lines of', neighbours.slice(1)),
       ...say(
         'fails verify without',
         members.filter((one) => !neighbours.includes(one)),
@@ -104,7 +104,7 @@ class Search {
     return found.sort((one, other) => one.rank - other.rank).map(({ group }) => group);
   }
 
-  /** `members`, followed by the groups whose lines they change. */
+  /** `members`, followed by the groups whose lines they build on. */
   async #close(members: readonly TriedGroup[]): Promise<readonly TriedGroup[]> {
     const needed = await this.#port.withChangedLines(members.flatMap(({ commits }) => commits));
     const added = this.groups.filter((one) => !members.includes(one) && one.commits.some((id) => needed.includes(id)));

@@ -1,8 +1,8 @@
-/** Merges the versions of a file in memory, with `mergeLines`. */
+/** Merges the versions of a file in memory. */
 
 import { createHash } from 'node:crypto';
 import { readBlobHeads } from './blobs.ts';
-import { mergeLines } from './line-merge.ts';
+import type { Texts } from './line-merge.ts';
 import type { Git } from './temporary-index.ts';
 import { isFile, modeOf, objectOf, type Version } from './versions.ts';
 
@@ -32,14 +32,15 @@ export async function readFileVersions(
   };
 }
 
-/** Merges three versions. Undefined if they conflict, one has no text, or their modes differ. */
+/** Merges three versions with `merge`. Undefined if they conflict, one has no text, or their modes differ. */
 export function mergeVersions(
   sides: Readonly<Record<'base' | 'ours' | 'theirs', FileVersion>>,
+  merge: (texts: Texts) => string | undefined,
 ): FileVersion | undefined {
   const { base, ours, theirs } = sides;
   if (base.text === undefined || ours.text === undefined || theirs.text === undefined) return undefined;
   if ([ours, theirs].some(({ version }) => modeOf(version) !== modeOf(base.version))) return undefined;
-  const text = mergeLines({ base: base.text, ours: ours.text, theirs: theirs.text });
+  const text = merge({ base: base.text, ours: ours.text, theirs: theirs.text });
   return text === undefined ? undefined : { version: withText(base.version, text), text, isNew: true };
 }
 

@@ -1,9 +1,22 @@
-/** A three-way merge of text in which only changes to the same lines conflict. For git, neighbouring lines do too. */
+/** A three-way merge of text that can join changes to neighbouring lines, which conflict for git. */
 
 import { diffArrays } from 'diff';
 
 /** The most added and removed lines of one side. The time of a comparison grows with their square. */
 const MAX_CHANGED_LINES = 2_000;
+
+/** The versions of a file in a three-way merge. */
+export type Texts = Readonly<Record<'base' | 'ours' | 'theirs', string>>;
+
+/** The lines from `start` up to `end` of a version that has `lines`. */
+export interface Block {
+  readonly lines: readonly string[];
+  readonly start: number;
+  readonly end: number;
+}
+
+/** One change of a side: a block of the base, and the block of the side that replaces it. Either may be empty. */
+export type Hunk = Readonly<Record<'added' | 'removed', Block>>;
 
 /** The lines of the base from `start` up to `end`, and those that replace them. */
 interface Edit {
@@ -15,11 +28,16 @@ interface Edit {
 /**
  * Applies the change from `base` to `theirs` to `ours`. Lines that both add at one place follow each other, ours first.
  * Undefined if `ours` has changed a line that `theirs` changes too, or if one side adds lines among those that the other changes.
+ * Changes with no unchanged line between them conflict too, unless they `mayTouch`.
  */
-export function mergeLines(texts: Readonly<Record<'base' | 'ours' | 'theirs', string>>): string | undefined {
+export function mergeLines(texts: Texts, mayTouch: (ours: Hunk, theirs: Hunk) => boolean): string | undefined {
   const [base, ours, theirs] = [splitLines(texts.base), splitLines(texts.ours), splitLines(texts.theirs)];
   const [own, other] = [findEdits(base, ours), findEdits(base, theirs)];
   if (own === undefined || other === undefined) return undefined;
+  const [ourHunks, theirHunks] = [toHunks(own, { base, side: ours }), toHunks(other, { base, side: theirs })];
+  const touch = (our: Block, their: Block): boolean => our.start <= their.end && our.end >= their.start;
+  if (ourHunks.some((our) => theirHunks.some((their) => touch(our.removed, their.removed) && !mayTouch(our, their))))
+    return undefined;
   separateEdits(base, { upper: own, lower: other });
   separateEdits(base, { upper: other, lower: own });
   const pieces: (readonly string[])[] = [];
@@ -35,7 +53,8 @@ export function mergeLines(texts: Readonly<Record<'base' | 'ours' | 'theirs', st
   return lines.slice(0, -1).every((line) => line.endsWith('\n')) ? lines.join('') : undefined;
 }
 
-function splitLines(text: string): string[] {
+/** The lines of a text, with their line endings. */
+export function splitLines(text: string): string[] {
   return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
 }
 
@@ -51,6 +70,19 @@ function findEdits(base: string[], side: string[]): Edit[] | undefined {
     edits.push({ start: open?.start ?? start, end: at, added: added ? value : (open?.added ?? []) });
   }
   return changes && edits;
+}
+
+function toHunks(edits: readonly Edit[], { base, side }: Record<'base' | 'side', readonly string[]>): readonly Hunk[] {
+  let shift = 0;
+  return edits.map((edit) => {
+    const added = { lines: side, start: edit.start + shift, end: edit.start + shift + edit.added.length };
+    shift += growthOf(edit);
+    return { removed: { lines: base, start: edit.start, end: edit.end }, added };
+  });
+}
+
+function growthOf({ added, end, start }: Edit): number {
+  return added.length - (end - start);
 }
 
 /**
@@ -81,8 +113,7 @@ interface OwnSide {
 
 /** The index in `ours` at which `edit` applies; undefined if it conflicts. */
 function locate({ added, end, start }: Edit, { base, ours, own }: OwnSide): number | undefined {
-  const growth = (edit: Edit): number => edit.added.length - (edit.end - edit.start);
-  const first = own.reduce((at, edit) => at + (edit.end <= start ? growth(edit) : 0), start);
+  const first = own.reduce((at, edit) => at + (edit.end <= start ? growthOf(edit) : 0), start);
   const within = own.filter((edit) => edit.end > start && edit.start < end);
   if (within.some((edit) => edit.end > edit.start)) return undefined;
   // Both sides may have made the same change, or one a part of the other's.
@@ -90,6 +121,6 @@ function locate({ added, end, start }: Edit, { base, ours, own }: OwnSide): numb
   if (start === end) return isRepeated ? undefined : first;
   // Blocks often begin or end with equal lines, so a comparison may place one that we have added inside its neighbour.
   const places = [first];
-  for (const edit of within) places.push((places.at(-1) ?? first) + growth(edit));
+  for (const edit of within) places.push((places.at(-1) ?? first) + growthOf(edit));
   return places.find((at) => base.slice(start, end).every((line, offset) => ours[at + offset] === line));
 }

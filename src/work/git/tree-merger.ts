@@ -4,6 +4,7 @@ import { mkdir, rm } from '#base/shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '#base/shell/git.ts';
 import { lastValue } from '#base/shell/git-settings.ts';
 import { mergeVersions, readFileVersions, storeVersion } from './file-versions.ts';
+import type { Texts } from './line-merge.ts';
 import { omittedPaths } from './omitted-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { type CommitSettings, commitSettings, FALLBACK_IDENTITY, signingOption } from './signing.ts';
@@ -149,17 +150,19 @@ export class TreeMerger {
   }
 
   /**
-   * Resolves the conflicts of the last merge with `mergeLines`, and returns the merged tree. Undefined if one remains, or is in a
+   * Resolves the conflicts of the last merge with `merge`, and returns the merged tree. Undefined if one remains, or is in a
    * file that git does not merge as text.
    */
-  async resolveNeighbours(): Promise<string | undefined> {
+  async resolveTexts(merge: (path: string, texts: Texts) => string | undefined): Promise<string | undefined> {
     const git: Git = (args, run) => this.#inScratch(args, run);
     const unmerged = await this.#unmerged();
     if (unmerged.size === 0 || !(await this.#mergesAsText([...unmerged.keys()]))) return undefined;
     const read = await readFileVersions(git, [...unmerged.values()].flatMap(Object.values));
     let entries = '';
     for (const [path, { base, ours, theirs }] of unmerged) {
-      const merged = mergeVersions({ base: read(base), ours: read(ours), theirs: read(theirs) });
+      const merged = mergeVersions({ base: read(base), ours: read(ours), theirs: read(theirs) }, (texts) =>
+        merge(path, texts),
+      );
       if (merged === undefined) return undefined;
       entries += `${await storeVersion(git, merged)}\t${path}\0`;
     }

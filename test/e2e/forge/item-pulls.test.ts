@@ -100,7 +100,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
     body: expect.stringMatching(/#101: .*missing, @\u200Beve.*The tester saw: ran ls.*judged it together/s),
   });
   expect([pullOf(103).body, pullOf(105).body].join().replaceAll('\u200B', '')).toMatch(
-    /#103 changes lines of #102.*#105 fails verify without #104/s,
+    /#103 builds on lines of #102.*#105 fails verify without #104/s,
   );
   const [{ goal }] = await it.runs();
   expect(goal.items.map(({ pullRequest }) => pullRequest?.at(-1)).join('')).toBe('122334');

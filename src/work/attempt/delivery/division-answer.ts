@@ -8,7 +8,7 @@ import type { PlannedPart } from '#consensus/tasks/task/division.ts';
 import { MAX_DRAFTS, MAX_PARTS } from '#consensus/tasks/task/division.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { objectSchema } from '../../executors/results/agent-result.ts';
-import { assignLines, type NumberedChange } from '../../worktree/parts/lines.ts';
+import { assignLines, findEarlyLine, type NumberedChange } from '../../worktree/parts/lines.ts';
 import { markedValues } from '../reviewer/verdict.ts';
 
 const STRING = { type: 'string' };
@@ -76,6 +76,8 @@ export function readParts(answer: unknown, divided: DividedChange): readonly Pla
   if (parts.flatMap(({ drafts = [] }) => drafts).length > MAX_DRAFTS) return `there are more than ${MAX_DRAFTS} drafts`;
   const assignment = assignLines(parts, change);
   if (typeof assignment === 'string') return assignment;
+  const early = findEarlyLine(change, assignment);
+  if (early !== undefined) return early;
   const missing = required.filter((id) => !named.includes(id));
   if (missing.length === 0) return parts;
   return `no commit names ${missing.join(', ')}; an item without lines of its own shares the commit that comes closest`;

@@ -6,6 +6,7 @@
 
 import { createHash } from 'node:crypto';
 import type { PlannedPart } from '#consensus/tasks/task/division.ts';
+import { findHeadings } from '../conflicts/headings.ts';
 
 /** A line of a diff. `text` has its line ending, unless the file ends without one. */
 export interface DiffLine {
@@ -114,6 +115,32 @@ function findOwners(parts: readonly LinesOfPart[], count: number): Assignment['p
     return `these numbers are assigned twice: ${formatRanges([...repeated].sort((a, b) => a - b))}`;
   const missing = assignment.flatMap((part, number) => (part === -1 && number > 0 ? number : []));
   return missing.length === 0 ? assignment : `these numbers are not assigned: ${formatRanges(missing)}`;
+}
+
+/**
+ * The error if a part adds a line below a new heading, section or block that only a later part adds. In its own commit, and
+ * after a revert of the later one, the line would stand below another.
+ */
+export function findEarlyLine({ files }: NumberedChange, { drafts, parts }: Assignment): string | undefined {
+  const partOf = (number: number): number => drafts.get(number)?.[0]?.part ?? parts[number] ?? -1;
+  for (const { first, lines = [], path } of files) {
+    let [next, isReplacing] = [first, false];
+    const after = lines.flatMap(({ sign, text }) => {
+      isReplacing = sign === '-' || (sign === '+' && isReplacing);
+      const number = sign === ' ' ? 0 : next++;
+      return sign === '-' ? [] : { text, number, isNew: sign === '+' && !isReplacing };
+    });
+    const headings = findHeadings(
+      path,
+      after.map(({ text }) => text),
+    );
+    for (const [at, { number }] of after.entries()) {
+      const heading = after[headings[at] ?? -1];
+      if (number > 0 && heading?.isNew && partOf(heading.number) > partOf(number))
+        return `line ${number} stands below line ${heading.number}, which a later commit adds; assign ${heading.number} to the first commit that needs it`;
+    }
+  }
+  return undefined;
 }
 
 /** A file after the part with the index `upTo`: one of its two versions, or a text between them. */

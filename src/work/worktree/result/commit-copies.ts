@@ -5,6 +5,7 @@ import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import { Pauses } from '../../git/changes.ts';
 import type { RunPlace } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
+import { joinNeighbours } from '../conflicts/neighbours.ts';
 import { isTaskMerge, type LogEntry, withRewrittenIds } from '../record/task-commits.ts';
 import { applyStep, readSteps, withMerger } from './commit-steps.ts';
 import { type Step, sink } from './fold-steps.ts';
@@ -24,7 +25,7 @@ export function readChain(place: RunPlace, chain: readonly LogEntry[]): Promise<
   });
 }
 
-/** The steps of `commits`, and of those whose lines they change, as they would be without all others. Oldest first. */
+/** The steps of `commits`, and of those whose lines they build on, as they would be without all others. Oldest first. */
 export async function isolateSteps(steps: readonly Step[], commits: ReadonlySet<string>): Promise<readonly Step[]> {
   const isKept = (step: Step): boolean => commits.has(step.commits[0] ?? '');
   const [kept, pauses] = [steps.filter(isKept), new Pauses()];
@@ -41,13 +42,13 @@ export async function isolateSteps(steps: readonly Step[], commits: ReadonlySet<
 
 interface CopyOrder {
   readonly commits: ReadonlySet<string>;
-  /** The commit that gets the copies. It must have the work of the other commits whose lines they change. */
+  /** The commit that gets the copies. It must have the work of the other commits whose lines they build on. */
   readonly onto: string;
   /** Earlier copies, which the message of a revert is to name. */
   readonly copied: readonly Rewrite[];
 }
 
-/** The copies, oldest first, or the files in which one conflicts. Lines that are only next to each other are no conflict. */
+/** The copies, oldest first, or the files in which one conflicts. `joinNeighbours` applies. */
 export async function copyCommits(
   place: RunPlace,
   { chain, steps }: ReadChain,
@@ -86,15 +87,15 @@ async function pick(
 ): Promise<Tip | { readonly conflicts: readonly string[] }> {
   const [parent = ''] = commit.parents;
   if (parent === tip.id) return commit;
-  const merged = await merger.apply(tip, parent, commit);
-  const tree = 'tree' in merged ? merged.tree : await merger.resolveNeighbours();
-  if (tree === undefined) return { conflicts: 'conflicts' in merged ? merged.conflicts : [] };
+  const merged = await joinNeighbours(merger, await merger.apply(tip, parent, commit));
+  if ('conflicts' in merged) return merged;
+  const { tree } = merged;
   return tree === tip.tree ? tip : merger.write({ ...commit, tree, parents: [tip.id] });
 }
 
 /**
- * Merges `base` into `head`, with the lines of `base` first where both have added some. The result has no `commit` if they
- * change the same lines. `isConflict`: git could not have merged them. Undefined if one contains the other.
+ * Merges `base` into `head`, with the lines of `base` first where both have added some. The result has no `commit` if a
+ * conflict remains after `joinNeighbours`. `isConflict`: git could not have merged them. Undefined if one contains the other.
  */
 export function mergeNeighbours(
   place: RunPlace,
@@ -104,8 +105,8 @@ export function mergeNeighbours(
     const commitOf = await merger.read([base, head]);
     const merged = await merger.merge(commitOf(base), commitOf(head));
     if (merged === undefined || ('tree' in merged && merged.tree === commitOf(head).tree)) return undefined;
-    const tree = 'tree' in merged ? merged.tree : await merger.resolveNeighbours();
-    const written = tree === undefined ? undefined : await merger.write({ tree, parents: [head, base], message });
+    const joined = await joinNeighbours(merger, merged);
+    const written = 'tree' in joined ? await merger.write({ ...joined, parents: [head, base], message }) : undefined;
     return { commit: written?.id, isConflict: 'conflicts' in merged };
   });
 }

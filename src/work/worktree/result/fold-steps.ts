@@ -5,6 +5,7 @@
 
 import type { Fold } from '#consensus/tasks/goal/folds.ts';
 import { type FileVersion, mergeVersions } from '../../git/file-versions.ts';
+import { mergeIndependent, mergeRemoval } from '../conflicts/neighbours.ts';
 
 /** A commit to be. It has the changes of `commits`, and the author and the message of the first of them. */
 export interface Step {
@@ -14,6 +15,9 @@ export interface Step {
 
 /** A history, oldest first. */
 type Steps = readonly Step[];
+
+/** The rule by which two commits that change one file are exchanged. */
+type Merge = typeof mergeRemoval;
 
 /** The history after `fold`, without a commit that it has left empty. Undefined if other commits are in the way. */
 export function applyFold(steps: Steps, fold: Fold): Steps | undefined {
@@ -43,7 +47,7 @@ function cancel(steps: Steps, isMember: (step: Step) => boolean): Steps | undefi
   const from = steps.findLastIndex(isMember);
   if (from === -1) return steps;
   if (steps[from]?.changes.size === 0 && steps.findIndex(isMember) === from) return steps.toSpliced(from, 1);
-  const { at, moved } = sink(steps, from, isMember);
+  const { at, moved } = sink(steps, from, isMember, mergeRemoval);
   const [lower, upper] = [moved[at - 1], moved[at]];
   if (lower === undefined || upper === undefined) return raiseRest(steps, from);
   const joined = moved.toSpliced(at - 1, 2, combine(lower, upper));
@@ -72,28 +76,34 @@ function raiseInto(steps: Steps, from: number, target: number): Steps | undefine
   if (lower === undefined || upper === undefined) return undefined;
   if (from + 1 === target)
     return steps.toSpliced(from, 2, { ...combine(lower, upper), commits: [...upper.commits, ...lower.commits] });
-  const swapped = swap(lower, upper);
+  const swapped = swap(lower, upper, mergeIndependent);
   return swapped && raiseInto(steps.toSpliced(from, 2, ...swapped), from + 1, target);
 }
 
 /** Moves the step at `from` down until it is first, or the one before it `isEnd` or is in its way. */
-export function sink(steps: Steps, from: number, isEnd: (step: Step) => boolean): { at: number; moved: Steps } {
+export function sink(
+  steps: Steps,
+  from: number,
+  isEnd: (step: Step) => boolean,
+  merge: Merge = mergeIndependent,
+): { at: number; moved: Steps } {
   const moved = [...steps];
   for (let at = from; ; at--) {
     const [lower, upper] = [moved[at - 1], moved[at]];
-    const swapped = lower && upper && !isEnd(lower) && swap(lower, upper);
+    const swapped = lower && upper && !isEnd(lower) && swap(lower, upper, merge);
     if (!swapped) return { at, moved };
     moved.splice(at - 1, 2, ...swapped);
   }
 }
 
 /** Two neighbours in the other order. Undefined if `upper` builds on the lines of `lower`. */
-function swap(lower: Step, upper: Step): readonly [Step, Step] | undefined {
+function swap(lower: Step, upper: Step, merge: Merge): readonly [Step, Step] | undefined {
   const [first, second] = [new Map(upper.changes), new Map(lower.changes)];
   for (const [path, { to: ours }] of upper.changes) {
     const earlier = lower.changes.get(path);
     if (earlier === undefined) continue;
-    const between = mergeVersions({ base: earlier.to, ours, theirs: earlier.from });
+    const sides = { base: earlier.to, ours, theirs: earlier.from };
+    const between = mergeVersions(sides, (texts) => merge(path, texts));
     if (between === undefined) return undefined;
     first.set(path, { from: earlier.from, to: between });
     second.set(path, { from: between, to: ours });

@@ -8,6 +8,7 @@ import { type AbortOptions, gitIn, isAncestor, type RunPlace, type Worktree } fr
 import { FALLBACK_IDENTITY } from '../../git/signing.ts';
 import { TreeMerger } from '../../git/tree-merger.ts';
 import { asSubject } from '../commit/commit-message.ts';
+import { joinNeighbours } from '../conflicts/neighbours.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
 import type { LoggedCommit, MergedCommit } from '../record/task-commits.ts';
 import { findAddition, findCopy, readMessages } from '../record/task-commits.ts';
@@ -70,7 +71,7 @@ type Sequence = readonly [LoggedCommit, ...LoggedCommit[]];
 /**
  * Applies the inverse of `commits`, which are newest first, to the files and the index of a clean worktree, without
  * committing. If the history was rewritten, it reverts the copies that the worktree has. Merge drivers are off, so that none
- * hides a conflict. Changes to neighbouring lines, such as the tests that items have added one after another, are none.
+ * hides a conflict. What `joinNeighbours` resolves, such as tests that items have added one after another, is none.
  *
  * @throws SwarmError BAD_INPUT if a commit is missing or git cannot apply it.
  */
@@ -161,10 +162,9 @@ export async function undoInTurn(
     const trees: string[] = [];
     for (const { id, parent } of changes) {
       const [before] = parent === undefined ? [] : await merger.list('--max-count=1', parent);
-      const merged = before && (await merger.apply({ id: tree, tree }, id, before));
-      const next = merged && ('tree' in merged ? merged.tree : await merger.resolveNeighbours());
-      if (next === undefined) return undefined;
-      tree = next;
+      const merged = before && (await joinNeighbours(merger, await merger.apply({ id: tree, tree }, id, before)));
+      if (merged === undefined || 'conflicts' in merged) return undefined;
+      tree = merged.tree;
       trees.push(tree);
     }
     return trees;

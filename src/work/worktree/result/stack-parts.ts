@@ -6,7 +6,7 @@ import type { ItemDivision, MergedPart, PlannedPart } from '#consensus/tasks/tas
 import type { AbortOptions, Worktree } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { finalMessage } from '../commit/commit-message.ts';
-import { joinDocuments } from '../conflicts/documents.ts';
+import { joinDocuments } from '../conflicts/neighbours.ts';
 import { readFileDiffs, withWholeFiles, writePartTree } from '../parts/change.ts';
 import { assignLines, numberLines, parseRanges } from '../parts/lines.ts';
 import { partTrailer } from '../record/task-commits.ts';

@@ -5,7 +5,7 @@ import { listMergedCommits, rewriteWork, undividedReason } from '#consensus/task
 import { type AbortOptions, isMergedInto, type Worktree } from '../../git/place.ts';
 import { type Commit, type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { quotingSubject } from '../commit/commit-message.ts';
-import { joinDocuments } from '../conflicts/documents.ts';
+import { joinDocuments } from '../conflicts/neighbours.ts';
 import { readLog, taskTrailer } from '../record/task-commits.ts';
 import { updateMessage } from './base-commits.ts';
 import { replay, rewritableCommits } from './restack.ts';

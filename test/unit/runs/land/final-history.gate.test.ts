@@ -105,7 +105,7 @@ test('a commit from which a coder has removed an item has a message for the item
   const printed = await night.host();
   expect([night.history(), night.run.files()], printed).toEqual([
     ['feat: add i1, +i1 added'],
-    ['base.txt', 'i1', 'notes'],
+    ['base.txt', 'i1', 'notes.md'],
   ]);
   expect(night.run.git('log', '-1', '--format=%B', 'main')).not.toContain('i2');
 });
@@ -137,7 +137,7 @@ test('git reverts an item whose neighbours have added the next lines, and a task
   }
   expect(night.history().slice(-3)).toEqual([2, 3, 1].map((n) => `Revert "feat: add i${n}", -i${n} added`));
   expect(git('log', '--reverse', '--format=%b', 'main').match(/(?<=reverts commit )\w+/g)).toEqual([i2, i3, i1]);
-  expect(git('show', 'main:notes')).toBe('notes\ni4 added');
+  expect(git('show', 'main:notes.md')).toBe('notes\ni4 added');
 });
 
 test('`land` folds a run that has ended without a target', async () => {

@@ -22,7 +22,7 @@ export interface NightPlan extends Pick<Plan, 'before' | 'into' | 'worktree'> {
   readonly held?: readonly string[];
 }
 
-/** Starts the run, and lets each task add a file and a line of `notes` for each of its items. */
+/** Starts the run, and lets each task add a file and a line of `notes.md` for each of its items. */
 export async function foldedNight(plan: NightPlan): Promise<FoldedNight> {
   const criteria = Object.entries(plan.tasks).flatMap(([task, items]) =>
     items.map((id) => ({ id, text: id, coveredBy: [task], item: {} })),
@@ -32,7 +32,7 @@ export async function foldedNight(plan: NightPlan): Promise<FoldedNight> {
     goal: { criteria, assumptions: [], tester: {}, planner: {}, unfinished: 'skip' },
     worktree: { maxFileBytes: 500, ...(plan.worktree ?? { history: 'linear', commitPerItem: true }) },
     before: (repository) => {
-      repository.commit({ notes: 'notes\n' });
+      repository.commit({ 'notes.md': 'notes\n' });
       return plan.before?.(repository);
     },
   });
@@ -42,7 +42,7 @@ export async function foldedNight(plan: NightPlan): Promise<FoldedNight> {
         ...Object.fromEntries(items.map((item) => [item, `${item} added\n`])),
         ...(plan.held?.includes(id)
           ? { large: `${items[0]} `.repeat(500) }
-          : { notes: [read(cwd, 'notes'), ...items.map((item) => `${item} added\n`)].join('') }),
+          : { 'notes.md': [read(cwd, 'notes.md'), ...items.map((item) => `${item} added\n`)].join('') }),
       });
     await run.work(
       { id, prompt: id, worktree: run.worktree() },
@@ -102,7 +102,7 @@ export class FoldedNight {
       run.swarm.scripts.set(id, () => ({ structured: { summary: 'No way.', tasks: [] } }));
     const repair = (cwd: string) => {
       for (const id of repaired)
-        write(cwd, { [id]: `${id} sound\n`, notes: read(cwd, 'notes').replace(`${id} added`, `${id} sound`) });
+        write(cwd, { [id]: `${id} sound\n`, 'notes.md': read(cwd, 'notes.md').replace(`${id} added`, `${id} sound`) });
     };
     run.swarm.scripts.set('repair', coder('fix: repair', repaired, repair));
   }
@@ -120,7 +120,7 @@ export class FoldedNight {
         const kept = record.goal.items.flatMap(({ id }) => (spec.worktree.takesOut.includes(id) ? [] : id));
         const remove = (cwd: string) => {
           for (const { id } of items) rmSync(join(cwd, id));
-          write(cwd, { notes: ['notes\n', ...kept.map((id) => `${id} added\n`)].join('') });
+          write(cwd, { 'notes.md': ['notes\n', ...kept.map((id) => `${id} added\n`)].join('') });
         };
         await run.work(spec, this.#plan.isShared ? sharing(kept, remove) : () => ({ outcome: 'failed' }));
       } else if (dueCheck(record, tasks, await run.store.level()) === undefined) return;
@@ -133,11 +133,11 @@ export class FoldedNight {
     return (await this.run.host({ beforeClose: () => this.settle().then(beforeClose) })).lines.join('\n');
   }
 
-  /** The commits of `ref` since the base, oldest first, each with the lines that it adds to `notes`. */
+  /** The commits of `ref` since the base, oldest first, each with the lines that it adds to `notes.md`. */
   history(ref = 'main'): readonly string[] {
     const log = this.run.git('log', '--reverse', '--topo-order', '--format=%x00%s', '-p', `${this.run.base}..${ref}`);
     const describe = (commit: string) =>
-      [commit.split('\n', 1), ...(/\+\+\+ b\/notes\n(.*)/s.exec(commit)?.[1].match(/^[+-]i.*/gm) ?? [])].join(', ');
+      [commit.split('\n', 1), ...(/\+\+\+ b\/notes\.md\n(.*)/s.exec(commit)?.[1].match(/^[+-]i.*/gm) ?? [])].join(', ');
     return log.split('\0').slice(1).map(describe);
   }
 

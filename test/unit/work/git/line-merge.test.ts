@@ -1,6 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { mergeLines } from '#work/git/line-merge.ts';
+import { mergeLines as mergeWith } from '#work/git/line-merge.ts';
+
+const mergeLines = (texts) => mergeWith(texts, () => true);
 
 /** One line for each character. */
 const textOf = (letters: string) => [...letters].map((letter) => `${letter}\n`).join('');

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { readParts } from '#work/attempt/delivery/division-answer.ts';
 import { assignLines, fileAtPart, formatRanges, numberLines, parseRanges } from '#work/worktree/parts/lines.ts';
 import { formatNumberedDiff } from '#work/worktree/parts/numbered-diff.ts';
 
@@ -48,6 +49,30 @@ test.each([
   const change = numberLines([fileOf('-a', '+b', '+c'), { ...fileOf(), path: 'g', lines: undefined }]);
   expect(assignLines([{ lines: '2', drafts: [{ line, text: 'x' }] }, { lines: '1,3-4' }], change)).toBe(
     `commit 1 has a draft of ${line}, which is no added line of a later commit`,
+  );
+});
+
+test.each([
+  { why: 'a setting before its section', diff: [' db:', '+cache:', '+  ttl: 5'], ranges: ['2', '1'], isEarly: true },
+  {
+    why: 'an entry before its heading',
+    diff: ['+## New', ' ', '+- a'],
+    ranges: ['2', '1'],
+    path: 'a.md',
+    isEarly: true,
+  },
+  { why: 'a setting after its section', diff: ['+cache:', '+  ttl: 5'], ranges: ['1', '2'] },
+  { why: 'lines of one level in any order', diff: ['+import a', '+import b'], ranges: ['2', '1'] },
+  {
+    why: 'a line of a function whose signature changes later',
+    diff: ['-f(a):', '+f(b):', '+  x'],
+    ranges: ['3', '1-2'],
+  },
+])('the order of a division: $why', ({ diff, isEarly, path = 'f', ranges }) => {
+  const change = numberLines([{ ...fileOf(...diff), path }]);
+  const commits = ranges.map((lines) => ({ message: 'Add it', items: [], lines }));
+  expect(readParts({ commits }, { change, items: [], mayFold: true, required: [] })).toEqual(
+    isEarly ? expect.stringMatching(/^line 2 stands below line 1/) : commits,
   );
 });
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { isolateSteps } from '#work/worktree/result/commit-copies.ts';
 import { applyFold, sinkMerge } from '#work/worktree/result/fold-steps.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -32,7 +33,7 @@ function historyOf(base: Files, steps) {
   });
 }
 
-test('items that add and repair neighbouring lines end with one commit each, and those that are taken out with none', async () => {
+test('items that add and repair neighbouring lines of documents end with one commit each, and those that are taken out with none', async () => {
   const line = fc.record({ item: fc.nat(3), path: fc.constantFrom('f', 'g'), repairs: fc.nat(2) });
   const scenario = fc.record({
     lines: fc.array(line, { minLength: 1, maxLength: 12 }),
@@ -44,7 +45,7 @@ test('items that add and repair neighbouring lines end with one commit each, and
     const filesAt = (counts: readonly number[]) => {
       const texts = lines.map(({ item, repairs }, at) => counts[item] && `${at}.${Math.min(repairs, counts[item])}\n`);
       const textOf = (path: string) => texts.filter((text, at) => text && lines[at].path === path).join('');
-      return { f: textOf('f'), g: textOf('g') };
+      return { 'f.md': textOf('f'), 'g.md': textOf('g') };
     };
     const [rounds, commits] = [[0, 0, 0, 0], {}];
     const base = filesAt(rounds);
@@ -109,6 +110,26 @@ test.each([
     history: [['b+a+removal', { f: 'helper\nb\n' }]],
   },
   {
+    why: 'a removed item leaves the history although later ones have added and repaired the next lines',
+    commits: {
+      a: { f: 'list\na\n' },
+      b: { f: 'list\na\nb\n' },
+      c: { f: 'list\nc\na\nB\n' },
+      removal: { f: 'list\nc\nB\n' },
+    },
+    fold: CANCEL,
+    history: [
+      ['b', { f: 'list\nb\n' }],
+      ['c', { f: 'list\nc\nB\n' }],
+    ],
+  },
+  {
+    why: 'a repair that adds to the section of a later item stays apart',
+    commits: { a: { f: 'list\na\n' }, b: { f: 'list\na\n[b]\n' }, repair: { f: 'list\na\n[b]\nA\n' } },
+    fold: JOIN,
+    history: undefined,
+  },
+  {
     why: 'what a removal has left, and no other item changes, keeps both commits',
     commits: { a: { f: 'helper\na\n' }, removal: { f: 'helper\n' } },
     fold: CANCEL,
@@ -121,14 +142,25 @@ test.each([
 test.each([
   {
     why: 'moves before the work',
-    merged: 'list\na\nuser\n',
+    merged: 'user\nlist\na\n',
     history: [
-      ['merge', { f: 'list\nuser\n' }],
-      ['a', { f: 'list\na\nuser\n' }],
+      ['merge', { f: 'user\nlist\n' }],
+      ['a', { f: 'user\nlist\na\n' }],
     ],
   },
   { why: 'stays if it has resolved a conflict', merged: 'list\na and user\n', history: undefined },
 ])('the merge of a commit of the user $why', ({ history, merged }) => {
   const steps = stepsOf(BASE, { a: { f: 'list\na\n' }, merge: { f: merged } });
   expect(historyOf(BASE, sinkMerge(steps, 'merge', new Set(['merge'])))).toEqual(history);
+});
+
+test.each([
+  { why: 'an entry needs no other entry', path: 'NEWS.md', texts: ['- a\n', '- a\n- b\n'], needed: 'b' },
+  { why: 'an entry needs its heading', path: 'NEWS.md', texts: ['# New\n', '# New\n- b\n'], needed: 'a b' },
+  { why: 'a setting needs the one before it', path: 'app.env', texts: ['a=1\n', 'a=1\nb=2\n'], needed: 'a b' },
+  { why: 'a revert needs the neighbours of its lines', path: 'f', texts: ['a\n', 'a\nx\n', 'x\n'], needed: 'a b c' },
+])('in a pull request of its own, $why', async ({ needed, path, texts }) => {
+  const steps = stepsOf({ [path]: '' }, Object.fromEntries(texts.map((text, at) => ['abc'[at], { [path]: text }])));
+  const isolated = await isolateSteps(steps, new Set(steps.at(-1).commits));
+  expect(isolated.flatMap(({ commits }) => commits).join(' ')).toBe(needed);
 });

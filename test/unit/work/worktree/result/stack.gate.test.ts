@@ -70,6 +70,7 @@ describe('stackWork', () => {
   test.each([
     { file: 'NOTES.md', later: 'old\nb\n', merged: 'old\na\nb\n' },
     { file: 'NOTES.md', earlier: 'a\n', later: 'b\n' },
+    { file: 'NOTES.md', earlier: 'old\n# New\na\n', later: 'old\nb\n', merged: 'old\nb\n# New\na\n' },
     { file: 'CLAUDE.md', later: 'old\nb\n' },
     { file: 'notes.js', later: 'old\nb\n' },
   ])('joins only neighbouring lines, and only in documentation: %j', async (row) => {
