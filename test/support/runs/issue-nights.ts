@@ -1,5 +1,7 @@
 /** The nights of a backlog without processes: the selection of `plan`, a real repository, and GitHub's schema. */
+
 import { type ItemPull, withPullRequests } from '#consensus/tasks/run/item-pulls.ts';
+import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { readSelectedIssues } from '#integrations/import/github.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { describeChanges } from '#runs/planning/earlier-change.ts';
@@ -9,6 +11,7 @@ import { describeReturns, describeSkips } from '#runs/planning/issue-skips.ts';
 import { listRemarks, listToldAttempts } from '#runs/planning/issue-threads.ts';
 import { toCloneHistory } from '#runs/read/issue-attempts.ts';
 import { readIssueRecords } from '#runs/read/issue-records.ts';
+import { laterRevertsAmong } from '#runs/read/later-reverts.ts';
 import { GitHubModel, type Pull } from '../forge/github-model.ts';
 import { ghOf } from '../forge/github-server.ts';
 import type { MockIssue } from '../forge/issue-resolvers.ts';
@@ -96,6 +99,50 @@ export class IssueNights {
     this.#git('commit', '--message', `Revert "Do #${number}"\n\n${reason}`);
   }
 
+  /**
+   * Records `task revert` for the latest fix of an issue, in a run whose landing fails. Returns that run, and a function that
+   * delivers it by itself or with a follow-up. Without `into`, it opens a pull request.
+   */
+  startRevert(number: number, into?: string) {
+    const [id, item] = [`revert-${this.runs.length}`, `item-${number}`];
+    const { run: origin, tasks } = this.runs.findLast(({ run }) =>
+      run.goal?.items.some((one) => one.id === item && one.state === 'done'),
+    );
+    const continues = origin.result === null ? [origin.id] : [];
+    const task = { ...TASK, id: `${id}/revert`, runId: id, merged: true, source: revertSourceOf(tasks[0], item) };
+    const revert = this.#addLaterRun(id, { revertsIn: origin.key, worktrees: { continues } }, [task]);
+    const deliver = (by: 'follow-up' | 'land'): Pull | undefined => {
+      const settings = { worktrees: { continues: [...continues, id] } };
+      const carrier = by === 'land' ? revert : this.#addLaterRun(`${id}-follow-up`, settings, []);
+      const pull = into === undefined ? this.model.open(`raft/${carrier.id}/result`) : undefined;
+      const pullRequest = pull ? `https://github.com/acme/app/pull/${pull.number}` : null;
+      carrier.result = { into: into ?? null, pullRequest, error: null };
+      const unlanded = origin.result === null ? origin.goal.items.filter(({ state }) => state === 'done') : [];
+      if (unlanded.length > 0) this.#git('merge', '--ff-only', unlanded.at(-1).commits[0].commit);
+      return pull;
+    };
+    return { deliver, origin: origin.id, run: revert };
+  }
+
+  #addLaterRun(id: string, settings: object, tasks: readonly object[]) {
+    const result = { into: null, pullRequest: null, error: 'a file is in the way' };
+    const run = { ...RUN, id, key: id, createdAt: this.#tick(), result, settings: JSON.stringify(settings) };
+    this.runs.push({ run, tasks });
+    return run;
+  }
+
+  /** The runs as every reader gets them, with the reverts of later runs. */
+  readRuns() {
+    const logged = this.runs.map(({ run, tasks }) => ({ run, log: { tasks: async () => tasks } }));
+    const withLaterReverts = laterRevertsAmong(logged.toReversed());
+    return Promise.all(
+      logged.map(async (one) => {
+        const run = await withLaterReverts(one);
+        return { run, tasks: markReverted(await one.log.tasks(), run.reverted?.tasks) };
+      }),
+    );
+  }
+
   #git(...args: readonly string[]): void {
     this.repository.git(...args);
     this.#tip = this.repository.git('rev-parse', 'main');
@@ -110,7 +157,7 @@ export class IssueNights {
       return tool(...call);
     };
     const read = await readSelectedIssues(gh, { numbers: named, label: ['ready'], fields: ['comments', 'events'] });
-    const history = toCloneHistory(this.runs, this.plannings);
+    const history = toCloneHistory(await this.readRuns(), this.plannings);
     const records = await readIssueRecords(read, { goal, history, repository: top });
     const { candidates, leftOut, source } = listCandidates(read, records);
     const sized = candidates.map((one) => ({ ...one, bytes: 0 }));

@@ -1,6 +1,9 @@
 /** Weeks of nights, between which a maintainer decides. A plain model of what the maintainer expects says which issues are due. */
+
 import { expect, test } from 'vitest';
 import { createRandom } from '#consensus/raft/random.ts';
+import { listClosingSections } from '#runs/read/closing-message.ts';
+import type { Pull } from '../../../support/forge/github-model.ts';
 import { ENDS, IssueNights } from '../../../support/runs/issue-nights.ts';
 import { SEED } from '../../../support/seed.ts';
 
@@ -14,6 +17,8 @@ interface Expected {
   hasNews?: boolean;
   isReopened?: boolean;
   awaits?: number;
+  /** Its `task revert`, until the target has that. `pull` is the pull request that waits for its merge. */
+  revert?: ReturnType<IssueNights['startRevert']> & { pull?: Pull };
   /** What its next agents must be told. */
   mustHear: string[];
 }
@@ -44,10 +49,10 @@ class Weeks {
 
   isClosed = (number: number) => this.nights.issue(number).state === 'CLOSED';
 
-  isDue = ({ awaits, hasNews, isReopened, status }: Expected, number: number) => {
+  isDue = ({ awaits, hasNews, isReopened, revert, status }: Expected, number: number) => {
     const other = awaits && this.expected[awaits - 1];
     const isFreed = other && (this.isClosed(awaits) || (other.status === 'delivered' && !other.isReopened));
-    const isWoken = status === 'waits' ? hasNews || isFreed : status === 'delivered' && isReopened;
+    const isWoken = status === 'waits' ? hasNews || isFreed : status === 'delivered' && isReopened && !revert;
     return !this.isClosed(number) && (status === 'ready' || isWoken);
   };
 
@@ -89,6 +94,25 @@ class Weeks {
     Object.assign(one, { hasNews: true, isReopened: true });
   }
 
+  removeFromTarget(number: number, one: Expected): void {
+    this.nights.revert(number, 'It broke the export.');
+    if (this.isClosed(number)) this.reopen(number, one);
+    if (!this.setting.isFresh) one.mustHear.push('reverted: ', ...(one.revert ? [] : ['It broke the export.']));
+    Object.assign(one, { status: 'ready', revert: undefined });
+  }
+
+  /** Checks that no summary calls an issue reverted while the target has it, and that it says what the revert needs. */
+  async checkSummaries(): Promise<void> {
+    const runs = await this.nights.readRuns();
+    for (const number of this.numbers(({ revert }) => revert)) {
+      const { origin, pull, run: later } = this.expected[number - 1].revert;
+      const { run, tasks } = runs.find((one) => one.run.id === origin);
+      expect(run.goal.items.find(({ id }) => id === `item-${number}`).state).toBe('done');
+      const step = pull ? `/pull/${pull.number} is merged` : `raft-manager land ${later.id}`;
+      expect(JSON.stringify(listClosingSections(run, tasks))).toContain(step);
+    }
+  }
+
   readonly actions = {
     open: () => {
       this.nights.add();
@@ -104,12 +128,25 @@ class Weeks {
       }, 'waits'),
     revert: () =>
       this.on(
-        ({ status }) => status === 'delivered',
+        ({ revert, status }) => status === 'delivered' && !revert,
+        (number, one) => this.removeFromTarget(number, one),
+      ),
+    revertAndFailToLand: () =>
+      this.on(
+        ({ revert, status }) => status === 'delivered' && !revert && !this.setting.isFresh,
         (number, one) => {
-          this.nights.revert(number, 'It broke the export.');
+          one.revert = this.nights.startRevert(number, this.setting.delivery === 'land' ? 'main' : undefined);
           if (this.isClosed(number)) this.reopen(number, one);
-          one.status = 'ready';
-          if (!this.setting.isFresh) one.mustHear.push('reverted: ', 'It broke the export.');
+        },
+      ),
+    deliverRevert: () =>
+      this.on(
+        ({ revert }) => revert,
+        (number, one) => {
+          const { revert } = one;
+          if (revert.pull) revert.pull.state = 'MERGED';
+          else revert.pull = revert.deliver(this.pick(['land', 'follow-up'] as const));
+          if (revert.pull?.state !== 'OPEN') this.removeFromTarget(number, one);
         },
       ),
     reopen: () => this.on((_, number) => this.isClosed(number), this.reopen.bind(this)),
@@ -142,6 +179,7 @@ class Weeks {
   /** Returns how many issues the night has taken. */
   async night(): Promise<number> {
     if (this.setting.isFresh) for (const state of [this.nights.runs, this.nights.plannings]) state.length = 0;
+    await this.checkSummaries();
     const { numbers, told } = await this.nights.plan({ limit: LIMIT });
     expect(numbers).toEqual(this.numbers(this.isDue).slice(0, LIMIT));
     for (const number of numbers.filter((one) => this.expected[one - 1].mustHear.length > 0)) {
@@ -161,9 +199,10 @@ class Weeks {
     if (awaiting) items[awaiting] = { ...ENDS.asked, of: `item-${asked}` };
     if (this.random() < 0.15) return void this.nights.run(items, 'none', { state: 'cancelled' });
     const { delivery } = this.setting;
+    const regretted = this.pickRegretted(ends);
     const own = delivery === 'per-item' ? this.nights.runPerItem(items) : [];
     for (const [number, one] of own) this.pulls.push({ pull: one, all: [number], fixed: [number] });
-    const pull = delivery === 'per-item' ? undefined : this.nights.run(items, delivery);
+    const pull = delivery === 'per-item' ? undefined : this.nights.run(items, regretted ? 'none' : delivery);
     if (pull) this.pulls.push({ pull, all: numbers, fixed: numbers.filter((number) => ends.get(number) === 'fixed') });
     const fixed = delivery === 'land' ? 'delivered' : 'in-review';
     // A description does not name the commits that were taken out.
@@ -173,6 +212,21 @@ class Weeks {
       this.expected[number - 1] = { status: end === 'fixed' ? fixed : 'waits', mustHear };
     }
     if (awaiting) this.expected[awaiting - 1].awaits = asked;
+    this.revertBeforeLanding(regretted);
+  }
+
+  /** A fixed issue of a night that does not land by itself, if this is such a night. */
+  pickRegretted(ends: ReadonlyMap<number, string>): number | undefined {
+    const isKept = this.setting.delivery === 'land' && this.random() < 0.3;
+    return isKept ? this.pick([...ends.keys()].filter((number) => ends.get(number) === 'fixed')) : undefined;
+  }
+
+  /** Reverts an issue of a run that has not landed, if there is one, and lands the others with a follow-up. */
+  revertBeforeLanding(number: number | undefined): void {
+    if (number === undefined) return;
+    const revert = this.nights.startRevert(number, 'main');
+    revert.deliver('follow-up');
+    this.removeFromTarget(number, Object.assign(this.expected[number - 1], { revert }));
   }
 }
 
