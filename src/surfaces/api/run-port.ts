@@ -23,7 +23,7 @@ export interface RunBudget {
 export interface ProjectOptions {
   /** A directory in the project. Relative paths are resolved against it. Default: the current directory. */
   readonly cwd?: string;
-  /** State directory. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the project. */
+  /** State directory. Default: `RAFT_MANAGER_DIR`, or that of the project. */
   readonly dir?: string;
   /** Receives what the command line would print as a warning. Default: `process.emitWarning`. */
   onWarning?(text: string): void;
