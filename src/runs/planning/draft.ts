@@ -78,9 +78,10 @@ import { plannerConfinement } from './planner-sandbox.ts';
 import { findPlanningBase } from './planning-base.ts';
 import { projectChoice, readPlan, summaryToRevise } from './read-plan.ts';
 import { requireChecks } from './required-checks.ts';
-import { checkedText, type Objective, readObjective, withReplies, withRevision } from './specification.ts';
+import { checkedText, composeObjective, type Objective, withReplies, withRevision } from './specification.ts';
 import { taskLimits, withAllowedLimits } from './task-limits.ts';
 import { withTesterAreas } from './tester-areas.ts';
+import { readOpenTickets } from './ticket-skips.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
 
@@ -173,7 +174,8 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   if (revise !== undefined) checkedText(revise.text, 'revision');
   // Warnings have positions in the revised text.
   const current = revise && (await readPlan(revise.plan, out, { ...planning, warn: () => undefined }));
-  const objective = current ?? (await readObjective(planning, { cwd, issues: planning.backlog?.text }));
+  const tickets = await readOpenTickets(planning);
+  const objective = current ?? composeObjective(planning, { file: tickets?.text, issues: planning.backlog?.text });
   const { base, notes, repository, root } = await checkRepository(cwd, {
     fetched,
     goalFile: planning.from,
@@ -210,7 +212,9 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   const text = await withRoles(draft.text, planning, { agent, client, current, repository });
   signal.throwIfAborted();
   planning.backlog?.claim.record({ planId: readPlanId(text) });
-  return readPlan({ ...draft, text }, out, planning);
+  const drafted = await readPlan({ ...draft, text }, out, planning);
+  tickets?.record(drafted);
+  return drafted;
 }
 
 function verifyOf({ choices }: PlanDraft): string | undefined {

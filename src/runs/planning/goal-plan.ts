@@ -30,6 +30,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly limit?: number;
   /** Whether the run will open a pull request, so that its target is fetched first. Default: the project's key. */
   readonly pr?: boolean;
+  /** Whether that pull request includes the commits of the checkout, so that the planner reads them. */
+  readonly withBase?: boolean;
   /** Whether each issue will get a pull request, which lowers `limit`. Default: the project's key. */
   readonly prPerItem?: boolean;
   /** Whether the run starts as soon as it is planned. It then needs a test command, and a sandbox if its agents do. */
@@ -122,7 +124,7 @@ export interface GoalPlan extends GoalSummary {
   readonly into?: string;
   /** The result is pushed and opened as a pull request, with `into` as its base. */
   readonly pr?: boolean;
-  /** The fetched commit that the planner has read, because the checkout was behind the target of the pull request. */
+  /** The commit of the pull request's target that the planner has read. Absent if it has read the checkout. */
   readonly base?: string;
   /** The whole request if `goal` is only its start, and the revisions. Every agent receives it with the goal. */
   readonly specification?: string;

@@ -26,18 +26,17 @@ export interface Objective {
 }
 
 /**
- * Combines the goal and the specification file of a request with the text of its `issues`.
+ * Combines the goal of a request with the text of its `file` and of its `issues`.
  *
- * @throws SwarmError BAD_INPUT if the request is empty, too long or not text, or its file cannot be read.
+ * @throws SwarmError BAD_INPUT if the request is empty, too long or not text.
  */
-export async function readObjective(
-  request: GoalRequest,
-  { cwd, issues }: { readonly cwd: string; readonly issues?: string | undefined },
-): Promise<Objective> {
-  const { from, goal } = request;
+export function composeObjective(
+  { goal }: GoalRequest,
+  { file, issues }: Readonly<Partial<Record<'file' | 'issues', string | undefined>>>,
+): Objective {
   const parts = [
-    ...((from ?? issues) !== undefined && (goal ?? '').trim() === '' ? [] : [checkedText(goal, 'goal')]),
-    ...(from === undefined ? [] : [await readSpecification(from, request, cwd)]),
+    ...((file ?? issues) !== undefined && (goal ?? '').trim() === '' ? [] : [checkedText(goal, 'goal')]),
+    ...(file ? [file] : []),
     ...(issues === undefined ? [] : [issues]),
   ];
   return objectiveOf(parts.join('\n\n'));
@@ -84,7 +83,8 @@ export function checkedText(text: string | undefined, what: keyof typeof EXAMPLE
 
 const TOO_LONG = `exceeds the limit of ${MAX_SPECIFICATION_BYTES / 1024} KiB; plan one part at a time`;
 
-async function readSpecification(path: string, { signal, stdin }: GoalRequest, cwd: string): Promise<string> {
+/** The text of a specification file, with Unix line endings. @throws SwarmError BAD_INPUT if it is unreadable, empty or too long. */
+export async function readSpecification(path: string, { signal, stdin }: GoalRequest, cwd: string): Promise<string> {
   const invalid = (reason: string) => new SwarmError('BAD_INPUT', `${path}: ${reason}`, { file: path });
   const chunks: Buffer[] = [];
   let length = 0;

@@ -139,7 +139,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     ...pickFields(['keepAwake'], parsed),
     ...(await choosePushUnfinished(parsed.pushUnfinished, present({ isEmbedded, worktrees }), warn)),
     startKeys: pickFields(FIXED_KEYS, parsed),
-    ...(file !== undefined && present({ fileSha256: parsed.origin.sha256, planId: parsed.origin.planId })),
+    ...present({ fileSha256: file && parsed.origin.sha256, planId: parsed.origin.planId }),
     ...present({ isEmbedded, merging, planning: planning?.usage, usesMembers, worktrees }),
     ...followSettings(taskFile, given, worktrees),
   };

@@ -1,4 +1,4 @@
-/** Reads what the runs and the planners of this clone have done with GitHub issues. */
+/** Reads what the runs and the planners of this clone have done with GitHub issues and the tickets of files. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { type IssueAttempt, listAttempts } from '#consensus/tasks/issue/attempt.ts';
@@ -38,6 +38,11 @@ export async function readCloneHistory(context: Omit<ReadContext, 'warn'>): Prom
   return toCloneHistory(runs, plannings);
 }
 
+/** The source of the attempts at the item or task `id` of a plan, which stands for a ticket. */
+export function formatTicketSource(planId: string, id: string): string {
+  return `ticket:${planId}/${id}`;
+}
+
 interface RunWithTasks {
   readonly run: RunJson;
   readonly tasks: readonly TaskJson[];
@@ -53,7 +58,9 @@ export function toCloneHistory(
     // A plan that has lost its id is taken for the latest one. Plans with the same text have the same id.
     const { planId } = readOrigins(run);
     const earlier = plannings.filter((one) => one.at <= run.createdAt && (planId ?? one.planId) === one.planId);
-    return listAttempts(withOwnItems(run, records), tasks).map((attempt) => ({
+    const ids = earlier.flatMap((one) => one.tickets ?? []).flatMap((ticket) => ticket.ids);
+    const tickets = new Map(planId === undefined ? [] : ids.map((id) => [id, formatTicketSource(planId, id)]));
+    return listAttempts(withOwnItems(run, records), tasks, tickets).map((attempt) => ({
       ...attempt,
       seen: earlier.findLast(({ marks }) => attempt.source in marks)?.marks[attempt.source],
     }));

@@ -1,4 +1,4 @@
-/** Collects the facts about GitHub issues from this clone, GitHub and git, and returns where each stands. */
+/** Collects the facts about GitHub issues and tickets from this clone, GitHub and git, and returns where each stands. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import type { IssueAttempt } from '#consensus/tasks/issue/attempt.ts';
@@ -7,10 +7,13 @@ import {
   type IssueFacts,
   type IssueRecord,
   listAwaitedIssues,
+  type PastPullFacts,
 } from '#consensus/tasks/issue/record.ts';
 import { loadPastPulls } from '#integrations/forges.ts';
 import type { ProposedIssues, SelectedIssues } from '#integrations/import/github.ts';
-import { sourceOfIssue } from '#integrations/import/github-repository.ts';
+import { Permissions } from '#integrations/import/github-access.ts';
+import { repositoryAt, sourceOfIssue } from '#integrations/import/github-repository.ts';
+import type { Tool } from '#integrations/import/tool.ts';
 import { listNeededIssues, readActivities } from '#integrations/issues/activity.ts';
 import { listNamedIssues } from '#integrations/issues/references.ts';
 import { listDescribedAttempts } from '#integrations/pull-request/described-attempts.ts';
@@ -43,12 +46,7 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   const { described, pulls } = await readPulls(read, history);
   const all = [...history.attempts, ...described];
   const own = ofSelected(all, read);
-  const targetOf = ({ isMerged, landedOn, pullRequest = '', run }: IssueAttempt): string | undefined => {
-    if (landedOn !== undefined) return history.elsewhere.has(run?.id ?? '') ? undefined : `refs/heads/${landedOn}`;
-    const pull = pulls.get(pullRequest);
-    return isMerged || pull?.state === 'MERGED' ? pull?.baseTip : undefined;
-  };
-  const gone = await findGoneAttempts(own, targetOf, request);
+  const gone = await findGoneAttempts(own, pulls, request);
   const awaited = [
     ...own.flatMap(listAwaitedIssues).map((source) => Number(parseIssueSource(source)?.number)),
     ...selected.flatMap((issue) => listNeededIssues(issue, read)),
@@ -60,14 +58,34 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   });
 }
 
+/** The records of the tickets with these sources. GitHub is asked only about their pull requests. @throws SwarmError if it fails. */
+export async function readTicketRecords(
+  sources: readonly string[],
+  request: Omit<RecordRequest, 'goal'> & { readonly gh: Tool },
+): Promise<ReadonlyMap<string, IssueRecord>> {
+  const { gh, history } = request;
+  const own = history.attempts.filter(({ source }) => sources.includes(source));
+  const urls = own.flatMap(listPullUrls);
+  const repository = urls[0] === undefined ? undefined : repositoryAt(urls[0]);
+  const access = repository && { gh, repository, permissions: new Permissions(gh, repository) };
+  const pulls = new Map(access && (await (await loadPastPulls()).readPastPulls(urls, access)));
+  // A comment is no news, because the agents of a ticket would not get it.
+  for (const [url, pull] of pulls)
+    pulls.set(url, { ...pull, comments: [], ...(history.pulls.get(url) && { state: 'MERGED' }) });
+  const gone = await findGoneAttempts(own, pulls, request);
+  const attempts = Map.groupBy(
+    own.map((attempt) => ({ ...attempt, goneFrom: gone.get(attempt) })),
+    ({ source }) => source,
+  );
+  return new Map(sources.map((source) => [source, findIssueRecord(source, { attempts, pulls })]));
+}
+
 /** The pull requests of the selected issues, and the attempts of the runs that only their descriptions tell of. */
 async function readPulls(read: SelectedIssues, { attempts, branches, pulls: own }: CloneHistory) {
   const { listResultPulls, readPastPulls } = await loadPastPulls();
   const listed = await listResultPulls(Math.min(...read.selected.map(({ number }) => number)), read);
   const unknown = [...listed.keys()].filter((url) => !own.has(url));
-  const known = ofSelected(attempts, read).flatMap((one) =>
-    [one.pullRequest ?? [], one.pendingRevert?.pullRequest ?? []].flat(),
-  );
+  const known = ofSelected(attempts, read).flatMap(listPullUrls);
   const pulls = new Map(await readPastPulls([...unknown, ...known], read));
   // Some merge queues close a pull request that they have landed.
   for (const [url, pull] of pulls) if (own.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
@@ -78,6 +96,10 @@ async function readPulls(read: SelectedIssues, { attempts, branches, pulls: own 
     return isOfOwnRun ? rows.map((row) => ({ ...row, outcome: 'unfinished', startedAt: 0 })) : rows;
   });
   return { described, pulls };
+}
+
+function listPullUrls({ pendingRevert, pullRequest }: IssueAttempt): readonly string[] {
+  return [pullRequest ?? [], pendingRevert?.pullRequest ?? []].flat();
 }
 
 function ofSelected(
@@ -125,9 +147,14 @@ function findRecords(
 /** The fixed attempts whose change is gone from their target, each with its tip. A target that git lacks has the change. */
 async function findGoneAttempts(
   attempts: readonly IssueAttempt[],
-  targetOf: (attempt: IssueAttempt) => string | undefined,
-  place: Pick<RecordRequest, 'repository'>,
+  pulls: ReadonlyMap<string, PastPullFacts & { readonly baseTip: string | undefined }>,
+  { history, ...place }: Omit<RecordRequest, 'goal'>,
 ): Promise<ReadonlyMap<IssueAttempt, string>> {
+  const targetOf = ({ isMerged, landedOn, pullRequest = '', run }: IssueAttempt): string | undefined => {
+    if (landedOn !== undefined) return history.elsewhere.has(run?.id ?? '') ? undefined : `refs/heads/${landedOn}`;
+    const pull = pulls.get(pullRequest);
+    return isMerged || pull?.state === 'MERGED' ? pull?.baseTip : undefined;
+  };
   const fixed = attempts.filter(({ outcome }) => outcome === 'fixed');
   const gone = new Map<IssueAttempt, string>();
   for (const target of new Set(fixed.map(targetOf))) {

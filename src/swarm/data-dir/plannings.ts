@@ -1,4 +1,4 @@
-/** The files in which `plan` records the GitHub issues that it has taken: a directory for each call, locked while it plans. */
+/** The files in which `plan` records the GitHub issues and the tickets that it has taken: a directory for each call, locked while it plans. */
 
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
@@ -26,12 +26,14 @@ export interface IssuePlanning {
   readonly planId?: string | undefined;
   /** What it has said about each, if it has found none to work on, so that no run follows. */
   readonly outcomes?: Readonly<Record<string, ItemOutcome>>;
+  /** The tickets of its file, each with the ids of the items that stand for it, or in a plan without items, of the tasks. */
+  readonly tickets?: readonly { readonly digest: string; readonly ids: readonly string[] }[];
 }
 
 /** The hold of a process on the issues that it plans. */
 export interface IssueClaim {
   /** Adds what has come of the planning. @throws if the file cannot be written. */
-  record(answer: Pick<IssuePlanning, 'outcomes' | 'planId'>): void;
+  record(answer: Pick<IssuePlanning, 'outcomes' | 'planId' | 'tickets'>): void;
   release(): void;
 }
 
@@ -60,6 +62,14 @@ export async function lockSelection({ plannings, state }: Project, signal?: Abor
     const unlock = orElse(() => lockFolder(plannings, SELECTION_TTL_MS), ifCode('DATA_LOCKED'));
     if (unlock !== undefined) return unlock;
   }
+}
+
+/** Records the tickets of a plan. @throws as `prepareStateFolder` */
+export function recordTickets(project: Project, plan: Pick<IssuePlanning, 'planId' | 'tickets'>): void {
+  prepareStateFolder(project.state);
+  const claim = claimIssues(project, {});
+  claim.record(plan);
+  claim.release();
 }
 
 /** Records that this process plans the issues of `marks`. Call it within `lockSelection`. */

@@ -192,3 +192,40 @@ test('a night that only asks is not repeated, and a second plan leaves the issue
   await plan('item-3: Blue.');
   expect(project.read('prompt')).toMatch(/item-3: Blue.*An earlier run has asked:\\n> Red or blue/s);
 });
+
+test('`--from` skips a ticket that has landed, until it is edited or its change is gone', async () => {
+  const backlog = new BacklogProject([]);
+  const { project, repository } = backlog;
+  const criteria = [
+    item(1, { coveredBy: ['fixes'] }),
+    item(2, { coveredBy: [], outcome: { is: 'open', reason: 'Red?' } }),
+  ];
+  const answer = JSON.stringify({ criteria, tasks: PLAN.tasks });
+  const executor = backlog.agent(`: \${TASK_ID:=plan}; cp "$1" "$here/prompt-$TASK_ID"
+    case $TASK_ID in
+      plan) echo '${answer}' ;;
+      check*) node -e '${TESTER}' "$1" ;;
+      *) echo hello >item-1; echo DONE ;;
+    esac`);
+  const plan = (tickets: string, ...flags: readonly string[]) => {
+    project.write('prompt-plan', '');
+    const from = project.write('tickets.md', tickets);
+    return backlog.command('plan', '--from', from, '--executor', executor, '--verify', 'true', '--no-review', ...flags);
+  };
+  await plan('# Tickets\n1. Greet.\n2. Paint.', '--run', '--yes', '--agents', '1');
+  const commit = repository.git('rev-parse', '--short=12', 'main');
+
+  const { stderr } = await plan('# Tickets\r\n1. Paint.\r\n2. Greet.\r\n3. Wave.', '--force');
+  expect(stderr).toMatch(new RegExp(`skipped: "2. Greet." has landed on main .*${commit}`));
+  expect(project.read('prompt-plan')).toContain('# Tickets\\n1. Paint.\\n3. Wave.');
+  const empty = await plan('# Tickets\n1. Greet.', '--force', '--allow-empty');
+  expect([empty.exitCode, empty.stdout, project.read('prompt-plan')]).toEqual([
+    0,
+    expect.stringMatching(/^nothing/),
+    '',
+  ]);
+  expect((await plan('# Tickets\n1. Greet twice.', '--force')).stderr).not.toContain('skipped');
+  repository.git('revert', '--no-edit', commit);
+  await plan('# Tickets\n1. Greet.', '--force');
+  expect(project.read('prompt-plan')).toContain('1. Greet.');
+});

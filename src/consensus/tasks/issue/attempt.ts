@@ -16,7 +16,7 @@ import type { IssueMark } from './mark.ts';
 export type IssueOutcome = 'asked' | 'fixed' | 'given-up' | 'needless' | 'reverted' | 'unfinished';
 
 export interface IssueAttempt {
-  /** The issue, as `OWNER/NAME#NUMBER`. */
+  /** The issue, as `OWNER/NAME#NUMBER`, or the name that `listAttempts` was given for a ticket. */
   readonly source: string;
   readonly outcome: IssueOutcome;
   /** The run that has made it. Absent if only a planner has seen the issue, or only a pull request tells of the run. */
@@ -50,17 +50,31 @@ export interface IssueAttempt {
   readonly pendingRevert?: PendingRevert | undefined;
 }
 
-/** The attempts of a run, as items or as imported tasks. `tasks` have their reverts marked. */
-export function listAttempts(run: RunJson, tasks: readonly TaskJson[]): readonly IssueAttempt[] {
+/**
+ * The attempts of a run, as items or as imported tasks. `tasks` have their reverts marked. `tickets` has the sources of the items or
+ * tasks that stand for the tickets of a file, by their bare ids.
+ */
+export function listAttempts(
+  run: RunJson,
+  tasks: readonly TaskJson[],
+  tickets: ReadonlyMap<string, string> = new Map(),
+): readonly IssueAttempt[] {
   const { createdAt, endedAt, goal, id, landedPart, result, state } = run;
   // A follow-up has the attempt at an item that it works on.
   const items = goal?.items?.filter((item) => item.run === undefined || item.tasks.length === 0) ?? [];
   const work = [
-    ...items.map((item) => describeItem(item, run, tasks)),
-    ...tasks.filter(({ source }) => parseIssueSource(source)).map((task) => describeTask(task, run)),
+    ...items.map((item) => ({
+      ...describeItem(item, run, tasks),
+      source: parseIssueSource(item.source) ? item.source : tickets.get(item.id),
+    })),
+    ...tasks.flatMap((task) => {
+      const ticket = goal?.items === undefined ? tickets.get(bareId(task.id)) : undefined;
+      const source = parseIssueSource(task.source) ? task.source : ticket;
+      return source == null ? [] : { ...describeTask(task, run), source };
+    }),
   ];
   return work.flatMap(({ isHeld, isInPart, pullRequest, source, ...attempt }) => {
-    if (source == null || parseIssueSource(source) === undefined) return [];
+    if (source === undefined) return [];
     const landedOn = result?.into ?? (isInPart ? landedPart?.into : undefined);
     return {
       ...attempt,
@@ -82,14 +96,13 @@ type Work = Pick<
   IssueAttempt,
   'account' | 'commits' | 'isCutShort' | 'of' | 'outcome' | 'pendingRevert' | 'pullRequest'
 > & {
-  readonly source: string | null | undefined;
   readonly isHeld: boolean;
   /** Whether it has landed before the rest of its run. */
   readonly isInPart: boolean;
 };
 
 function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): Work {
-  const { commits = [], delivery, evidence, of, pullRequest, reason, source, state } = item;
+  const { commits = [], delivery, evidence, of, pullRequest, reason, state } = item;
   const tasks = all.filter(({ id }) => item.tasks.includes(bareId(id)));
   const outcome = findOutcome(item, run, tasks);
   const isConfirmed = run.state !== 'running' && (evidence !== undefined || run.goal?.status === 'off');
@@ -100,7 +113,7 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
   const lacksBudget = outcome === 'given-up' && lackedBudget(run, { all, tasks });
   const hasEvidence = outcome === 'given-up' || outcome === 'needless';
   return {
-    ...{ source, outcome, of, pullRequest, isHeld, isInPart: delivery === 'landed' },
+    ...{ outcome, of, pullRequest, isHeld, isInPart: delivery === 'landed' },
     pendingRevert: findPendingRevert(run, item),
     isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
     account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
@@ -127,10 +140,10 @@ function lackedBudget({ budget }: RunJson, { all, tasks }: Record<'all' | 'tasks
 }
 
 function describeTask(task: TaskJson, run: RunJson): Work {
-  const { isLanded, merged, revertedBy, source, state } = task;
+  const { isLanded, merged, revertedBy, state } = task;
   const isFixed = state === 'completed' && whyNotFixed(task) === undefined;
   return {
-    ...{ source, account: '', isHeld: isKept(task), isInPart: isLanded === true },
+    ...{ account: '', isHeld: isKept(task), isInPart: isLanded === true },
     outcome: revertedBy !== undefined ? 'reverted' : isFixed ? 'fixed' : 'unfinished',
     pendingRevert: findPendingRevert(run, { id: '', tasks: [bareId(task.id)] }),
     commits: merged ? listMergedCommits(task) : [],

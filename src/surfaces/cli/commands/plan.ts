@@ -62,7 +62,7 @@ export function definePlan(command: Command): void {
       `maximum number of issues, oldest first (default: ${MAX_ITEMS}; with --pr-per-item 10, less our open pull requests)`,
       parseInteger(1, MAX_ITEMS),
     )
-    .option('--allow-empty', 'exit with 0 if no issue is left to plan')
+    .option('--allow-empty', 'exit with 0 if no issue or ticket is left to plan')
     .option('--out <file>', 'task file to write', 'plan.yaml')
     .option('--force', 'overwrite the task file if it exists')
     .addOption(

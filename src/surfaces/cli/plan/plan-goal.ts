@@ -38,9 +38,9 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   if (checks === undefined) return;
   const into = await targetOf(file.invocation);
   const keys = pickFields(keysOf('plan'), present({ ...given, ...checks, into }));
-  const { from, issue, label, limit, prPerItem, trustLabel } = given;
+  const { from, issue, label, limit, prPerItem, trustLabel, withBase } = given;
   const pr = wantsPullRequest(given) ?? (given.into === false ? false : undefined);
-  const request = present({ goal, from, issue, label, limit, pr, prPerItem, trustLabel, ...keys });
+  const request = present({ goal, from, issue, label, limit, pr, prPerItem, trustLabel, withBase, ...keys });
   const claims: (() => void)[] = [];
   try {
     await (given.run ? planAndRun : planAndSave)({ ...request, onClaim: (release) => claims.push(release) }, file);
@@ -51,7 +51,7 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   }
 }
 
-/** Throws `error`, unless it says that no issue is left and the user allows that. */
+/** Throws `error`, unless it says that no issue or ticket is left and the user allows that. */
 async function endWithoutPlan(error: unknown, invocation: Invocation): Promise<void> {
   const { flags } = invocation;
   const isEmpty = hasCode(error, 'BAD_INPUT') && Boolean(error.details.isEmpty);
@@ -102,8 +102,11 @@ function checkUsage(goal: string | undefined, flags: PlanFlags): void {
   }
   if (flags.limit !== undefined && (flags.label ?? flags.issue) === undefined)
     throw new SwarmError('BAD_INPUT', '--limit counts GitHub issues; add --label, or omit it');
-  if (flags.allowEmpty && (flags.label ?? flags.issue) === undefined)
-    throw new SwarmError('BAD_INPUT', '--allow-empty allows a night without GitHub issues; add --label, or omit it');
+  if (flags.allowEmpty && (flags.from ?? flags.label ?? flags.issue) === undefined)
+    throw new SwarmError(
+      'BAD_INPUT',
+      '--allow-empty allows a night without issues or tickets; add --label or --from, or omit it',
+    );
   if (flags.trustLabel && flags.label === undefined)
     throw new SwarmError('BAD_INPUT', '--trust-label lets a label vouch for issues; add --label, or omit it');
   if (flags.run && !flags.yes && !hasTerminal(flags)) {

@@ -7,7 +7,7 @@ import { readPlanId } from '#definitions/task-file/plan-id.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import { checkPlanPath, savePlan } from '#runs/planning/save.ts';
-import { MAX_SPECIFICATION_BYTES, readObjective } from '#runs/planning/specification.ts';
+import { composeObjective, MAX_SPECIFICATION_BYTES, readSpecification } from '#runs/planning/specification.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { NO_SANDBOX } from '#work/sandbox/availability.ts';
@@ -192,8 +192,8 @@ test('only a task file with a goal gets the installed client, and options outran
 });
 
 describe('a specification', () => {
-  const read = (bytes: Buffer, goal = '') =>
-    readObjective({ goal, from: '-', stdin: Readable.from([bytes]) }, { cwd: '/' });
+  const read = async (bytes: Buffer, goal = '') =>
+    composeObjective({ goal }, { file: await readSpecification('-', { stdin: Readable.from([bytes]) }, '/') });
 
   test.each([
     { why: 'a byte order mark and CRLF', bytes: Buffer.from('\ufeff# Rosé\r\n\r\nSell.\r\n') },
@@ -220,7 +220,7 @@ describe('a specification', () => {
     { from: '.', error: 'is a directory' },
     { from: '/dev/zero', error: 'exceeds the limit' },
   ])('is not read from $from', async ({ error, from }) => {
-    await expect(readObjective({ from }, { cwd: '/' })).rejects.toThrow(error);
+    await expect(readSpecification(from, {}, '/')).rejects.toThrow(error);
   });
 });
 
