@@ -330,7 +330,7 @@ function explainHistory(
       ];
     case 'base-discarded':
       return [
-        `the result builds on ${refusal.commits}, and your branches no longer have all of them`,
+        `the result builds on ${refusal.commits}, which only --with-base publishes`,
         'they are left out when the run finishes',
       ];
     case 'base-removed':
@@ -340,7 +340,7 @@ function explainHistory(
       ];
     case 'landed-without-base':
       return [
-        `${refusal.branch} already has the work, and the result builds on commits that you have discarded`,
+        `${refusal.branch} already has the work, and the result builds on commits that it lacks`,
         `use ${refusal.branch} instead`,
       ];
     case 'base-needed':

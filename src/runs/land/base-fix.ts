@@ -19,7 +19,7 @@ interface BaseFix {
  * Finds a commit of the user that may fix a failing base. Returns undefined unless the run cannot progress because its
  * base fails, and the user has committed since.
  */
-export async function findBaseFix({ project }: RunContext, store: RunStore): Promise<BaseFix | undefined> {
+export async function findBaseFix({ project, warn }: RunContext, store: RunStore): Promise<BaseFix | undefined> {
   const run = await store.run();
   const { base, queue } = run;
   if (base === null || queue == null) return undefined;
@@ -29,7 +29,8 @@ export async function findBaseFix({ project }: RunContext, store: RunStore): Pro
   if (stopped === undefined || canProgress(tasks)) return undefined;
   const settings = settingsOf(project, run);
   const { joinRun } = await import('../submit/submit-base.ts');
-  const { place } = await joinRun({ ...run, base }, settings, { merging: {}, remote: undefined, dryRun: true });
+  const { notes, place } = await joinRun({ ...run, base }, settings, { merging: {}, remote: undefined, dryRun: true });
+  for (const note of notes) warn(note);
   const task = await store.spec(stopped);
   if (task === null || settings.worktrees === undefined) return undefined;
   const isKnown = await isAncestor(settings.worktrees, place.base, queue.head);

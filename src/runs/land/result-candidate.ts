@@ -35,10 +35,9 @@ export async function buildCandidate(result: HeldResult, head: string, onto: Nam
   const { place } = result;
   if (await result.port.isMergedInto(place, head, onto.commit)) return CONTAINED;
   const division = await divideAgainst(result, head, onto);
-  const move = { head, onto: onto.commit };
   const built = await (division.base.length === 0
-    ? update(result, move)
-    : withLackedBase(result, move, { division, text: await baseText(result, division, onto) }));
+    ? update(result, { head, onto: onto.commit })
+    : withLackedBase(result, { head, onto }, { division, text: await baseText(result, division, onto) }));
   if (built.kind !== 'updated' || built.commit === head) return built;
   // The user has squashed or rebased the result onto the target.
   return (await result.port.haveSameFiles(place, [built.commit, onto.commit])) ? CONTAINED : built;
@@ -72,9 +71,19 @@ async function update(result: HeldResult, move: Move): Promise<ResultUpdate> {
   return result.port.updateResult(result.place, { ...(await result.history()), ...move });
 }
 
-async function withLackedBase(result: HeldResult, move: Move, base: LackedBase): Promise<BuildOutcome> {
+async function withLackedBase(
+  result: HeldResult,
+  { head, onto }: { readonly head: string; readonly onto: NamedCommit },
+  base: LackedBase,
+): Promise<BuildOutcome> {
   const { place, worktrees } = result;
-  const fate = await fateOfBase(place, base.division, worktrees.withBase);
+  const move = { head, onto: onto.commit };
+  // A pull request that has received a part has received the approved base with it.
+  const fate = await fateOfBase(
+    place,
+    base.division,
+    onto.received?.size ? worktrees.withBase === true : worktrees.withBase,
+  );
   if (fate === 'omitted') return withoutBase(result, move, base);
   if (fate === 'included') {
     // A restack would rewrite the user's commits.

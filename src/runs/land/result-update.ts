@@ -6,7 +6,7 @@ import { type Blocker, isMismatch, type Refusal } from '#views/landing-outcome.t
 import { currentBranch } from '#work/git/branches.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
 import { supersede } from '#work/worktree/result/transplant.ts';
-import { hasDiscarded, localBranch, type NamedCommit } from '../result/landing-base.ts';
+import { fateOfBase, hasDiscarded, localBranch, type NamedCommit } from '../result/landing-base.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
 import type { HeldResult } from './held-result.ts';
 import type { LandingVeto } from './landing-rule.ts';
@@ -68,8 +68,8 @@ export function landInto(result: HeldResult, into: string, veto: LandingVeto): P
 
 /**
  * Prepares the head for a pull request. It includes the commits that the user has added to the result branch, and those
- * that reviewers have pushed. The work moves onto `base` if an earlier part is merged, or if it builds on a commit that
- * the user has discarded. Returns why that is impossible.
+ * that reviewers have pushed. The work moves onto `base` if an earlier part is merged, or if it builds on commits that
+ * the user has neither pushed there nor approved. Returns why that is impossible.
  */
 export async function prepareProposal(
   result: HeldResult,
@@ -77,10 +77,8 @@ export async function prepareProposal(
   { isFinal, run }: { readonly isFinal: boolean; readonly run: RunJson },
 ): Promise<Blocker | undefined> {
   const moved = await findMovedBranch(result, { base, open }, run);
-  const discarded = moved === undefined ? await discardedBase(result, open ?? base) : undefined;
-  // The unfinished tasks would bring the commit back.
-  if (discarded !== undefined && !isFinal) return { kind: 'base-discarded', commits: discarded };
-  const onto = discarded === undefined ? moved : base && { name: base.name, commit: base.commit };
+  const { blocker, onto } = moved ? { onto: moved } : await leaveOutBase(result, { base, open }, { isFinal, run });
+  if (blocker !== undefined) return blocker;
   if (onto === undefined && result.edit === undefined) return undefined;
   const round = { onto, isStale: async () => false };
   let update = await updateOnce(result, round);
@@ -93,6 +91,36 @@ export async function prepareProposal(
   if (update.kind === 'contained') return { kind: 'landed-without-base', branch: onto?.name };
   if (update.kind === 'ready' || update.kind === 'stale') return undefined;
   return moved === undefined ? update : asMismatch(result, update, moved);
+}
+
+/**
+ * Keeps a push from publishing the commits below the work, unless `--with-base` covers them. Returns the branch onto which the work
+ * must move for that, or why it cannot. Returns neither if the remote has all of them.
+ */
+async function leaveOutBase(
+  result: HeldResult,
+  { base, open }: PullBranches,
+  { isFinal, run }: { readonly isFinal: boolean; readonly run: RunJson },
+): Promise<{ readonly blocker?: Blocker; readonly onto?: NamedCommit }> {
+  const { place, worktrees } = result;
+  if (worktrees.withBase === true) return {};
+  const { head } = await result.read();
+  const lackedByOpen = open && new Set((await divideAgainst(result, head, open)).base.map(({ id }) => id));
+  if (lackedByOpen?.size === 0) return {};
+  if (base === undefined) {
+    const reason = 'the target cannot be read from the remote, so it is unknown which commits you have not pushed';
+    return { blocker: { kind: 'error', reason } };
+  }
+  const whole = await divideAgainst(result, head, base);
+  const division = { ...whole, base: whole.base.filter(({ id }) => lackedByOpen?.has(id) ?? true) };
+  if (division.base.length === 0 || (await fateOfBase(place, division, worktrees.withBase)) === 'included') return {};
+  const text = lackedText(division.base, base.name);
+  // The unfinished tasks would bring the commits back.
+  if (!isFinal) return { blocker: { kind: 'base-discarded', commits: text } };
+  // A part that has landed on a local branch would be left out too, although the description claims its items.
+  if (run.landedPart !== undefined)
+    return { blocker: await refuseBase(result, { division, text }, { kind: 'entangled' }) };
+  return { onto: { name: base.name, commit: base.commit } };
 }
 
 /** The branch that the result must be brought up to date with, because a part was merged or a reviewer has pushed. */
@@ -145,14 +173,6 @@ export async function catchUpWithPullBranch(
   return { kind: 'kept-moving', rounds: MAX_ROUNDS };
 }
 
-/** Names the commits that the result builds on and `branch` lacks, if one of them must not be delivered anywhere. */
-async function discardedBase(result: HeldResult, branch: NamedCommit | undefined): Promise<string | undefined> {
-  if (branch === undefined || result.worktrees.withBase === true) return undefined;
-  const { head } = await result.read();
-  const division = await divideAgainst(result, head, branch);
-  return (await hasDiscarded(result.place, division)) ? lackedText(division.base, branch.name) : undefined;
-}
-
 /** Called when the result is up to date. `target` is the tip of the target branch, or undefined if that does not exist. */
 type OnReady = (ready: Ready, target: string | undefined) => Promise<Blocker | 'stale' | undefined>;
 
@@ -200,7 +220,9 @@ async function targetDeleted({ place }: HeldResult, into: string): Promise<Refus
  */
 async function startOfNewBranch(result: HeldResult): Promise<NamedCommit | undefined> {
   const branch = await localBranch(result.place, result.worktrees.branch);
-  return (await discardedBase(result, branch)) === undefined ? undefined : branch;
+  if (branch === undefined || result.worktrees.withBase === true) return undefined;
+  const division = await divideAgainst(result, (await result.read()).head, branch);
+  return (await hasDiscarded(result.place, division)) ? branch : undefined;
 }
 
 async function updateOnce(result: HeldResult, round: Round): Promise<Update> {

@@ -15,7 +15,7 @@ import type { GoalRequest } from './goal-plan.ts';
  * and the run start, or undefined if they start from the checkout. A revision keeps its plan's base.
  */
 export async function findPlanningBase(
-  { into, pr, revise, signal }: GoalRequest,
+  { into, pr, revise, signal, withBase }: GoalRequest,
   keys: ProjectKeys,
   { cwd, warn }: Pick<RunContext, 'cwd' | 'warn'>,
 ): Promise<string | undefined> {
@@ -24,9 +24,9 @@ export async function findPlanningBase(
   const place = { repository: await findRepository(cwd) };
   // The run reports that the repository has no remote.
   const forge = await findForge({ ...place, forge: keys.forge }).catch(ifBadInput);
-  const target = forge && (await fetchTarget(place, { ...forge, base: into ?? keys.into }, present({ signal, warn })));
-  if (target === undefined) return undefined;
-  const { base, notes, warning } = await chooseStart(place, target, target.commit);
-  for (const text of notes.concat(warning ?? [])) warn(text);
+  if (forge === undefined) return undefined;
+  const target = await fetchTarget(place, { ...forge, base: into ?? keys.into }, present({ signal, warn }));
+  const { base, notes } = await chooseStart(place, target, { withBase });
+  for (const text of notes) warn(text);
   return base;
 }

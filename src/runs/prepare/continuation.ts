@@ -50,13 +50,9 @@ export async function planContinuation(
   const name = runName(`${spec.id}.yaml`, new Date());
   const planned = { ...(await planLaterRun(context, run, [spec])), name };
   if (spec.worktree === undefined) return { ...planned, tasks: validated([spec]) };
-  const {
-    pullRequest: stored,
-    withBase,
-    ...place
-  } = settingsOf(context.project, run).worktrees ?? (await newPlace(context));
+  const { pullRequest: stored, withBase, ...place } = await placeAfter(context, run);
   await fetchRunResult(context, run);
-  const itemPlan = place.prPerItem && stored?.branch === undefined && run.result?.into == null ? stored : undefined;
+  const itemPlan = place.prPerItem && stored?.branch === undefined ? stored : undefined;
   const onForge = await (itemPlan
     ? baseOfItem({ ...place, run: run.id }, { plan: itemPlan, pull, spec })
     : baseOnForge(run, { ...place, run: run.id }, stored));
@@ -69,7 +65,7 @@ export async function planContinuation(
       { ...place, run: proposed.id },
       { pullRequest: itemPlan ? undefined : stored, spec },
     )) ??
-    (await baseAfter(latest, { ...place, run: latest === run ? spec.worktree.run : latest.id }));
+    (await baseAfter(latest, { ...place, run: latest === run ? spec.worktree.run : latest.id }, stored));
   const pullRequest = onForge?.pullRequest ?? stored;
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
   const target = keepsTarget(context, run) ? { into: run.into ?? undefined, pullRequest } : {};
@@ -178,14 +174,12 @@ async function baseOnForge(
   if (follow?.state === 'closed' || result?.into != null) return undefined;
   const tip = follow?.state === 'merged' ? undefined : await fetchPullBranch(place, { branch, remote });
   const onRemote = await fetchBase(place, { base, remote }, new AbortController().signal);
-  // The base in a fork may lag behind that of the pull request.
-  const bases = [onRemote?.commit, tip === undefined ? await commitOf(place, 'HEAD') : undefined];
   const head = await commitOf(place, tip?.commit ?? follow?.head ?? queue?.head ?? 'HEAD');
-  const merged = head === undefined ? onRemote?.commit : await firstWithWork(place, head, bases);
+  const merged = head === undefined ? onRemote?.commit : await firstWithWork(place, head, [onRemote?.commit]);
   if (merged !== undefined) return { base: merged, isResult: false, pullRequest: { remote, base } };
   if (tip !== undefined) return { base: tip.commit, isResult: true, pullRequest: { remote, base, branch } };
-  const cause = `neither ${remote}/${base} nor HEAD has the work of its pull request`;
-  throw new SwarmError('WRONG_STATE', `cannot continue run ${id}: ${cause}; check out a commit that has it`);
+  const cause = `${remote}/${base} lacks the work of its pull request, and ${branch} is gone`;
+  throw new SwarmError('WRONG_STATE', `cannot continue run ${id}: ${cause}; push the work there, or start a new run`);
 }
 
 /**
@@ -266,23 +260,32 @@ export function withheldTarget({ project }: Pick<RunContext, 'project'>, run: Ru
   return isFollowed || settingsOf(project, run).worktrees?.pullRequest !== undefined ? undefined : (into ?? undefined);
 }
 
-/** Chooses the repository and the root of the worktrees, for a task in a worktree that was added to a run without any. */
-async function newPlace({ cwd }: RunContext): Promise<NonNullable<RunSettings['worktrees']>> {
-  const { repository, root } = await checkRepository(cwd);
-  return { repository, root };
+/** The worktree settings that a later run inherits. A run that had none gets the repository around `cwd`. */
+async function placeAfter({ cwd, project }: RunContext, run: RunJson): Promise<NonNullable<RunSettings['worktrees']>> {
+  const { worktrees } = settingsOf(project, run);
+  if (worktrees === undefined) {
+    const { repository, root } = await checkRepository(cwd);
+    return { repository, root };
+  }
+  // Work that has landed on a local branch is continued there, because a pull request would publish that branch.
+  const { pullRequest: _unused, ...local } = worktrees;
+  return run.result?.into == null ? worktrees : local;
 }
 
 /**
  * Chooses the base of a later run: the tip of the branch that has received the result, also by a manual merge, squash
- * or rebase; otherwise the result itself.
+ * or rebase; otherwise the result itself. For a pull request, that branch is the fetched target.
  */
 async function baseAfter(
   { id, into, result }: RunJson,
-  place: { readonly repository: string; readonly run: string },
+  place: RunPlace,
+  pullRequest: PullRequestPlan | undefined,
 ): Promise<{ readonly base: string; readonly isResult: boolean }> {
   const target = result?.into ?? into;
-  const tip =
-    (target === null ? undefined : await commitOf(place, `refs/heads/${target}`)) ?? (await commitOf(place, 'HEAD'));
+  const tip = pullRequest
+    ? (await fetchBase(place, pullRequest, new AbortController().signal))?.commit
+    : ((target === null ? undefined : await commitOf(place, `refs/heads/${target}`)) ??
+      (await commitOf(place, 'HEAD')));
   const unlanded = await resultTip(place);
   if (tip !== undefined && (unlanded === undefined || (await hasLandedIn(place, unlanded, tip)))) {
     return { base: tip, isResult: false };

@@ -5,7 +5,6 @@ import { present } from '#base/values/present.ts';
 import { findLastFetched } from '#integrations/pull-request/last-fetched.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
-import { requestName } from '#views/request-name.ts';
 import { tipOf } from '#work/git/branches.ts';
 import { isAncestor, type RunPlace } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
@@ -31,7 +30,6 @@ interface RunStart extends Repository {
   readonly branch: string | undefined;
   readonly into: string | undefined;
   readonly pullRequest: PullRequestPlan | undefined;
-  readonly prPerItem?: true | undefined;
   /** The base branch of `pullRequest`, if it is known. */
   readonly pullTarget: NamedCommit | undefined;
   readonly withBase: boolean | undefined;
@@ -57,12 +55,12 @@ export async function reviewBase(
   const commits = await readLog(start, [base, `^${target.commit}`]);
   if (commits.length === 0) return {};
   const fact = `the run starts from ${branch ?? 'HEAD'}, which has ${lackedText(commits, target.name)}`;
-  if (start.prPerItem) return { warning: `${fact}. No pull request will have them; push them if the items need them` };
-  if (pullRequest !== undefined)
-    return { warning: `${fact}. The ${requestName(pullRequest)} will include and name these commits` };
   if (!withBase) return { warning: `${fact}. Only the tasks' commits will land; to land these too, pass --with-base` };
   const approval = { base, target: target.commit, ...present({ branch }) };
-  return { warning: `${fact}. These commits will land too`, approval };
+  return {
+    warning: `${fact}. These commits will ${pullRequest === undefined ? 'land' : 'be published'} too`,
+    approval,
+  };
 }
 
 /** The local branch `name` with its tip. Undefined if there is no such branch. */

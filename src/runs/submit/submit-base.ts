@@ -9,6 +9,9 @@ import { isFinished } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { type MergeOptions, mergeOptionsOf } from '#definitions/task-file/fields.ts';
+import { findLastFetched } from '#integrations/pull-request/last-fetched.ts';
+import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
+import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import { commitOf, isAncestor, mergeBase, type RunPlace, resultBranch, taskBranch } from '#work/git/place.ts';
 import {
   hasLandedIn,
@@ -22,6 +25,7 @@ import {
   restartResult,
 } from '#work/worktree/result/later-base.ts';
 import type { RunSettings } from '../record/settings.ts';
+import { findPulledCommit } from '../result/fetched-base.ts';
 import { baseWarnings } from '../result/manual-merge.ts';
 import type { SubmitTarget } from './submit-target.ts';
 
@@ -45,7 +49,7 @@ const MAX_INSPECTED_TASKS = 50;
 
 /**
  * Chooses the branches and base of a task that is added to a run. The base is the tip of `into` if that branch exists,
- * else the user's HEAD, provided that it continues the history from which the run started.
+ * else the user's HEAD, provided that it continues the history from which the run started. A pull request gets only pushed commits.
  *
  * @throws SwarmError BAD_INPUT for a different `history`, or if the base cannot be pushed.
  */
@@ -63,14 +67,42 @@ export async function joinRun(
   };
   if (worktrees === undefined) return { place: kept, notes: [] };
   const place = { ...worktrees, run: run.id };
+  const { base, notes } = await (worktrees.pullRequest === undefined || worktrees.withBase
+    ? chooseLocalBase(place, { ...run, branch: worktrees.branch })
+    : choosePushedBase(place, worktrees.pullRequest, run.base));
+  if (base !== run.base && remote !== undefined && !dryRun) await pushBase(place, base, remote);
+  return { place: { ...kept, base }, notes };
+}
+
+interface BaseChoice {
+  readonly base: string;
+  readonly notes: readonly string[];
+}
+
+/** The base of a new task from the user's own branches. `branch` was checked out when the run started. */
+async function chooseLocalBase(
+  place: RunPlace,
+  run: Pick<RunJson, 'into'> & Pick<Origin, 'branch'> & { readonly base: string },
+): Promise<BaseChoice> {
   const into = run.into?.replace(/^refs\/heads\//, '');
   const tip = into === undefined ? undefined : await commitOf(place, `refs/heads/${into}`);
   const latest = tip === undefined ? await readCheckout(place) : { commit: tip, branch: into };
-  if (latest === undefined) return { place: kept, notes: [] };
-  const start = { commit: run.base, branch: tip === undefined ? worktrees.branch : into };
-  const { base, notes } = await chooseBase(place, { start, latest });
-  if (base !== run.base && remote !== undefined && !dryRun) await pushBase(place, base, remote);
-  return { place: { ...kept, base }, notes };
+  if (latest === undefined) return { base: run.base, notes: [] };
+  return chooseBase(place, { start: { commit: run.base, branch: tip === undefined ? run.branch : into }, latest });
+}
+
+/** The latest commit that both the user and the target of the pull request have, if it descends from `start`. Otherwise `start`. */
+async function choosePushedBase(place: RunPlace, plan: PullRequestPlan, start: string): Promise<BaseChoice> {
+  const target = await findLastFetched(place, await baseRemoteFor(place, plan), plan.base);
+  if (target === undefined) return { base: start, notes: [] };
+  const pulled = (await findPulledCommit(place, target)) ?? start;
+  const isPushed = await isAncestor(place, 'HEAD', target.commit);
+  return {
+    base: (await isAncestor(place, start, pulled)) ? pulled : start,
+    notes: isPushed
+      ? []
+      : [`the run does not get your commits that ${target.name} lacks; push those that it needs there`],
+  };
 }
 
 interface ResultRequest extends Request {
@@ -171,7 +203,7 @@ async function guessStart(place: RunPlace, tip: string | undefined, latest: Orig
 async function chooseBase(
   place: RunPlace,
   { latest, start }: { readonly latest: Origin; readonly start: Origin },
-): Promise<{ readonly base: string; readonly notes: readonly string[] }> {
+): Promise<BaseChoice> {
   const result = resultBranch(place.run);
   const kept = { base: start.commit, notes: [] };
   if (latest.commit === start.commit || (await isAncestor(place, latest.commit, start.commit))) return kept;

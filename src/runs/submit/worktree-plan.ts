@@ -17,6 +17,7 @@ import {
 } from '#definitions/task-file/fields.ts';
 import { wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { planPullRequest } from '#integrations/forges.ts';
+import type { PullTarget } from '#integrations/pull-request/last-fetched.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
 import { hasGitHook } from '#work/git/git-hooks.ts';
@@ -38,11 +39,11 @@ export interface WorktreeOptions extends KeyOptions {
   readonly noInto?: boolean;
   /** False skips the user's pre-push hook for the pull request. */
   readonly prePush?: boolean;
-  /** Also land the commits of the run's base that `into` lacks when the run starts. */
+  /** Also land or publish the commits of the checkout that the target lacks when the run starts. */
   readonly withBase?: boolean;
   /** The parent directory of the worktrees. */
   readonly worktrees?: string;
-  /** The `base` of the plan, which has no flag. The run starts there if the checkout is still merely behind it. */
+  /** The `base` of the plan, which has no flag. The run starts there if the target of its pull request still has it. */
   readonly plannedBase?: string | undefined;
   /** The file from which `plan` has just read the goal. */
   readonly goalFile?: string | undefined;
@@ -96,18 +97,17 @@ export async function planWorktrees(
   }
   const place = { repository: await findRepository(cwd) };
   const delivery = options.noInto ? undefined : file;
-  const { into = delivery?.into } = options;
+  const { into = delivery?.into, withBase } = options;
   const pr = wantsPullRequest(options, delivery);
   if (into !== undefined) await checkBranchName(place, into);
   const pullRequest = pr ? await planPullRequest({ ...place, forge: file.forge, into }) : undefined;
   const prPerItem = choosePerItem(file, { options, pullRequest });
   const pullTarget = pullRequest && (await fetchTarget(place, pullRequest, { warn }));
-  const start = pullTarget && (await chooseStart(place, pullTarget, options.plannedBase));
-  if (start?.warning !== undefined) warn(start.warning);
+  const fetched = pullTarget && (await announceStart(place, pullTarget, { options, warn }));
   // The extra worktree is for merging.
   const { base, notes, repository, root } = await checkRepository(cwd, {
     count: agents + 1,
-    fetched: start?.base,
+    fetched,
     goalFile: options.goalFile,
     taskFile: path,
     worktrees: options.worktrees,
@@ -123,11 +123,10 @@ export async function planWorktrees(
     base,
     branch,
     into,
-    prPerItem,
     pullRequest,
     pullTarget,
     repository,
-    withBase: options.withBase,
+    withBase,
   });
   if (review.warning !== undefined) warn(review.warning);
   const existingTarget = into !== undefined && (await tipOf({ repository }, into)) !== undefined ? into : undefined;
@@ -154,6 +153,17 @@ export async function planWorktrees(
     },
     ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
+}
+
+/** Returns the commit of `target` from which the run starts, if any. Says where it starts, unless its planner has said so. */
+async function announceStart(
+  place: { readonly repository: string },
+  target: PullTarget,
+  { options: { plannedBase: planned, withBase }, warn }: Pick<WorktreeRequest, 'options' | 'warn'>,
+): Promise<string | undefined> {
+  const { base, notes } = await chooseStart(place, target, { planned, withBase });
+  if (planned === undefined || base !== planned) for (const note of notes) warn(note);
+  return base;
 }
 
 /** Whether each item gets a pull request. For a goal without items, only the key means one pull request. @throws SwarmError BAD_INPUT */

@@ -33,7 +33,7 @@ export function withWorktrees(command: Command): Command {
   withKeyFlags(command, [...runKeys, 'tester'])
     .addOption(noRemoteOption())
     .addOption(prePushOption())
-    .option('--with-base', 'also land the commits of the current branch that the target lacks')
+    .option('--with-base', 'also land or publish the commits of the current branch that the target lacks')
     .option('--worktrees <directory>', 'parent directory of the worktrees (default: <repository>.worktrees)')
     .option(
       '--verify-jobs <n>',

@@ -289,7 +289,7 @@ test.each<{ why: string; refusal: Refusal; text: readonly [reason: string, ...ad
     why: 'unfinished tasks build on a discarded commit',
     refusal: { kind: 'base-discarded', commits: '1 commit' },
     text: [
-      'the result builds on 1 commit, and your branches no longer have all of them',
+      'the result builds on 1 commit, which only --with-base publishes',
       'they are left out when the run finishes',
     ],
   },
@@ -304,7 +304,7 @@ test.each<{ why: string; refusal: Refusal; text: readonly [reason: string, ...ad
   {
     why: 'another branch has the work without its discarded base',
     refusal: { kind: 'landed-without-base', branch: 'dev' },
-    text: ['dev already has the work, and the result builds on commits that you have discarded', 'use dev instead'],
+    text: ['dev already has the work, and the result builds on commits that it lacks', 'use dev instead'],
   },
   {
     why: 'the work is entangled with its base',

@@ -30,7 +30,7 @@ const MAX_NAMED_FILES = 3;
 export interface CheckOptions {
   /** Where the work begins: a branch, tag or commit. Default: `HEAD`. */
   readonly base?: string | undefined;
-  /** A fetched commit that replaces `HEAD` as the default of `base`, because the checkout is behind it. */
+  /** A fetched commit that replaces `HEAD` as the default of `base`, for a pull request. */
   readonly fetched?: string | undefined;
   /** Directory for the worktrees. Default: `defaultRoot`. */
   readonly worktrees?: string | undefined;
@@ -63,7 +63,7 @@ export async function checkRepository(cwd: string, options: CheckOptions = {}): 
   const onFilters = await checkFilters(repository, base);
   const hasCheckout = options.base === undefined && !isGitFolder(repository);
   const onCheckout = hasCheckout
-    ? await notesOnCheckout(repository, base, withoutOwnFiles(repository, cwd, options))
+    ? await notesOnCheckout(repository, options, withoutOwnFiles(repository, cwd, options))
     : [];
   return { ...place, base, notes: [...onCheckout, ...(await notesOn(repository, base)), ...onFilters] };
 }
@@ -280,7 +280,7 @@ function withoutOwnFiles(
 
 async function notesOnCheckout(
   repository: string,
-  base: string,
+  { fetched }: CheckOptions,
   pathspecs: readonly string[],
 ): Promise<readonly string[]> {
   const ask = (...args: readonly string[]): Promise<GitAnswer> => runGit(args, { cwd: repository, exitCodes: [128] });
@@ -289,7 +289,7 @@ async function notesOnCheckout(
     .split('\0')
     .slice(0, -1)
     .map((entry) => plain(entry.slice('XY '.length)));
-  const behind = Number((await ask('rev-list', '--count', `${base}..@{upstream}`)).stdout);
+  const behind = fetched === undefined ? Number((await ask('rev-list', '--count', 'HEAD..@{upstream}')).stdout) : 0;
   return [
     ...(changed.length > 0
       ? [`Task worktrees do not contain your uncommitted changes in ${listText(changed, MAX_NAMED_FILES)}`]

@@ -6,7 +6,7 @@ import { reviewBase } from '#runs/result/landing-base.ts';
 import { GH_SCRIPT } from '../../../support/github.ts';
 import { addRemote } from '../../../support/worktree/queue.ts';
 import { read, type TestRepository, write } from '../../../support/worktree/repository.ts';
-import { amendSecretAway, commitSecret, mergedRun, RESULT } from './merged-run.ts';
+import { amendSecretAway, commitSecret, endedRun, mergedRun, RESULT } from './merged-run.ts';
 
 const pullRequest = { remote: 'origin', base: 'main' };
 
@@ -23,15 +23,28 @@ function install({ folder }: TestRepository, name: string, script: string): void
 }
 
 test.each([
-  { why: 'names a commit that is not pushed', change: () => undefined, isIncluded: true },
+  { why: 'leaves out a commit that is not pushed', change: () => undefined, isIncluded: false },
   { why: 'leaves out a commit that was amended', change: amendSecretAway, isIncluded: false },
-])('a pull request $why, and passes the pre-push hook', async ({ change, isIncluded }) => {
-  const run = await mergedRun({ into: null, before: withUnpushedSecret(pullRequest) });
+  {
+    why: 'names a commit that `run --with-base` has approved',
+    change: () => undefined,
+    withBase: true,
+    isIncluded: true,
+  },
+])('a pull request $why, and passes the pre-push hook', async ({ change, isIncluded, withBase }) => {
+  const run = await mergedRun({
+    into: null,
+    before: async (clone) => {
+      const { git, top } = clone;
+      const place = withUnpushedSecret(pullRequest)(clone);
+      const pullTarget = { name: 'origin/main', commit: git('rev-parse', 'origin/main') };
+      const start = { repository: top, base: git('rev-parse', 'HEAD'), branch: 'main', into: undefined, withBase };
+      const { approval } = await reviewBase({ ...start, pullRequest, pullTarget });
+      return { ...place, ...(approval && { withBase: approval }) };
+    },
+  });
   const { base, repository } = run;
   const secret = `${base.slice(0, 12)} work`;
-  const start = { repository: repository.top, base, branch: 'main', into: undefined, pullRequest, withBase: undefined };
-  const pullTarget = { name: 'origin/main', commit: repository.git('rev-parse', 'origin/main') };
-  expect((await reviewBase({ ...start, pullTarget })).warning).toContain(`1 commit that origin/main lacks (${secret})`);
   change(run);
   install(repository, 'gh', GH_SCRIPT);
   install(repository, 'pre-push', '#!/bin/sh\nexit 1');
@@ -42,6 +55,26 @@ test.each([
   expect(read(repository.folder, 'bin/pull-request').includes(`- ${secret}`)).toBe(isIncluded);
   const pushed = repository.in(join(repository.folder, 'remote.git'), 'log', '--all', '--', 'secret.txt');
   expect(pushed !== '').toBe(isIncluded);
+});
+
+test.each([
+  { why: 'the work needs', verify: 'test -f secret.txt', isOffline: false, error: /without them.*--with-base/s },
+  { why: 'cannot be compared with the target', verify: 'true', isOffline: true, error: /target cannot be read/ },
+])('`land --pr` publishes commits that $why only with --with-base', async ({ error, isOffline, verify }) => {
+  const run = await endedRun({ verify, before: (repository) => void withUnpushedSecret(pullRequest)(repository) });
+  const remote = join(run.repository.folder, 'remote.git');
+  install(run.repository, 'gh', GH_SCRIPT);
+  if (isOffline) {
+    run.git('remote', 'set-url', 'origin', `${remote}.gone`);
+    run.git('remote', 'set-url', '--push', 'origin', remote);
+    run.git('update-ref', '-d', 'refs/remotes/origin/main');
+  }
+  const isPublished = () => run.repository.in(remote, 'log', '--all', '--', 'secret.txt') !== '';
+  await expect(run.land({ pr: true })).rejects.toThrow(error);
+  expect(isPublished()).toBe(false);
+  run.git('remote', 'set-url', 'origin', remote);
+  await run.land({ pr: true, withBase: true });
+  expect(isPublished()).toBe(true);
 });
 
 test('a commit that was force-pushed off the branch of a pull request does not return with an addition', async () => {
@@ -58,6 +91,7 @@ test.each([
   { why: 'between the push and the pull request', isPushed: true },
 ])('a cancel $why stops a host, but not the user', async ({ isPushed }) => {
   const run = await mergedRun({ into: null, before: withUnpushedSecret(pullRequest) });
+  run.git('push', '--quiet', 'origin', 'main');
   install(run.repository, 'gh', GH_SCRIPT);
   const hasBranch = (): boolean => run.git('ls-remote', 'origin', RESULT) !== '';
   const isCreated = (): boolean => read(run.repository.folder, 'bin/pull-request').includes('createPullRequest');

@@ -5,6 +5,7 @@ import { draftPlan } from '#runs/planning/draft.ts';
 import { findPlanningBase } from '#runs/planning/planning-base.ts';
 import { chooseStart, fetchTarget } from '#runs/result/fetched-base.ts';
 import { fetchBase } from '#runs/result/landing-base.ts';
+import { joinRun } from '#runs/submit/submit-base.ts';
 import { RunFiles } from '#work/worktree/checkout/run-files.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { writeAllowed } from '../../../support/runs/project-file.ts';
@@ -30,40 +31,54 @@ function behind(files: Record<string, string> = { 'price.txt': '12\n' }) {
   return { bench, find, git, goOffline, merge, origin, tip: merge(files), top, upstream };
 }
 
-const STARTS = /^(main|HEAD) is 1 commit behind origin\/main; starting from the fetched commit/;
-const WAITS = /would apply before you have seen it.*run: git pull --ff-only origin main$/;
+const STARTS = /^starting from origin\/main at \w{12}$/;
+const OMITS = /^starting from origin\/main at \w{12}, without 1 commit of (main|topic) .*--with-base/;
+const WAITS = [/, 1 commit behind the tip/, /would apply before you have seen it.*run: git pull --\S+.* origin main$/];
+
+function commitOnTopic({ bench, git }): void {
+  git('checkout', '--quiet', '-B', 'topic', 'origin/main');
+  bench.repository.commit({ 'own.txt': '' });
+}
 
 test.each([
   { why: 'merely behind', says: [STARTS] },
   { why: 'uncommitted changes', user: ({ top }) => write(top, { 'price.txt': '11\n' }), says: [STARTS] },
   { why: 'a detached HEAD', user: ({ git }) => git('checkout', '--quiet', '--detach'), says: [STARTS] },
-  { why: 'up to date', user: ({ git }) => git('pull', '--quiet', 'origin', 'main'), stays: true, says: [] },
+  { why: 'up to date', user: ({ git }) => git('pull', '--quiet', 'origin', 'main'), says: [STARTS] },
+  { why: 'an unpushed commit', user: ({ bench }) => bench.repository.commit({ 'own.txt': '' }), says: [OMITS] },
+  { why: 'another branch', user: commitOnTopic, says: [OMITS] },
+  { why: '--with-base', user: commitOnTopic, withBase: true, from: 'checkout', says: [/^starting from topic at/] },
+  { why: '--with-base without own commits', withBase: true, says: [STARTS] },
   {
-    why: 'diverged',
-    user: ({ bench }) => bench.repository.commit({ 'own.txt': '' }),
-    stays: true,
-    says: [/has commits of its own.*run: git pull --rebase --autostash origin main$/],
+    why: 'settings that are pulled, but not into this branch',
+    files: { '.claude/settings.json': '{}' },
+    user: (it) => {
+      commitOnTopic(it);
+      it.git('fetch', '--quiet', 'origin', 'main:main');
+    },
+    says: [OMITS],
   },
   {
     why: 'other settings, agents and hooks',
     files: { 'raft-manager.yaml': '', '.claude/agents/coder.md': '', '.claude/hooks/a.sh': '', 'CLAUDE.md': '' },
     says: [STARTS, /changed \.claude\/agents\/coder\.md, \.claude\/hooks\/a\.sh(,| and) raft-manager\.yaml, but/],
   },
-  { why: 'settings that a client loads itself', files: { '.claude/settings.json': '{}' }, stays: true, says: [WAITS] },
-  { why: 'an MCP server', files: { 'web/.mcp.json': '{}' }, stays: true, says: [WAITS] },
+  { why: 'settings that a client loads itself', files: { '.claude/settings.json': '{}' }, from: 'pulled', says: WAITS },
+  { why: 'an MCP server', files: { 'web/.mcp.json': '{}' }, user: commitOnTopic, from: 'pulled', says: WAITS },
   {
     why: 'a git hook',
     files: { '.husky/pre-commit': '' },
     user: ({ git }) => git('config', 'core.hooksPath', '.husky/_'),
-    stays: true,
-    says: [WAITS],
+    from: 'pulled',
+    says: WAITS,
   },
-])('the base of a plan: $why', async ({ files, says, stays, user }) => {
+])('the base of a plan: $why', async ({ files, from = 'tip', says, user, withBase }) => {
   const it = behind(files);
   user?.(it);
   const state = () => [it.git('status', '--porcelain=v2', '--branch'), it.git('branch', '--all', '--verbose')];
   const before = state();
-  expect(await it.find()).toBe(stays ? undefined : it.tip);
+  const bases = { checkout: undefined, pulled: it.git('rev-parse', 'main'), tip: it.tip };
+  expect(await it.find({ withBase })).toBe(bases[from]);
   expect(it.bench.warnings).toEqual(says.map((line) => expect.stringMatching(line)));
   expect(state()).toEqual(before);
 });
@@ -76,7 +91,7 @@ test('the target is that of the pull request, and there is none without one', as
   expect(await find({ into: 'next' })).toBe(next);
   expect(await find({ pr: undefined }, { into: 'next', pr: true })).toBe(next);
   expect(await find({ pr: false }, { pr: true })).toBeUndefined();
-  expect(await find({ into: 'missing' })).toBeUndefined();
+  await expect(find({ into: 'missing' })).rejects.toThrow('origin has no branch missing; push it');
   git('remote', 'set-url', 'origin', '.');
   git('remote', 'add', 'upstream', origin);
   expect(await find()).toBe(tip);
@@ -84,9 +99,13 @@ test('the target is that of the pull request, and there is none without one', as
 
 test('offline, the last fetch counts, also that of a plan', async () => {
   const { bench, find, git, goOffline, origin, tip, top } = behind();
+  const pushed = git('rev-parse', 'HEAD');
+  bench.repository.commit({ 'own.txt': '' });
   goOffline();
-  expect(await find()).toBeUndefined();
-  expect(bench.warnings).toEqual([expect.stringMatching(/^cannot fetch from origin, so/)]);
+  expect(await find()).toBe(pushed);
+  expect(bench.warnings).toEqual([/^cannot fetch from origin, so/, OMITS].map((line) => expect.stringMatching(line)));
+  git('update-ref', '-d', 'refs/remotes/origin/main');
+  await expect(find()).rejects.toThrow('no earlier fetch has the target');
   git('remote', 'set-url', 'origin', origin);
   await find();
   goOffline();
@@ -96,19 +115,31 @@ test('offline, the last fetch counts, also that of a plan', async () => {
   expect(ofLanding).toMatchObject({ name: 'origin/main', commit: tip });
 });
 
-test('a run takes the base of its plan only while the checkout is behind it and the target has it', async () => {
+test('a run takes the base of its plan only while the target has it', async () => {
   const { bench, git, merge, tip, top, upstream } = behind();
-  const start = async (wanted?: string) => {
+  const start = async (planned?: string) => {
     const target = await fetchTarget({ repository: top }, { remote: 'origin', base: 'main' }, bench.context());
-    return chooseStart({ repository: top }, target, wanted);
+    return chooseStart({ repository: top }, target, { planned });
   };
-  const stays = { notes: [], warning: expect.stringMatching(/behind origin\/main.*outdated code/) };
-  expect(await start()).toEqual(stays);
-  merge({ 'later.txt': '' });
-  expect(await start(tip)).toMatchObject({ base: tip, warning: expect.stringContaining('1 commit since the plan') });
+  const later = merge({ 'later.txt': '' });
+  expect(await start()).toMatchObject({ base: later });
+  expect(await start(tip)).toEqual({ base: tip, notes: [expect.stringContaining('1 commit behind the tip')] });
   upstream('reset', '--quiet', '--hard', git('rev-parse', 'HEAD'));
-  merge({ 'rewritten.txt': '' });
-  expect(await start(tip)).toEqual(stays);
+  const rewritten = merge({ 'rewritten.txt': '' });
+  expect(await start(tip)).toMatchObject({ base: rewritten });
+});
+
+test('a task that is added to the run of a pull request gets the commits of the user once they are pushed', async () => {
+  const { bench, git, origin, tip, top } = behind();
+  git('pull', '--quiet', 'origin', 'main');
+  const fix = bench.repository.commit({ 'fix.txt': '' });
+  const worktrees = { repository: top, branch: 'main', pullRequest: { remote: 'origin', base: 'main' } };
+  const add = () => joinRun({ id: 'r1', base: tip, into: 'main' }, { worktrees }, { merging: {} });
+  expect(await add()).toMatchObject({ place: { base: tip }, notes: [expect.stringContaining('push those')] });
+  bench.repository.in(origin, 'checkout', '--quiet', '--detach');
+  git('push', '--quiet', 'origin', 'main');
+  bench.repository.commit({ 'own.txt': '' });
+  expect(await add()).toMatchObject({ place: { base: fix } });
 });
 
 test('the planner, the detected commands and a revision have the fetched commit', async () => {
