@@ -1,8 +1,15 @@
-/** Continues the tasks that were parked for a budget which the user has since removed. */
+/** Changes a budget, and continues the tasks that were parked for a limit which the user has since removed. */
 import { ifCode } from '#base/errors/errors.ts';
-import { isBound, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { limitsOfRun } from '#consensus/tasks/run/run.ts';
+import { hardByDefault, isBound, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import { failureCauseOf } from '#views/cause-text.ts';
 import type { Run } from '../project/run.ts';
+
+/** Changes the budget of a run, or that of the tasks outside runs, and returns the new one. */
+export async function changeBudget(run: Run, limits: UsageLimits): Promise<UsageLimits> {
+  const before = limitsOfRun(run.record ?? (await run.query({ kind: 'overview' })));
+  return run.execute({ kind: 'configure', ...hardByDefault(limits, before) });
+}
 
 /**
  * Retries the tasks whose executor could not enforce a limit that `budget` no longer has, and returns their ids. A stopped

@@ -2,7 +2,7 @@
 
 import { hasCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
+import { budgetedUsage, hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import { limitsLeft, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Mismatch } from '#views/landing-outcome.ts';
 import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
@@ -42,7 +42,7 @@ export async function planLandingRun(
     return `run ${open.run.id} continues this result and is ${open.run.state}; finish or cancel it`;
   const task = await planLandingTask(mismatch, { context, run, store });
   if (typeof task === 'string') return task;
-  const budget = limitsLeft(limitsOfRun(run), run.usage);
+  const budget = limitsLeft(limitsOfRun(run), budgetedUsage(run));
   const later = await planLaterRun(context, run, [task], budget).catch((error: unknown) => {
     if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE')) throw error;
     return error.message;

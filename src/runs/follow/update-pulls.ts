@@ -1,7 +1,7 @@
 /** Updates the pull requests of the items of earlier nights that conflict with their base, and that no one follows. */
 
 import { ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
-import { hasEnded, limitsOfRun } from '#consensus/tasks/run/run.ts';
+import { budgetedUsage, hasEnded, limitsOfRun } from '#consensus/tasks/run/run.ts';
 import { exhaustion, limitsLeft } from '#consensus/tasks/task/usage.ts';
 import { forgeFor, ownPullsIn } from '#integrations/forges.ts';
 import { sumOf } from '#views/whole-cost.ts';
@@ -69,7 +69,7 @@ async function updatePull(run: NamedRun, { host, url }: { readonly host: Host; r
       throw new SwarmError('WRONG_STATE', `run ${open.id} works on it; see "raft-manager runs show ${open.id}"`);
     const [limits, used] = [
       journalOf(record)?.budget ?? limitsOfRun(record),
-      sumOf([record, ...later].map(({ usage }) => usage)),
+      sumOf([record, ...later].map(budgetedUsage)),
     ];
     const reached = exhaustion(used, limits);
     if (reached !== undefined)

@@ -24,7 +24,6 @@ import { hostRun } from './loop.ts';
 import { endOf, type RunReport } from './report.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
 import { withForgeLogin } from './stand-in.ts';
-import { checkRunBudget } from './start.ts';
 import { stayAwake } from './stay-awake.ts';
 
 /**
@@ -40,7 +39,6 @@ export async function executeRun(
   caller: RunContext,
 ): Promise<RunReport> {
   const context = { ...caller, warn: (text: string) => host.onEvent({ type: 'warning', text }) };
-  checkRunBudget(run, options.budget);
   const unlock = await takeRunLock(context, run.key);
   const folder = runFolderOf(context.project, run.key);
   const stop = watchStopRequest(folder, host.signal);

@@ -7,7 +7,7 @@ import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/co
 import { isFinal } from '#consensus/tasks/run/completion.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
-import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { hardByDefault, limitsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { executeOnVersion } from '#swarm/client/task-requests.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
@@ -24,14 +24,19 @@ export interface UserDecisions {
 }
 
 /** The limits that the start of a run records. Only a new run takes those of its roster. */
-export function limitsAtStart({ hardBudget, resumedIn, settings }: PlannedRun, budget: UsageLimits): UsageLimits {
-  return { ...(resumedIn === undefined && limitsOf(settings.roster)), ...present({ hardBudget }), ...limitsOf(budget) };
+export function limitsAtStart(run: PlannedRun, budget: UsageLimits): UsageLimits {
+  const { hardBudget, resumedIn, settings, storedLimits } = run;
+  const changed = { ...present({ hardBudget }), ...limitsOf(budget) };
+  if (storedLimits !== undefined) return hardByDefault(changed, storedLimits);
+  return { ...(resumedIn === undefined && limitsOf(settings.roster)), ...changed };
 }
 
-/** @throws SwarmError BAD_INPUT if a new run has a hard budget without a limit. The log checks a resumed one. */
-export function checkRunBudget(run: PlannedRun, budget: UsageLimits): void {
-  const error = run.resumedIn === undefined ? hardBudgetError(limitsAtStart(run, budget)) : undefined;
-  if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
+/**
+ * The planning that this start adds to the budget of the run; undefined unless the start makes that budget hard. A run whose
+ * budget is hard already keeps what it counts.
+ */
+export function planningAtStart(run: PlannedRun, budget: UsageLimits): Usage | undefined {
+  return limitsAtStart(run, budget).hardBudget && !run.storedLimits?.hardBudget ? run.settings.planning : undefined;
 }
 
 export interface RunStartOptions {
@@ -85,11 +90,9 @@ export async function recordStart(client: HostClient, run: PlannedRun, options: 
   const paused = present({ paused: whyStartsPaused(run) });
   const passed = await withSupportedSpecification(client, run, { warn });
   const goal = present({ goal: passed.goal && (await supportedGoal(client, passed.goal, { warn })) });
-  const command = takeCommand(run, admission) ?? {
-    ...startCommand({ ...passed, ...goal }, admission),
-    ...limits,
-    ...paused,
-  };
+  const start = startCommand({ ...passed, ...goal }, admission);
+  const plan = { ...start.plan, ...present({ planning: planningAtStart(run, budget) }) };
+  const command = takeCommand(run, admission) ?? { ...start, plan, ...limits, ...paused };
   const held = await client.execute(command, LONG_TIMEOUT);
   client.scopeTo(held.runId);
   return held;

@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
-import { isBound, type UsageLimits, usdOf } from '#consensus/tasks/task/usage.ts';
+import { isBound, usdOf } from '#consensus/tasks/task/usage.ts';
 import { type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { descriptorOf } from '#work/clients/catalog.ts';
@@ -33,7 +33,7 @@ export function budgetWarnings({ budget, id }: BudgetedRun, names: readonly Exec
       return `executor "${name}" keeps the budget only if its agent reports that usage, and may exceed it by a whole call; otherwise its tasks are parked after the first answer`;
     }
     const kind = unenforcedKind(name, { cost: budget.maxCostUsd !== null, token: budget.maxTokens !== null });
-    if (kind === undefined) return budget.hard ? hardBudgetWarnings(name, budget.maxCostUsd) : [];
+    if (kind === undefined) return [];
     const remedy = id === undefined ? 'remove the budget' : budgetRemedy(id);
     const instead =
       reports === 'tokens' ? 'a token budget (--budget-tokens)' : 'a task `timeout` or the claude-code executor';
@@ -61,30 +61,22 @@ export async function runBudgetWarnings(
 /**
  * Checks the budgets of a run that has not started, and returns the warnings of its start.
  *
- * @throws SwarmError BAD_INPUT if a task would be parked, because no worker can enforce its budget or that of the run.
+ * @throws SwarmError BAD_INPUT if a task would be parked, because no worker can enforce its own budget.
  */
-export async function previewBudget(run: PlannedRun, limits: UsageLimits): Promise<readonly string[]> {
+export async function previewBudget(run: PlannedRun): Promise<readonly string[]> {
   const { roster } = run.settings;
   const names = roster.nodes.map((node) => executorOf(roster, node)).filter((name) => name !== 'command');
   // Other machines may have other executors.
   for (const task of isShared(run.settings) ? [] : run.tasks.filter(isPrompt)) {
-    const isLimited = (key: 'maxCostMicros' | 'maxTokens'): boolean => isBound(limits[key]) || isBound(task[key]);
-    const limited = { cost: isLimited('maxCostMicros'), token: isLimited('maxTokens') };
+    const limited = { cost: isBound(task.maxCostMicros), token: isBound(task.maxTokens) };
     const [kind, ...others] = names.map((name) => unenforcedKind(name, limited));
     if (kind === undefined || others.includes(undefined)) continue;
     const cause = `executor "${names[0]}" ${unenforcedBudgetReason(kind)}`;
     throw new SwarmError('BAD_INPUT', `task ${task.id} would be parked: ${cause}; remove it, or use another executor`);
   }
-  const { hardBudget, maxCostMicros, maxTokens = null } = limits;
+  const { hardBudget, maxCostMicros, maxTokens = null } = roster;
   const maxCostUsd = isBound(maxCostMicros) ? usdOf(maxCostMicros) : null;
   return runBudgetWarnings(run, {
     run: async () => ({ budget: { maxCostUsd, maxTokens, ...(hardBudget && { hard: true }) } }),
   });
-}
-
-function hardBudgetWarnings(name: string, maxCostUsd: number | null): readonly string[] {
-  if (!descriptorOf(name).lacksPrices || maxCostUsd === null) return [];
-  return [
-    `executor "${name}" reports no cost for models whose price it does not know; limit those with --budget-tokens`,
-  ];
 }

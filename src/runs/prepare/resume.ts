@@ -6,8 +6,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import { isLimited } from '#consensus/tasks/task/usage.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { checkSpecOf, overlay, withChecks } from '#definitions/task-file/checks.ts';
@@ -84,6 +85,7 @@ export async function planResume(
   const planned = {
     ...storedRun(run, { resumedIn: log.folder.root, settings, tasks }),
     ...present({ file, retentionMs }),
+    storedLimits: limitsOfRun(run),
   };
   checkSubmitted(planned, run);
   if (planned.duty === 'deliver') return planned;
@@ -283,7 +285,8 @@ async function withEdits(
     changed,
     onlyTimeoutChanged,
     tasks,
-    ...(read.hardBudget && { hardBudget: true }),
+    // A model may have edited the file, so the file cannot make an existing budget soft.
+    ...((read.hardBudget || !isLimited(run.storedLimits)) && present({ hardBudget: read.hardBudget })),
   };
 }
 

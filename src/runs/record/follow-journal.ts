@@ -4,7 +4,7 @@ import * as z from 'zod/mini';
 import { SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { FOLLOW_STATES } from '#consensus/tasks/run/follow.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { budgetedUsage, type RunJson } from '#consensus/tasks/run/run.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 
@@ -116,8 +116,8 @@ export function buildRevision(build: { readonly head: string; readonly isBaseFai
 }
 
 /** The usage of the run and these rounds together. One budget covers them. */
-export function usageWith({ usage }: RunJson, rounds: readonly RepairRound[]): Usage {
-  return rounds.map(usageOfRound).reduce(addUsage, usage);
+export function usageWith(run: RunJson, rounds: readonly RepairRound[]): Usage {
+  return rounds.map(usageOfRound).reduce(addUsage, budgetedUsage(run));
 }
 
 /** The rounds of all pull requests of a run. */

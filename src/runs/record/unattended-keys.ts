@@ -12,9 +12,11 @@ import { areasOf } from '#consensus/tasks/goal/areas.ts';
 import { AREA_LEVEL, COVERAGE_LEVEL, hasItems, type RunGoal, SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { ITEM_LEVEL } from '#consensus/tasks/goal/item.ts';
 import { ITEM_PULL_LEVEL } from '#consensus/tasks/run/item-pulls.ts';
+import { PLANNING_LEVEL } from '#consensus/tasks/run/run.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { Swarm } from '#swarm/port.ts';
 
 type Log = Pick<Swarm, 'query'>;
@@ -33,6 +35,8 @@ export interface UnattendedKeys extends Pick<RunGoal, 'planner' | 'tester'> {
   readonly criteria?: readonly unknown[];
   readonly follow?: boolean;
   readonly hardBudget?: boolean;
+  /** The planning that counts against a hard budget. */
+  readonly planning?: Usage;
   readonly prPerItem?: boolean;
   readonly review?: ReviewSpec;
   readonly setupInputs?: readonly string[] | false;
@@ -62,6 +66,7 @@ export function unattendedKeyOf({
 export function requiredLevel(
   given: readonly (UnattendedKeys | undefined)[],
 ): { readonly key: string; readonly level: number } | undefined {
+  if (given.some((keys) => keys?.planning)) return { key: 'budgetUsd` or `budgetTokens', level: PLANNING_LEVEL };
   if (given.some((keys) => keys?.prPerItem)) return { key: 'prPerItem', level: ITEM_PULL_LEVEL };
   if (given.some(namesAcpAgent)) return { key: 'executor: acp: COMMAND', level: ACP_LEVEL };
   if (given.some((keys) => keys?.agentName !== undefined)) return { key: 'agent', level: NAMED_AGENT_LEVEL };

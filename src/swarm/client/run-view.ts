@@ -3,7 +3,7 @@ import type { BareId, FullId, TaskId } from '#base/values/ids.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { budgetedUsage, type RunJson } from '#consensus/tasks/run/run.ts';
 import { worksFor } from '#consensus/tasks/run/sharing.ts';
 import { qualifiedId, renameTask, splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import type { Answers, Notice, Overview, Query, Swarm } from '../port.ts';
@@ -134,7 +134,17 @@ export function overviewOfRun(overview: Overview, run: RunJson): Overview {
   const instances = overview.instances.filter((instance) => worksFor(instance, run));
   const queues = queue != null && overview.queues?.some(({ name }) => name === id) === true ? [queue] : [];
   const holds = overview.holds && { holds: overview.holds.filter(({ runId = id }) => runId === id) };
-  return { ...overview, ...holds, budget, counts, instances, paused, queues, usage, usageWithoutRuns: usage };
+  return {
+    ...overview,
+    ...holds,
+    budget,
+    counts,
+    instances,
+    paused,
+    queues,
+    usage,
+    usageWithoutRuns: budgetedUsage(run),
+  };
 }
 
 /** Undefined if the notice concerns only other runs. */

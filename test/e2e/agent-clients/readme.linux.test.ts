@@ -69,7 +69,7 @@ test("the README's agent file runs a task without a warning", async () => {
 
 test('the first steps give no warning and repeat nothing, and the plan fits a terminal with its question', async () => {
   const init = 'raft-manager config --init';
-  const plan = 'raft-manager plan "Add a checkout" --run --budget-usd 5 --hard-budget';
+  const plan = 'raft-manager plan "Add a checkout" --run --budget-usd 5';
   const { project, top } = await openScene({ plans: [PLAN] });
   /** Runs a command in a terminal. Returns its lines, and those up to and including the question. */
   const type = async (command: string, dialogue?: { readonly question: string; readonly answer: string }) => {

@@ -78,11 +78,14 @@ test('a goal is planned, edited, revised and started', async () => {
   await dialog.getByRole('alert').getByText('must be a positive number').waitFor();
   await dialog.getByLabel('Budget').fill('2.5');
   await press('Start run');
+  // The scripted agent reports no costs.
+  await dialog.getByRole('alert').getByText('cannot measure the budget').waitFor();
+  await dialog.getByLabel('Budget').fill('');
+  await press('Start run');
   const head = page.getByRole('region', { name: 'Run', exact: true });
   await head.getByRole('heading', { name: 'Handle <u>dates</u>' }).waitFor();
-  await head.getByText('$0.00 of $2.50').waitFor();
-  // The scripted agent reports no costs, so the budget parks its tasks and the run stops.
-  await page.locator('[data-column="needs-you"] [data-task="changelog"]').waitFor();
+  await page.locator('[data-column="running"] [data-task="changelog"]').waitFor();
+  await project.run(['stop'], { cwd: repository.top });
   await eventually('the end of the run', () => project.processes().every((pid) => pid === board.command.pid));
   await page.locator('[data-column="ready"] [data-task="docs"]').click();
   await page.getByRole('tabpanel').getByText('Handle <u>dates</u>').waitFor();

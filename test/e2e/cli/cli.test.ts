@@ -95,7 +95,12 @@ describe('the command line of a standing swarm', () => {
     await run('task', 'add', 'held', '--run', 'true');
     expect(await statusOf(project)).toMatchObject({ paused: 'freeze', tasks: { queued: 1 } });
     expect(await json('swarm', 'resume')).toEqual({ paused: null });
-    expect(await json('swarm', 'budget', '--budget-usd', '2.5')).toEqual({ maxTokens: null, maxCostUsd: 2.5 });
+    expect(await json('swarm', 'budget', '--budget-usd', '2.5')).toEqual({
+      maxTokens: null,
+      maxCostUsd: 2.5,
+      hard: true,
+    });
+    expect(await json('swarm', 'budget', '--no-hard-budget')).toEqual({ maxTokens: null, maxCostUsd: 2.5 });
     expect(await run('task', 'watch', 'held')).toMatchObject({ exitCode: 0 });
 
     const before = await statusOf(project, ({ nodes, term }) =>

@@ -177,6 +177,7 @@ const runPlan = record<command.RunPlan>(
     sharesBudget: truth,
     goal: runGoal,
     attachments: text,
+    planning: usage,
     sharing,
   },
 );

@@ -146,6 +146,8 @@ export interface RunPlan {
   readonly goal?: RunGoal;
   /** Quoted files that follow every prompt of the run. A later start without them keeps them. From log level 7. */
   readonly attachments?: string;
+  /** What its planner used before it started, which counts against a hard budget. A later start keeps it. From level 15. */
+  readonly planning?: Usage;
   /** Present if members on other machines work for it. From log level 7. */
   readonly sharing?: Sharing;
   /** How its workers are started, as JSON that only `runs/record/settings.ts` reads. */

@@ -24,7 +24,7 @@ import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
 import { QUEUE_LEVEL } from '../queue/queue-record.ts';
 import { ITEM_PULL_LEVEL } from '../run/item-pulls.ts';
-import { RUN_LEVEL } from '../run/run.ts';
+import { PLANNING_LEVEL, RUN_LEVEL } from '../run/run.ts';
 import { TARGET_LEVEL } from '../run/run-result.ts';
 import { SUCCESSION_LEVEL } from '../run/succession.ts';
 import { CAUSE_LEVEL } from '../task/cause.ts';
@@ -137,6 +137,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (command.kind === 'start-run' && 'planning' in command.plan) return PLANNING_LEVEL;
   if (usesDamage(command)) return DAMAGE_LEVEL;
   if (usesFolds(command)) return FOLD_LEVEL;
   if (usesEvidence(command)) return EVIDENCE_LEVEL;

@@ -176,6 +176,7 @@ const runPlan = z.strictObject({
   sharesBudget: z.boolean().exactOptional(),
   goal: runGoal.exactOptional(),
   attachments: work.exactOptional(),
+  planning: usageSchema.exactOptional(),
   sharing: z.strictObject(sharing).exactOptional(),
   settings: z.string().max(MAX_RUN_SETTINGS_CHARS),
 });

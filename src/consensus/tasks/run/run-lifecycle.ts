@@ -36,7 +36,7 @@ export function startRun(change: Change, command: CommandOf<'start-run'>): TaskR
   const { paused: _resumed, renewedAt: _ofFormerHost, ...run } = created;
   const budget = limitsAfter(run.budget, command);
   const { paused } = command;
-  const plan = { ...present({ attachments: run.plan.attachments }), ...command.plan };
+  const plan = { ...present({ attachments: run.plan.attachments, planning: run.plan.planning }), ...command.plan };
   const renewedAt = plan.sharing && change.index;
   enter(change, { ...run, plan, fence: change.index, budget, ...present({ paused, renewedAt }) }, 'running');
   if (known === undefined && command.adopt === true) adoptTasks(change, run.id);

@@ -17,6 +17,7 @@ import { isSettled, noTasks, type StateCounts, type TaskRecord } from '../task/t
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import {
+  addUsage,
   exhaustion,
   isBound,
   microsOf,
@@ -38,6 +39,9 @@ import { awaitsStarter } from './succession.ts';
 
 /** First level with runs. */
 export const RUN_LEVEL = 6;
+
+/** First level at which the planning of a run can count against its budget. */
+export const PLANNING_LEVEL = 15;
 
 /** `needs-review` and `interrupted` runs have no workers until they are resumed. */
 export type RunState = (typeof RUN_STATES)[number];
@@ -64,6 +68,8 @@ export interface RunJson {
     readonly maxCostUsd: number | null;
     /** Set if running agents stop at the limits too. */
     readonly hard?: true;
+    /** What the planner used before the run started, if that counts against the limits in addition to `usage`. */
+    readonly planning?: Usage;
     /** The limit that is reached, or why coders have stopped before it. */
     readonly exhausted: string | null;
     /** Present if coders have stopped early, to leave the rest of a limit to the goal check. */
@@ -184,8 +190,24 @@ export function listPullRequests(run: RunJson): readonly string[] {
 }
 
 /** The budget of a run, as a command sets it. */
-export function limitsOfRun({ budget: { hard, maxCostUsd, maxTokens } }: RunJson): Required<UsageLimits> {
+export function limitsOfRun({
+  budget: { hard, maxCostUsd, maxTokens },
+}: Pick<RunJson, 'budget'>): Required<UsageLimits> {
   return { maxTokens, maxCostMicros: maxCostUsd === null ? null : microsOf(maxCostUsd), hardBudget: hard === true };
+}
+
+/** What counts against the budget of a run: the usage of its tasks, and under a hard budget that of its planning. */
+export function budgetedUsage({ budget: { planning }, usage }: Pick<RunJson, 'budget' | 'usage'>): Usage {
+  return planning === undefined ? usage : addUsage(usage, planning);
+}
+
+function budgetedPlanning({ budget, plan }: RunRecord): Usage | undefined {
+  return budget.hardBudget && plan.planning;
+}
+
+/** The limits of a run itself, with what counts against them. */
+function ownBudget(run: RunRecord): Pick<RunRecord, 'budget' | 'usage'> {
+  return { budget: run.budget, usage: addUsage(run.usage, budgetedPlanning(run) ?? NO_USAGE) };
 }
 
 /** The tasks of a run, in order of submission. */
@@ -208,8 +230,8 @@ export function budgetsOf(
   state: MachineState,
   run: RunRecord | undefined,
 ): readonly Pick<RunRecord, 'budget' | 'usage'>[] {
-  if (run !== undefined && run.plan.sharesBudget !== true) return [run];
-  return [...(run === undefined ? [] : [run]), { budget: state.settings, usage: usageWithoutRuns(state) }];
+  if (run !== undefined && run.plan.sharesBudget !== true) return [ownBudget(run)];
+  return [...(run === undefined ? [] : [ownBudget(run)]), { budget: state.settings, usage: usageWithoutRuns(state) }];
 }
 
 /** The reserve at which the coders of a run have stopped, unless its limit has changed since. */
@@ -245,8 +267,9 @@ function reserveJson(state: MachineState, run: RunRecord): RunJson['budget']['re
 }
 
 /** Which limit of the run is reached, or of the swarm if it shares that budget; undefined while some is left. */
-export function limitExhaustion(state: MachineState, { budget, plan, usage }: RunRecord): string | undefined {
-  const shared = plan.sharesBudget === true ? exhaustion(usageWithoutRuns(state), state.settings) : undefined;
+export function limitExhaustion(state: MachineState, run: RunRecord): string | undefined {
+  const { budget, usage } = ownBudget(run);
+  const shared = run.plan.sharesBudget === true ? exhaustion(usageWithoutRuns(state), state.settings) : undefined;
   return exhaustion(usage, budget) ?? (shared && `${shared} in the swarm`);
 }
 
@@ -288,7 +311,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     budget: {
       maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,
       maxCostUsd: isBound(budget.maxCostMicros) ? usdOf(budget.maxCostMicros) : null,
-      ...present({ hard: budget.hardBudget }),
+      ...present({ hard: budget.hardBudget, planning: budgetedPlanning(run) }),
       exhausted: runExhaustion(state, run) ?? null,
       ...present({ reserve: reserveJson(state, run) }),
     },

@@ -14,7 +14,7 @@ import { LONG_TIMEOUT } from '../../record/host-wait.ts';
 import { encodeSettings } from '../../record/settings.ts';
 import { checkUnattendedKeys, requiredLevel } from '../../record/unattended-keys.ts';
 import type { Admission } from '../port.ts';
-import { limitsAtStart, type RunStartOptions, startCommand } from '../start.ts';
+import { limitsAtStart, planningAtStart, type RunStartOptions, startCommand } from '../start.ts';
 
 /** The `Admission` of a run that stays on this machine. */
 export function admissionOf(
@@ -48,6 +48,7 @@ export async function checkRunLevel(
   const given = [
     { ...limitsAtStart(run, options.budget), ...run.goal, ...present({ attachments: run.attachments }) },
     present({ follow: run.settings.follow, prPerItem: run.settings.worktrees?.prPerItem }),
+    present({ planning: planningAtStart(run, options.budget) }),
     ...run.tasks.flatMap((task) => [task, task.worktree]),
   ];
   if (!options.startsSwarm) return checkUnattendedKeys(client, given);

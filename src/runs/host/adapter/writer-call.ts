@@ -2,8 +2,8 @@
 
 import { invariant } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { microsOf, NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { budgetedUsage, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
+import { exhaustion, limitsLeft, NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { DIGEST_RULES } from '#prompts/digest.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
@@ -71,8 +71,10 @@ export async function callWriter(
 }
 
 /** The hard budget of the call; undefined if the run has none. It is constant, because nothing else spends it meanwhile. */
-function hardBudgetOf({ budget: { hard, maxCostUsd }, usage }: RunJson): HardBudget | undefined {
-  if (!hard || maxCostUsd === null) return undefined;
-  const costMicros = microsOf(maxCostUsd) - usage.costMicros;
-  return { changes: new EventTarget(), left: () => ({ costMicros, isExhausted: costMicros <= 0 }) };
+function hardBudgetOf(run: RunJson): HardBudget | undefined {
+  const [limits, used] = [limitsOfRun(run), budgetedUsage(run)];
+  if (!limits.hardBudget) return undefined;
+  const costMicros = limitsLeft(limits, used).maxCostMicros ?? undefined;
+  const isExhausted = exhaustion(used, limits) !== undefined;
+  return { changes: new EventTarget(), left: () => ({ costMicros, isExhausted }) };
 }

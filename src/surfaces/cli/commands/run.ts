@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
-import { checkRunBudget, limitsAtStart } from '#runs/host/start.ts';
 import { previewBudget } from '#runs/prepare/budget-warnings.ts';
 import type { PlanOptions } from '#runs/prepare/plan.ts';
 import { planRun, previewOf } from '#runs/prepare/plan.ts';
@@ -12,7 +11,7 @@ import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
 import { adviceFor } from '../guesses.ts';
 import { withKeyFlags } from '../key-flags.ts';
-import { budgetOf, withPlace } from '../options.ts';
+import { withPlace } from '../options.ts';
 import { askToTrustProject } from '../project-trust.ts';
 import { printResult, tableOptions } from '../reach.ts';
 import { offlineContext, runContext } from '../run-context.ts';
@@ -124,8 +123,7 @@ function warnAboutIgnoredFlags(command: Command): void {
 
 async function preview(file: string, flags: Flags): Promise<void> {
   const planned = await planRun({ path: file }, flags, offlineContext(flags));
-  checkRunBudget(planned, budgetOf(flags));
-  for (const warning of await previewBudget(planned, limitsAtStart(planned, budgetOf(flags)))) warn(warning);
+  for (const warning of await previewBudget(planned)) warn(warning);
   const found = previewOf(planned);
   printResult(flags, found, () => previewLines(found, { file, ...tableOptions() }));
 }

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '#consensus/tasks/task/usage.ts';
-import { retryWithoutLimit } from '#runs/act/budget.ts';
+import { changeBudget, retryWithoutLimit } from '#runs/act/budget.ts';
 import type { Project } from '#runs/project/project.ts';
 import {
   type BudgetOptions,
@@ -61,13 +61,13 @@ async function chosenRun(options: RunChoice, needed: 'running' | 'unfinished'): 
 /** What all tasks together may use up. */
 function budgetCommand(): Command {
   const command = new Command('budget')
-    .description('limit the total usage of a run, or of the tasks outside runs; scheduling stops at the limit')
+    .description('limit the total usage of a run, or of the tasks outside runs; agents stop at the limit')
     .option('--none', 'remove both limits')
     .addHelpText('after', '\nExample:\n  raft-manager swarm budget --budget-usd 20')
     .action(async (options: RunChoice & BudgetOptions & { readonly none?: true }) => {
       const given = budgetOf(options);
       const limits = options.none ? { maxTokens: null, maxCostMicros: null, ...given } : given;
-      if (!hasLimits(limits) && !options.hardBudget) {
+      if (!hasLimits(limits) && options.hardBudget === undefined) {
         throw new SwarmError('BAD_INPUT', 'specify --budget-usd, --budget-tokens or --none');
       }
       const { candidates, run } = await chosenRun(options, 'unfinished');
@@ -77,7 +77,7 @@ function budgetCommand(): Command {
           `each run has its own budget; specify --run with one of ${candidates.join(', ')}`,
         );
       }
-      const settings = await run.execute({ kind: 'configure', ...limits });
+      const settings = await changeBudget(run, limits);
       const { maxTokens, maxCostMicros, hardBudget } = settings;
       const budget = {
         maxTokens: isBound(maxTokens) ? maxTokens : null,

@@ -44,6 +44,10 @@ test.each([
   expect(() => check('', `${key}: ${loose}`)).not.toThrow();
 });
 
+test('a model cannot make the budget of the project soft', () => {
+  expect(() => check('budgetUsd: 1', 'hardBudget: false')).toThrow('overrides `hardBudget`');
+});
+
 test.each([
   ['', 'remote: origin'],
   ['remote: build', 'remote: origin'],

@@ -28,7 +28,8 @@ test('the limits of a large task are corrected, shown, and reach the run', async
 
   const { file: path } = savePlan(plan.text, { path: 'plan.yaml' }, context);
   await writeAllowed(bench.repository.top, 'timeout: 10m\n');
-  const run = await planRun({ path }, { ...BOOTSTRAP_DEFAULTS, budgetTokens: 1_000, maxTurns: 20 }, context);
+  const options = { ...BOOTSTRAP_DEFAULTS, budgetTokens: 1_000, hardBudget: false, maxTurns: 20 };
+  const run = await planRun({ path }, { ...options, executor: 'acp: /bin/sh' }, context);
   expect(run.tasks.flatMap(({ maxTurns, timeoutMs }) => [timeoutMs, maxTurns])).toEqual([
     10_800_000,
     400,
@@ -73,15 +74,22 @@ test.each([
   expect(limitsText(taskLimits({ agents: [], executor: 'codex', settings: [{ retries }] }))).toContain(says);
 });
 
+test('a budget that the agents cannot measure is refused before the planner is called', async () => {
+  const bench = new PlanningBench(FILES);
+  await writeAllowed(bench.repository.top, 'budgetUsd: 5\n');
+  await expect(draftPlan(bench.request([{ tasks: [LARGE] }]), bench.context())).rejects.toThrow('cannot measure');
+  expect(bench.read('prompt-1')).toBeUndefined();
+});
+
 test('only the executor `claude` has a default of turns to raise', () => {
   const texts = ['claude', 'codex'].map((executor) => limitsText(taskLimits({ agents: [], executor, settings: [] })));
   expect(texts.map((text) => text.includes('100 turns'))).toEqual([true, false]);
 });
 
 test.each([
-  { keys: 'budgetUsd: 5', warned: 1 },
-  { keys: 'budgetUsd: 5, hardBudget: true', warned: 0 },
-  { keys: 'budgetTokens: 5, tester: false', warned: 0 },
+  { keys: 'budgetUsd: 5', warned: 0 },
+  { keys: 'budgetUsd: 5, hardBudget: false', warned: 1 },
+  { keys: 'budgetTokens: 5, hardBudget: false, tester: false', warned: 0 },
   { keys: 'agents: 1', warned: 0 },
 ])('a plan with $keys has $warned warnings about its budget', async ({ keys, warned }) => {
   const text = `{${keys}, executor: claude, workspace: worktree, criteria: [It works.], tasks: [{id: a, prompt: p}]}`;

@@ -10,7 +10,6 @@ test.each([
   { executor: 'exec:agent', limit: {}, warns: undefined },
   { executor: 'gemini', limit: { maxTokens: 5 }, warns: undefined },
   { executor: 'gemini', limit: { maxTokens: 5, hard: true }, warns: undefined },
-  { executor: 'opencode', limit: { maxCostUsd: 5, hard: true }, warns: /price it does not know/ },
   { executor: 'claude-code', limit: { maxCostUsd: 5 }, warns: undefined },
   { executor: 'command', limit: { maxCostUsd: 5 }, warns: undefined },
 ] as const)('$executor with the budget $limit warns: $warns', ({ executor, limit, warns }) => {

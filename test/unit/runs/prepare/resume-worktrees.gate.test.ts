@@ -74,7 +74,7 @@ test.each([
 
 test('a later run has the budget that its run had last, not the one with which that started', async () => {
   const project = await HostedProject.open(TestRepository.withFiles({ 'base.txt': 'base\n' }));
-  const { run } = await project.run(project.writePlan({ budgetUsd: 2, hardBudget: true, tasks: [task('a')] }));
+  const { run } = await project.run(project.writePlan({ budgetUsd: 2, tasks: [task('a')] }));
   const after = async (change: object) => {
     const later = await planLaterRun(project.context, { ...run, budget: { ...run.budget, ...change } }, []);
     return limitsOf(later.settings.roster);

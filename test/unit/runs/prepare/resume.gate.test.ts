@@ -138,6 +138,21 @@ test('a run keeps its budget and what it has spent, and continues when the limit
   expect(project.calls).toEqual(['a', 'b']);
 });
 
+test.each([
+  { why: 'a new budget is hard', keys: { budgetTokens: 10 }, hard: true },
+  { why: 'a soft one stays soft', keys: { budgetTokens: 10, hardBudget: false }, edit: { hardBudget: undefined } },
+  { why: 'an edit cannot make it soft', keys: { budgetTokens: 10 }, edit: { hardBudget: false }, hard: true },
+  { why: 'the first limit of a resumed run is hard', keys: {}, hard: true },
+  { why: 'the file chooses a soft one for later', keys: { hardBudget: false } },
+])('when a resume sets a limit, $why', async ({ edit, hard, keys }) => {
+  const project = await HostedProject.open();
+  const plan = { ...keys, retries: 0, tasks: [task('a')] };
+  project.work.set('a', () => Promise.reject(new Error('not yet')));
+  await project.run(project.writePlan(plan));
+  project.writePlan({ ...plan, ...edit });
+  expect((await project.resume({ budget: { maxTokens: 20 } })).run.budget.hard).toBe(hard);
+});
+
 test('after the death of its host a run is interrupted; its next workers wait for a host that fences the old one', async () => {
   const project = await HostedProject.open();
   const { context } = project;

@@ -1,10 +1,24 @@
 import { describe, expect, test } from 'vitest';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { resumeArguments } from '#views/interruption.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 import { BASE } from '../../../../support/tasks/merge-log.ts';
 import { GOAL, HARD, ReserveLog } from '../../../../support/tasks/reserve-log.ts';
 import { PLAN } from '../../../../support/tasks/run-log.ts';
+
+test('a hard budget counts the planning once, however often the run is resumed', () => {
+  const planning = { ...NO_USAGE, inputTokens: 400 };
+  const log = new ReserveLog({ ...HARD, plan: { ...PLAN, base: BASE, goal: GOAL, planning } });
+  log.work('a');
+  log.spend('b', 600);
+  expect(log.budget).toMatchObject({ planning, exhausted: expect.stringContaining('keep 200 of 1200 tokens') });
+  log.resumeWith({ maxTokens: 1000 });
+  expect(log.budget.exhausted).toBe('1000 of 1000 tokens are used up');
+  expect([log.machine.hardBudgetLeft('r').isExhausted, log.run('r').usage.inputTokens]).toEqual([true, 600]);
+  log.resumeWith({ hardBudget: false });
+  expect(log.budget).toEqual({ maxTokens: 1000, maxCostUsd: null, exhausted: null });
+});
 
 describe('coders stop', () => {
   test.each([

@@ -99,6 +99,16 @@ test('a task that is parked for the budget of its run names the command that rem
   expect(reason).toContain('"raft-manager swarm budget --none --run plan-1"');
 });
 
+test('a budget in dollars parks the task if OpenCode knows no price for its model', async () => {
+  const lines = [
+    { type: 'step_finish', sessionID: 's', part: { reason: 'stop', cost: 0, tokens: { input: 9, output: 1 } } },
+  ];
+  const setup = setUpClient(OPENCODE.client, [
+    { lines: [{ type: 'text', sessionID: 's', part: { text: 'DONE' } }, ...lines] },
+  ]);
+  expect(await setup.execute({ swarmBudget: { maxCostMicros: 5 } })).toMatchObject({ outcome: 'failed', next: 'park' });
+});
+
 test.each([
   { why: 'apart from the output', tokens: { total: 5_110, input: 100, output: 10, reasoning: 5_000 } },
   { why: 'as part of the output', tokens: { total: 5_110, input: 100, output: 5_010, reasoning: 5_000 } },
