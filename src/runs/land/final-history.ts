@@ -99,7 +99,9 @@ export async function changesNothing(result: HeldResult, { goal, landedPart }: R
   const target = work.origin.base;
   if (target === null) return false;
   const { baseTips } = await result.port.divideResult(result.place, { head, target }, work);
-  for (const start of landedPart === undefined ? [target, ...baseTips] : baseTips)
+  // An earlier commit of a landed part may have work that was taken out before the landing, and is back now.
+  const latest = baseTips.filter((id) => id === head || id === landedPart?.commit || !work.landed?.has(id));
+  for (const start of landedPart === undefined ? [target, ...baseTips] : latest)
     if (await result.port.haveSameFiles(result.place, [head, start])) return true;
   return false;
 }
