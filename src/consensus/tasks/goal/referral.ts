@@ -23,7 +23,7 @@ import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { collectItems } from './collect-items.ts';
 import { isCorrectionDue, isCorrectionOfDefectsDue } from './correction.ts';
-import { damageVerdicts } from './damage.ts';
+import { DAMAGE_LEVEL, damageVerdicts } from './damage.ts';
 import {
   type AgentChoice,
   type GoalJson,
@@ -145,7 +145,11 @@ function referCheckIfDue(
   const startedAt = check.last?.fence ?? 0;
   if (!isAtRest(restFactsOf(change.state, record), others)) return;
   if (others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt)) return;
-  const tasks = all.filter((task) => round.includes(task) || isOfLatestPart(task, record));
+  // A resume gives no new rounds to a verdict that waits for the user, who may be about to approve it.
+  const isWaiting = level >= DAMAGE_LEVEL && startedAt < (record.closedIndex ?? 0);
+  const tasks = all.filter(
+    (task) => round.includes(task) || (isWaiting ? !task.isLanded : isOfLatestPart(task, record)),
+  );
   const run = { goal, level, tasks };
   // A repair of defects that breaks a criterion is abandoned, unless it is corrected.
   if (queues.get(check.runId ?? '')?.fallback !== undefined) {
