@@ -36,3 +36,42 @@ test('the finished part of a backlog lands, and the rest does after an approval,
     '',
   ]);
 });
+
+const DAMAGING_CODER = `case $TASK_ID in
+  repair-*) echo "BLOCKED: It cannot be helped." ;;
+  *) echo x > "$(grep -q '^items: .*item-save' "$1" && echo save || echo sort).txt"; echo DONE ;;
+esac`;
+const FINDING_TESTER = TESTER.replace(
+  '{ criteria }',
+  `{ criteria, findings: fs.existsSync("save.txt") ? [{ summary: "Invoices are lost.", evidence: "saved two", kind: "regression", severity: "high", items: ["item-save"] }] : [] }`,
+);
+
+test('an item that does damage gets a repair, is taken out, and lands only when the user accepts the damage', async () => {
+  const goal = new GoalProject();
+  const { project } = goal;
+  const executor = (name: string, script: string) => `exec: bash ${project.write(name, script)} {promptFile}`;
+  const ids = ['sort', 'save'];
+  const file = goal.writePlan({
+    unfinished: 'skip',
+    criteria: ids.map((id) => ({ id: `item-${id}`, text: id, item: true, coveredBy: [id] })),
+    tasks: ids.map((id) => ({ id, prompt: id })),
+    executor: executor('code.sh', DAMAGING_CODER),
+    tester: { executor: executor('test.sh', `node -e '${FINDING_TESTER}' "$1" '${project.folder}/judged'`) },
+    planner: { executor: executor('plan.sh', `echo '{"tasks": []}'`) },
+  });
+  const { exitCode, stderr, stdout } = await goal.command('run', file);
+  const said = stdout + stderr;
+  expect([exitCode, goal.filesOnMain()], said).toEqual([1, ['base.txt', 'sort.txt']]);
+  expect(said).toMatch(/repair-damage.*was taken out: Regression: Invoices are lost\./s);
+
+  const [, acceptance = ''] = /what was found: raft-manager (.*)/.exec(said) ?? [];
+  const answers = [
+    { args: acceptance.replace(/accept$/, 'Repair.'), files: ['base.txt', 'sort.txt'] },
+    { args: acceptance, files: ['base.txt', 'save.txt', 'sort.txt'] },
+  ];
+  for (const { args, files } of answers) {
+    await goal.command(...args.split(' '));
+    const watched = await goal.command('runs', 'watch');
+    expect(goal.filesOnMain(), watched.stdout + watched.stderr).toEqual(files);
+  }
+});

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
+import { DAMAGE_LEVEL } from '#consensus/tasks/goal/damage.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { reportParts } from '#views/report.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
@@ -219,6 +220,18 @@ test('held-back content gets its pass before the user is asked, and none after t
   await swarm.execute({ kind: 'approve', taskId: 'one', by: 'ada' } as never);
   expect((await swarm.settled()).one.state).toBe('completed');
   expect(calls).toEqual(['author', 'author continues author', 'pass']);
+});
+
+test('without a tester, only a user can accept the damage that a pass has left', async () => {
+  const swarm = new WorktreeSwarm({ ...REVIEWED, level: DAMAGE_LEVEL });
+  const { calls, one } = await work(swarm, (call) => {
+    runCommand(call);
+    return endingOf({ text: `${REPORT.replace('"repaired"', '"reproduced"')}\nDONE` }, call);
+  });
+  expect(one).toMatchObject({ code: 'NEEDS_APPROVAL', reason: 'the second pass has left damage: Zero is lost' });
+
+  await swarm.execute({ kind: 'approve', taskId: 'one', by: 'ada' } as never);
+  expect([(await swarm.settled()).one.state, calls]).toEqual(['completed', ['author', 'pass']]);
 });
 
 test('work that is written again, because its commit was never pushed, does not count as searched', async () => {
