@@ -343,7 +343,7 @@ async function consult(
   const limits = await limitsOf(planning, { ...coders, directory, others: [...offer.agents, agent.definition] });
   let mayAsk = planning.ask !== undefined && revise === undefined;
   let clarified: Objective | undefined;
-  const message = planningMessage({
+  const brief = {
     request: await writeIssueFiles(request, { cwd, state: planning.project.state }),
     isProgram: isPlainProgram(planner),
     mayAsk,
@@ -361,7 +361,10 @@ async function consult(
     // A client would load the repository's settings files, so they are removed.
     removed: await removeClientFiles(planner, checkout, cwd),
     ...(revise && { revision: { summary: summaryToRevise(settings.runGoal), tasks: earlierTasks, text: revise.text } }),
-  });
+  };
+  const message = planningMessage(brief);
+  // The trial of the base measures `verify` while the planner works, so a repeated request has another time.
+  const subject = planningMessage({ ...brief, verifyMs: undefined });
   const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan & { readonly warnings: readonly string[] }> => {
     const answer = readGoalAnswer(result, { commandIds, mayAsk });
     if (!('plan' in answer)) return planning.backlog ? withoutPlan(answer, planning.backlog) : answer;
@@ -392,7 +395,16 @@ async function consult(
   const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
   // A custom agent needs `envFrom` for its API key. Only the project file's is used: the plan may not be trusted.
   const envFrom = isCustomExecutor(planner) ? (planning.projectKeys.envFrom ?? []) : [];
-  const asked = { ...format, ...conversation, budget, envFrom, ask, onSpent, stallMs: settings.defaults.stallMs };
+  const asked = {
+    ...format,
+    ...conversation,
+    budget,
+    envFrom,
+    subject,
+    ask,
+    onSpent,
+    stallMs: settings.defaults.stallMs,
+  };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...asked });
   const lost = changed.dropped.map(
     ({ id, keys }) => `the revision removed task ${id}, and with it your ${keys.join(', ')}`,

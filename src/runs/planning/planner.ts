@@ -70,6 +70,8 @@ export interface PlannerCall<Plan> extends PlannerRequest {
   /** Further variables of `environment` that the planner gets. */
   readonly envFrom?: readonly string[];
   readonly message: string;
+  /** What must be the same for an interrupted conversation to continue. Default: `message`. */
+  readonly subject?: string;
   /** The time limit for all calls together. */
   readonly timeoutMs: Millis;
   /** The key `stall` of the plan. */
@@ -96,7 +98,7 @@ export async function askPlanner<Plan>(
   conversation: PlannerCall<Plan>,
 ): Promise<{ readonly plan: Plan; readonly usage: Usage | undefined }> {
   const { agent, checkout, message, rules, signal } = conversation;
-  const subject = [checkout.place.head, rules, message];
+  const subject = [checkout.place.head, rules, conversation.subject ?? message];
   const resumable = await ResumableCall.open(checkout, { agent, owner: PLANNING_OWNER, subject });
   const spent: Spending = { earlier: resumable.inherited?.spent };
   try {
