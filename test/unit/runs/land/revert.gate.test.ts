@@ -220,25 +220,28 @@ describe('in a running run', () => {
     expect(reviewsIn(run, 'revert-a')).toBe(1);
   });
 
-  /** A run in which `a` and then `b` have added an entry to `log`, whose merge driver is `name`. */
+  /** A run in which `a` and then `b` have added an entry to `log.md`, whose merge driver is `name`. */
   function withDriver({ command, name }: { name: string; command?: string }, entriesOfB: string): Promise<MergedRun> {
     const before = (repository: TestRepository): undefined => {
       if (command !== undefined) repository.git('config', `merge.${name}.driver`, command);
-      repository.commit({ '.gitattributes': `log merge=${name}\n`, log: 'old\n' });
+      repository.commit({ '.gitattributes': `log.md merge=${name}\n`, 'log.md': 'old\n' });
     };
-    return mergedRun({ before, tasks: { a: { files: { log: 'old\na\n' } }, b: { files: { log: entriesOfB } } } });
+    return mergedRun({
+      before,
+      tasks: { a: { files: { 'log.md': 'old\na\n' } }, b: { files: { 'log.md': entriesOfB } } },
+    });
   }
 
   test('an agent gets the conflict that `merge=union` would hide, and its work is reviewed', async () => {
     const run = await withDriver({ name: 'union' }, 'old\na and b\n');
     const agent: Script = ({ consultation, cwd }) => {
       if (consultation !== undefined) return { structured: { verdict: 'approve', summary: 'fine', comments: [] } };
-      expect(read(cwd, 'log')).toBe('old\n<<<<<<< ours\na and b\n||||||| base\na\n=======\n>>>>>>> theirs\n');
-      write(cwd, { log: 'old\nb\n' });
+      expect(read(cwd, 'log.md')).toBe('old\n<<<<<<< ours\na and b\n||||||| base\na\n=======\n>>>>>>> theirs\n');
+      write(cwd, { 'log.md': 'old\nb\n' });
       return 'Resolved.';
     };
     await revertIn(run, 'a', { agent, review: {} });
-    expect([run.git('show', `${RESULT}:log`), reviewsIn(run, 'revert-a')]).toEqual(['old\nb', 1]);
+    expect([run.git('show', `${RESULT}:log.md`), reviewsIn(run, 'revert-a')]).toEqual(['old\nb', 1]);
   });
 
   test.each([
@@ -246,7 +249,7 @@ describe('in a running run', () => {
     { why: 'keeps our side of a binary file', name: 'ours', command: 'true', log: 'b\0' },
     { why: 'forbids every merge', name: 'never', command: 'false', log: 'b\nold\na\n' },
   ])('a revert conflicts under a driver that $why', async ({ log, ...driver }) => {
-    const reason = expect.stringMatching(/^the revert conflicts.*Files: log$/);
+    const reason = expect.stringMatching(/^the revert conflicts.*Files: log\.md$/);
     expect(await revertIn(await withDriver(driver, log), 'a')).toMatchObject({ state: 'parked', reason });
   });
 
@@ -256,7 +259,7 @@ describe('in a running run', () => {
   ])('git alone reverts a line that a driver would $why', async ({ log, ...driver }) => {
     const run = await withDriver(driver, log);
     await revertIn(run, 'a', { agent: noAgent, review: {} });
-    expect([run.git('show', `${RESULT}:log`), run.swarm.calls]).toEqual([log.replace('a\n', '').trim(), []]);
+    expect([run.git('show', `${RESULT}:log.md`), run.swarm.calls]).toEqual([log.replace('a\n', '').trim(), []]);
   });
 
   test('a later attempt submits the revert of an earlier one without an agent or a reviewer', async () => {
