@@ -329,7 +329,7 @@ async function consult(
       ? validate(planning, withTasks(start.text, [SAMPLE], model).text)
       : parseTaskFile(out, start.text, { project: planning.projectKeys });
   if ('errors' in settings) throw new SwarmError('BAD_INPUT', settings.errors.join('\n'));
-  const { goal = '', setup, verify } = settings.defaults;
+  const { goal = '', setup, stallMs, verify } = settings.defaults;
   const planner = agent.executor.name as ExecutorName;
   const budget = plannerBudget(planning, settings, { agent, client: client.value ?? planner });
   await (await userSetupOf(planner))?.checkForPlanner?.(checkout, cwd);
@@ -362,9 +362,8 @@ async function consult(
     removed: await removeClientFiles(planner, checkout, cwd),
     ...(revise && { revision: { summary: summaryToRevise(settings.runGoal), tasks: earlierTasks, text: revise.text } }),
   };
-  const message = planningMessage(brief);
   // The trial of the base measures `verify` while the planner works, so a repeated request has another time.
-  const subject = planningMessage({ ...brief, verifyMs: undefined });
+  const texts = { message: planningMessage(brief), subject: planningMessage({ ...brief, verifyMs: undefined }) };
   const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan & { readonly warnings: readonly string[] }> => {
     const answer = readGoalAnswer(result, { commandIds, mayAsk });
     if (!('plan' in answer)) return planning.backlog ? withoutPlan(answer, planning.backlog) : answer;
@@ -391,20 +390,11 @@ async function consult(
     textFormat: TEXT_FORMAT,
   };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
-  const conversation = { agent, checkout, confinement, cwd, environment, message, timeoutMs, signal, accept, onEvent };
+  const conversation = { agent, checkout, confinement, cwd, environment, timeoutMs, signal, accept, onEvent };
   const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
   // A custom agent needs `envFrom` for its API key. Only the project file's is used: the plan may not be trusted.
   const envFrom = isCustomExecutor(planner) ? (planning.projectKeys.envFrom ?? []) : [];
-  const asked = {
-    ...format,
-    ...conversation,
-    budget,
-    envFrom,
-    subject,
-    ask,
-    onSpent,
-    stallMs: settings.defaults.stallMs,
-  };
+  const asked = { ...format, ...conversation, ...texts, budget, envFrom, ask, onSpent, stallMs };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...asked });
   const lost = changed.dropped.map(
     ({ id, keys }) => `the revision removed task ${id}, and with it your ${keys.join(', ')}`,
