@@ -384,11 +384,8 @@ async function consult(
     clarified = withReplies(request, replies);
     return repliesMessage(replies);
   };
-  const format = {
-    rules: PLANNING_RULES,
-    schema: goalSchema({ agents: offer.names, limitKeys: limits.raisable, mayAsk }),
-    textFormat: TEXT_FORMAT,
-  };
+  const schema = goalSchema({ agents: offer.names, limitKeys: limits.raisable, mayAsk });
+  const format = { rules: PLANNING_RULES, schema, textFormat: TEXT_FORMAT };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
   const conversation = { agent, checkout, confinement, cwd, environment, timeoutMs, signal, accept, onEvent };
   const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
