@@ -1,4 +1,3 @@
-import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import { EVIDENCE_LEVEL, FINDING_LEVEL, findingsAt } from '../findings/finding.ts';
@@ -19,7 +18,6 @@ import { ITEM_LEVEL } from '../goal/item.ts';
 import { SEVERITY_LEVEL } from '../goal/severity.ts';
 import { hasLargeSpecification, withoutSpecification } from '../goal/specification.ts';
 import { unbuiltParts } from '../goal/verdict.ts';
-import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
 import { QUEUE_LEVEL } from '../queue/queue-record.ts';
@@ -37,7 +35,6 @@ import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
 import type { Usage } from '../task/usage.ts';
 import type { WorktreeSpec } from '../task/worktree.ts';
 import type { CommandOf, Envelope, TaskCommand, TaskSpec } from './command.ts';
-import type { TaskResult } from './result.ts';
 
 /** First level with members' ids and addresses in the log. */
 export const ANNOUNCE_LEVEL = 2;
@@ -481,28 +478,4 @@ function usesUsageFields(command: TaskCommand): boolean {
     default:
       return false;
   }
-}
-
-export function raiseLevel(change: Change, { level }: CommandOf<'raise-level'>): TaskResult<'raise-level'> {
-  const { state, hash, events } = change;
-  checkLevel(level);
-  if (level > state.level) {
-    state.level = level;
-    hash.integer(level);
-    events.push({ type: 'level', level });
-  }
-  return accept({ level: state.level });
-}
-
-/**
- * Refuses a level above `LATEST_LEVEL`: this release would ignore commands that the others apply.
- *
- * @throws SwarmError WRONG_PROTOCOL
- */
-export function checkLevel(level: number): void {
-  if (level <= LATEST_LEVEL) return;
-  throw new SwarmError(
-    'WRONG_PROTOCOL',
-    `the log is at level ${level}, but this release supports up to level ${LATEST_LEVEL}; install the same release as the other nodes`,
-  );
 }

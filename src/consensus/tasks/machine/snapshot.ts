@@ -6,13 +6,13 @@ import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { isWellFormed } from '../commands/codec.ts';
 import type { AccountHold } from '../commands/command.ts';
-import { checkLevel } from '../commands/level.ts';
 import type { ResultValues, TaskResult } from '../commands/result.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import type { TaskRecord } from '../task/task.ts';
 import type { Usage } from '../task/usage.ts';
 import { RunningHash } from './hash.ts';
+import { checkLevel } from './raise-level.ts';
 import { storeRecord } from './records.ts';
 import {
   emptyState,
