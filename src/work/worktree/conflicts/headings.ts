@@ -1,12 +1,12 @@
 /**
  * Finds the line that each line of a file stands below: the heading of a document, the section of a settings file, or the
- * nearest line with less indentation. It reads single lines, because folding a history compares hundreds of versions of a
- * changelog, for which a Markdown parser would take minutes.
+ * nearest line with less indentation. It matches single lines instead of parsing, because folding a history compares hundreds
+ * of versions of a changelog, and the time of our Markdown parser grows with the square of their lists.
  */
 
 import { PROSE } from './documents.ts';
 
-/** The rank of a line without indentation. Headings rank below it, in the order of their levels. */
+/** The rank of a line without indentation. That of a heading is its level, which is smaller. */
 const TEXT_RANK = 100;
 /** The marker of a list item or a table row. It counts as indentation, so that a list stands below the line before it. */
 const INDENTATION = /^\s*(?:[-*+|](?=\s))?/;

@@ -30,7 +30,10 @@ export function mergeRemoval(path: string, texts: Texts): string | undefined {
   return mergeIndependent(path, texts, ({ added }) => added.start === added.end);
 }
 
-/** Merges the texts of the file at `path`. Undefined unless their changes are independent, as those of ours that `isFree` are. */
+/**
+ * Merges the texts of the file at `path`. Undefined unless the changes of the two sides are independent. `isFree` selects changes
+ * of our side that may touch any other.
+ */
 export function mergeIndependent(path: string, texts: Texts, isFree?: (ours: Hunk) => boolean): string | undefined {
   const mayTouch = (...hunks: readonly Hunk[]): boolean =>
     isDocumentPath(path) || (isTestFile(path) && hunks.flatMap(Object.values).every(isWholeTests));

@@ -48,7 +48,7 @@ interface CopyOrder {
   readonly copied: readonly Rewrite[];
 }
 
-/** The copies, oldest first, or the files in which one conflicts. `joinNeighbours` applies. */
+/** The copies, oldest first, or the files in which one still conflicts after `joinNeighbours`. */
 export async function copyCommits(
   place: RunPlace,
   { chain, steps }: ReadChain,
