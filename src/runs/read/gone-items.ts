@@ -7,6 +7,7 @@ import { present } from '#base/values/present.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
 import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
+import { findItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import { findPendingRevert, type RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import { findLastFetched } from '#integrations/pull-request/last-fetched.ts';
@@ -33,18 +34,30 @@ export async function withGoneItems({ log, run }: CatalogEntry, { project }: Rea
   if (tip === undefined) return run;
   const isWhole = (result?.into ?? result?.pullRequest) != null;
   const tasks = markReverted(await log.tasks(run.id));
-  // Of the items with their own pull requests, the base is known to have had only those whose revert needed another one.
-  const isReceived = (item: ItemJson): boolean =>
+  const done = goal.items.filter((item) => item.state === 'done' && item.run === undefined);
+  const landed =
     run.pulls && result?.into == null
-      ? findPendingRevert(run, item)?.pullRequest !== undefined
-      : isWhole || item.delivery === 'landed';
-  const landed = goal.items.filter((item) => item.state === 'done' && item.run === undefined && isReceived(item));
+      ? await listMergedItems(done, { place, run, tip })
+      : done.filter((item) => isWhole || item.delivery === 'landed');
   const work = new Map(landed.map((item) => [item.id, listKeptCommits(item, tasks).map(({ commit }) => commit)]));
   const gone = await findGoneWork(place, work, tip);
   const arrived = landed.filter(({ id }) => gone.has(id)).map((item) => findPendingRevert(run, item));
   const pendingReverts = run.pendingReverts?.filter((one) => !arrived.includes(one));
   const items = withFates(goal.items, { gone: [...gone], landed: [] });
   return { ...run, ...present({ pendingReverts }), goal: { ...goal, items } };
+}
+
+/** Those of `items` that have a pending revert, and whose own pull request `tip` has received. */
+async function listMergedItems(
+  items: readonly ItemJson[],
+  { place, run, tip }: { readonly place: RunWorktrees; readonly run: RunJson; readonly tip: string },
+): Promise<readonly ItemJson[]> {
+  const merged: ItemJson[] = [];
+  for (const item of items.filter((one) => findPendingRevert(run, one))) {
+    const pushed = findItemPull(run.pulls, item.id)?.commits.at(-1)?.to;
+    if (pushed !== undefined && (await hasLandedIn(place, pushed, tip))) merged.push(item);
+  }
+  return merged;
 }
 
 /** The tip of the branch that has received a run's work: a local one, or the base of its merged pull request as of the last fetch. */

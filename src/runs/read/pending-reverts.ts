@@ -48,7 +48,7 @@ export function findDeliveryStep(
   const { later, run, tasks } = family;
   const at = later.findIndex((one) => one.run.id === task.runId);
   const source = later[at]?.run;
-  const holder = isDelivered(run) || run.proposal ? run : findCarrier(run, family);
+  const holder = isDelivered(run) || listPullRequests(run).length > 0 ? run : findCarrier(run, family);
   // A revert continues no result if the target has the work, which the user may have merged by hand.
   const isOnTarget =
     later.slice(at).some(({ continues }) => continues?.length === 0) ||
