@@ -65,7 +65,9 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     // The agents of the run have had their turn.
     if (isMismatch(blocker)) return { kind: 'pull-branch-moved', mismatch: blocker } as const;
     if (blocker !== undefined) return blocker;
-    const missing = await held.findMissingRevert({ commit: (await held.read()).head, beyond: [base, proposed.open] });
+    // A branch that was pushed without getting a pull request has delivered nothing.
+    const beyond = url === undefined ? [base] : [base, proposed.open];
+    const missing = await held.findMissingRevert({ commit: (await held.read()).head, beyond });
     if (missing !== undefined) return missing;
     const baseCommits = await baseLackedBy(options, base);
     const remaining = await withoutReceivedItems(options, await describedWork(context, store), proposed);

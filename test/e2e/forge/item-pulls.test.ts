@@ -39,7 +39,7 @@ const AGENT = String.raw`const fs = require('fs'), { execSync } = require('child
 /** A file that says "needs NAME" fails `verify` without the file NAME. */
 const VERIFY = `for name in $(cat item-* 2>/dev/null | sed -n 's/.*needs //p'); do test -e $name || exit 1; done`;
 
-async function nights(bodies: readonly string[]) {
+async function nights(bodies: readonly string[], delivery = '--pr-per-item') {
   const files = { 'CHANGELOG.md': '# Changes\n\n- first\n', 'rate.txt': 'one\n' };
   const it = await FollowedProject.open({ files, host: 'git.example.test' });
   const { model, project } = it;
@@ -47,7 +47,7 @@ async function nights(bodies: readonly string[]) {
   model.permissions.me = 'write';
   const executor = `exec: node ${project.write('agent.cjs', AGENT)} ${project.folder} {promptFile}`;
   const flags = ['--label', 'ready', '--executor', executor, '--verify', VERIFY, '--no-review', '--force', '--run'];
-  const plan = (...more: readonly string[]) => ['plan', ...flags, '--yes', '--agents', '1', '--pr-per-item', ...more];
+  const plan = (...more: readonly string[]) => ['plan', ...flags, '--yes', '--agents', '1', delivery, ...more];
   const pullOf = (number: number) => model.pulls.findLast(({ body }) => body.includes(`#${number} |`));
   return {
     ...{ it, model, plan, project, pullOf },
@@ -112,6 +112,10 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   await revert('item-106');
   expect(await revert('item-101')).toContain('closed pull request');
   await revert('item-105');
+  const { stdout: shown } = await project.run(['runs', 'show', id]);
+  expect(shown).toMatch(
+    /\[reverted\] item-101.*\[done\] item-106.*revert of item-106 takes effect when \S+ is merged/s,
+  );
   await followUp('item-102', 'do: touch more end');
   await followUp('item-107', 'Ten.');
   expect(listOpen()).toEqual([
@@ -120,6 +124,20 @@ test('each issue is proposed alone unless it needs another, and is then decided 
     'CHANGELOG.md item-106',
     '#107 CHANGELOG.md item-107',
   ]);
+});
+
+test('a branch that was pushed without a pull request gets none once an item of it is reverted', async () => {
+  const { it, listOpen, night, project } = await nights(['', ''], '--pr');
+  const refusal = { status: 200, body: { errors: [{ type: 'UNPROCESSABLE', message: 'A rule forbids this branch' }] } };
+  it.github.intercept = async ({ name }, execute) => (name === 'createPullRequest' ? refusal : execute());
+  await night();
+  const [{ id }] = await it.runs();
+  await project.run(['task', 'revert', 'item-102']);
+  it.github.intercept = async (_, execute) => execute();
+  const { stderr } = await project.run(['land', id]);
+  expect(listOpen(), stderr).toEqual([]);
+  await project.run(/with the revert: raft-manager (.*)/.exec(stderr)[1].split(' '));
+  expect(listOpen()).toEqual(['#101 CHANGELOG.md item-101']);
 });
 
 test('the next night updates those that conflict, counts the open ones, and takes only a rejected issue again', async () => {

@@ -45,13 +45,8 @@ test.each([
     files: 'a more',
   },
   {
-    why: 'an earlier follow-up waits for the revert',
-    steps: 'follow, revert b, refuse more, land b, land more, land r1',
-    files: 'a c more',
-  },
-  {
-    why: 'the target moves between the landings',
-    steps: 'follow, revert b, move, land b, move other, land more, land r1',
+    why: 'an earlier follow-up waits for the revert, while the target moves',
+    steps: 'follow, revert b, refuse more, move, land b, move other, land more, land r1',
     files: 'a c mine more other',
   },
   {
