@@ -111,7 +111,7 @@ export function stateOf(home: string): string {
 }
 
 /** Whether `path` may have a state. A link or an unreadable directory counts, so that `openProject` says what is wrong. */
-export function hasState(path: string): boolean {
+function hasState(path: string): boolean {
   const entry = lstatSync(path, { throwIfNoEntry: false });
   if (entry?.isDirectory() !== true) return entry !== undefined;
   return orElse(() => readdirSync(path).some((name) => STATE_ENTRY.test(name)), ifSystemError) ?? existsSync(path);
