@@ -42,7 +42,7 @@ const GROUPS: readonly Group[] = [
       '--workspace --setup --verify --test-report --test-changes --check-changes --review --no-review --review-when --sandbox --sandbox-host --history --batch',
   },
   { name: 'agent options', from: 'run', flags: '--agents --agent-file --executor --model --max-turns' },
-  { name: 'budget options', from: 'run', flags: '--budget-usd --budget-tokens --hard-budget' },
+  { name: 'budget options', from: 'run', flags: '--budget-usd --budget-tokens --hard-budget --no-hard-budget' },
   {
     name: 'swarm options',
     from: 'run',
