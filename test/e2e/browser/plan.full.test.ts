@@ -24,7 +24,7 @@ async function expectAccessible(page: Page): Promise<void> {
 
 test('a goal is planned, edited, revised and started', async () => {
   const { executor, isPlanning, planner, project, repository } = openGoalSetting();
-  project.write('hold', '');
+  const hold = project.write('hold', '');
   const board = await startBoard(project, [], { cwd: repository.top });
   const page = await open(board.link, NARROW);
   const dialog = page.getByRole('dialog');
@@ -84,13 +84,13 @@ test('a goal is planned, edited, revised and started', async () => {
   await press('Start run');
   const head = page.getByRole('region', { name: 'Run', exact: true });
   await head.getByRole('heading', { name: 'Handle <u>dates</u>' }).waitFor();
-  await page.locator('[data-column="running"] [data-task="changelog"]').waitFor();
-  await project.run(['stop'], { cwd: repository.top });
-  await eventually('the end of the run', () => project.processes().every((pid) => pid === board.command.pid));
+  await page.locator('[data-column="at-work"] [data-task="changelog"]').waitFor();
   await page.locator('[data-column="ready"] [data-task="docs"]').click();
   await page.getByRole('tabpanel').getByText('Handle <u>dates</u>').waitFor();
   await page.getByRole('tabpanel').getByText('docs.txt').waitFor();
   await expectAccessible(page);
+  rmSync(hold);
+  await eventually('the end of the run', () => project.processes().every((pid) => pid === board.command.pid));
   board.command.signal('SIGINT');
   expect(await board.command.ended).toMatchObject({ exitCode: 0, stderr: '' });
 });
