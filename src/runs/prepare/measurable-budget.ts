@@ -1,7 +1,8 @@
 /** Refuses a budget that an agent cannot measure, before any model is called. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { AgentChoice, RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { isBound, isLimited, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
@@ -9,13 +10,19 @@ import type { Environment } from '#definitions/hooks/environment.ts';
 import { loadWorkers } from '#swarm/data-dir/node-agents.ts';
 import { descriptorOf } from '#work/clients/catalog.ts';
 import { hasPrice, modelOf } from '#work/executors/calls/anthropic-models.ts';
-import type { PlannedRun } from './plan.ts';
+import type { RunSettings } from '../record/settings.ts';
 
 interface BudgetedAgent {
   readonly executor: string;
   readonly model?: string | undefined;
   /** The agent file, whose model applies if `model` is absent. */
   readonly definition?: Pick<AgentDefinition, 'model'>;
+}
+
+interface NewRun {
+  readonly goal?: RunGoal;
+  readonly settings: Pick<RunSettings, 'isEmbedded' | 'roster'>;
+  readonly tasks: readonly TaskSpec[];
 }
 
 const USE_TOKENS = 'replace --budget-usd or `budgetUsd` with --budget-tokens or `budgetTokens`';
@@ -31,7 +38,7 @@ export function checkMeasurable(agents: readonly BudgetedAgent[], limits: UsageL
 
 /** Checks the coders, reviewers, tester and planner of a new run. @throws SwarmError as `checkMeasurable` */
 export async function checkRunMeasurable(
-  { goal, settings: { isEmbedded, roster }, tasks }: Pick<PlannedRun, 'goal' | 'settings' | 'tasks'>,
+  { goal, settings: { isEmbedded, roster }, tasks }: NewRun,
   environment: Environment,
 ): Promise<void> {
   if (isEmbedded) return;
