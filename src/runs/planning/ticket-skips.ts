@@ -63,7 +63,10 @@ export async function readOpenTickets(request: Request): Promise<OpenTickets | u
     const open = divisions.map((all) =>
       all.filter(({ end, start }) => !skipped.some((one) => one.start < end && start < one.end)),
     );
-    const found = chooseDivision(open, items.length > 0 ? items.map((item) => item.text) : [title]);
+    // A goal such as "Only part 2" selects from the file, so a single piece of work may stand for less than a passage.
+    const isSelection = goal.trim() !== '' && groups.length === 1 && skipped.length === 0;
+    const titles = items.length > 0 ? items.map((item) => item.text) : [title];
+    const found = isSelection ? undefined : chooseDivision(open, titles);
     if (found === undefined && items.length > 1)
       warn(
         `cannot tell which part of ${from} each item is, so a later night skips the file only as a whole; give each ticket one heading or list entry`,

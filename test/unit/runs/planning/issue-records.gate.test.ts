@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { formatIssue, introduceIssues, splitGoal } from '#prompts/issue-text.ts';
+import { draftPlan } from '#runs/planning/draft.ts';
+import { listDivisions } from '#runs/planning/tickets.ts';
 import { claimIssues, lockSelection, readPlannings } from '#swarm/data-dir/plannings.ts';
 import { ENDS, IssueNights } from '../../../support/runs/issue-nights.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
@@ -230,4 +232,17 @@ test('each kind of attempt stays in the section of its issue', () => {
   expect(splitGoal(text)).toEqual([expect.objectContaining({ id: 'item-1', text })]);
   expect(introduceIssues([issue])).toContain('never hand in the same change again');
   expect(introduceIssues([{ ...issue, remarks: [] }])).not.toContain('earlier attempt');
+});
+
+test.each([
+  { why: 'stands for its text', goal: '', isRecorded: true },
+  { why: 'stands for no part of it if the goal selects one', goal: 'Only the roses', isRecorded: false },
+])('the plan of a file without items $why', async ({ goal, isRecorded }) => {
+  const text = '# Shop\n\nSell roses.\n\nSell tulips.';
+  const bench = new PlanningBench({ 'SPEC.md': text });
+  const request = bench.request([{ tasks: [{ id: 'a', prompt: 'Do it.' }] }]);
+  await draftPlan({ ...request, goal, from: 'SPEC.md', verify: 'true' }, bench.context());
+  const passages = listDivisions(text).flatMap((all) => all.map(({ digest }) => digest));
+  const [{ tickets }] = readPlannings(bench.context().project);
+  expect(tickets.some(({ digest }) => passages.includes(digest))).toBe(isRecorded);
 });
