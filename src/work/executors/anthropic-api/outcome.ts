@@ -51,7 +51,7 @@ export function failureIn({ stop_reason, stop_details }: Message): Failure | und
 }
 
 export function outOfTurns(maxTurns: number): Failure {
-  const reason = `turn limit of ${maxTurns} reached; run "task retry" to resume`;
+  const reason = `turn limit of ${maxTurns} reached`;
   return { ...FAILED.MAX_TURNS, reason };
 }
 
