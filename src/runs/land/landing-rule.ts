@@ -1,5 +1,6 @@
 /** The rules for what may land. They use no git, so that the simulator can run them. */
 
+import { NO_DAMAGE } from '#consensus/tasks/goal/damage.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { Blocker, LandingActor, Refusal } from '#views/landing-outcome.ts';
@@ -67,6 +68,21 @@ export function proposalRefusal(by: LandingActor, fence: number, run: RunJson): 
   if (by === 'user') return undefined;
   if (run.state === 'cancelled') return { kind: 'cancelled' };
   return run.fence === fence ? undefined : { kind: 'interrupted' };
+}
+
+/**
+ * The refusal to propose a result with known damage, unless a user asks for that. A pull request opens despite any other unmet
+ * criterion. With `prPerItem`, an item with damage gets none, so only damage outside items holds back the others.
+ */
+export function damageRefusal(
+  by: LandingActor,
+  goal: RunJson['goal'],
+  { prPerItem }: { readonly prPerItem?: true | undefined },
+): Refusal | undefined {
+  if (by === 'user' || goal === undefined || goal.status === 'accepted') return undefined;
+  const isInResult = (id: string): boolean => goal.items?.find((item) => item.id === id)?.delivery !== 'skipped';
+  const damaged = goal.criteria.filter(({ damage, id }) => damage !== undefined && isInResult(id));
+  return damaged.some(({ id }) => !prPerItem || id === NO_DAMAGE.id) ? { kind: 'goal-open', goal } : undefined;
 }
 
 /** Why only a user may land the head of `run`. The log accepts any landing of an ended run that has no `hostFence`. */

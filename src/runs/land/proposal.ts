@@ -13,6 +13,7 @@ import { continuedRuns, describedWork, describeItemPull, readResultWork } from '
 import { mayBeProposed, recordTarget, withoutReceivedItems } from './delivered-work.ts';
 import { proposeItems } from './item-proposal.ts';
 import type { RunEnding } from './landing-outcome.ts';
+import { damageRefusal } from './landing-rule.ts';
 import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
 import { publish } from './publish.ts';
 import { catchUpWithPullBranch, prepareProposal } from './result-update.ts';
@@ -27,7 +28,7 @@ export async function propose(
   options: StepOptions,
   { ending, hasMerged }: { readonly ending: RunEnding; readonly hasMerged: boolean },
 ): Promise<Noted<Delivery> | undefined> {
-  const { by, run, store, worktrees } = options;
+  const { run, store, worktrees } = options;
   const { pullRequest } = worktrees;
   if (pullRequest === undefined) return undefined;
   const isNew = pullRequest.branch === undefined;
@@ -36,9 +37,8 @@ export async function propose(
   // The outcome of an item changes the description of the earlier work, even if it needs no commit.
   const hasItems = (run.goal?.items ?? (await store.run()).droppedItems) !== undefined;
   if (!hasWork && !(hasItems && (await continuedRuns(options.context, run)).length > 0)) return undefined;
-  const reason = by.kind === 'stand-in' ? await by.whyOtherLogin() : undefined;
-  if (reason !== undefined)
-    return { notices: [], value: await failedAt(isNew ? 'open' : 'add', { kind: 'other-login', reason }, options) };
+  const refusal = await whyNotProposed(options, isNew ? worktrees : {});
+  if (refusal !== undefined) return { notices: [], value: await failedAt(isNew ? 'open' : 'add', refusal, options) };
   if (!isNew) return add(options, pullRequest);
   const work = worktrees.prPerItem && (await describedWork(options.context, store));
   if (work?.goal?.items === undefined) return open(options, pullRequest, ending);
@@ -47,6 +47,16 @@ export async function propose(
     plan: pullRequest,
     work: { ...work, goal: work.goal },
   });
+}
+
+/** Why the actor must not push the result at all. */
+async function whyNotProposed(
+  { by, store }: StepOptions,
+  layout: Pick<StepOptions['worktrees'], 'prPerItem'>,
+): Promise<Blocker | undefined> {
+  const reason = by.kind === 'stand-in' ? await by.whyOtherLogin() : undefined;
+  if (reason !== undefined) return { kind: 'other-login', reason };
+  return damageRefusal(by.kind, (await store.run()).goal, layout);
 }
 
 async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEnding): Promise<Noted<Delivery>> {

@@ -5,6 +5,7 @@ import { DAMAGE_LEVEL } from '#consensus/tasks/goal/damage.ts';
 import { listDueRemovals } from '#consensus/tasks/goal/due-steps.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { damageRefusal } from '#runs/land/landing-rule.ts';
 import { offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
@@ -42,6 +43,11 @@ class Night extends GoalLog {
 
   get mayLand(): boolean {
     return goalStanding(this.goal).mayLand;
+  }
+
+  /** Whether a host may open one pull request, and whether it may open one for each finished item. */
+  get mayPropose(): readonly boolean[] {
+    return [{}, { prPerItem: true }].map((plan) => damageRefusal('host', this.goal, plan) === undefined);
   }
 
   get dueRemovals(): readonly string[] {
@@ -120,8 +126,10 @@ test.each([
   night.close();
   night.resume(goal);
   expect([night.states['check-2'], night.damaged, night.mayLand]).toEqual(['parked', ['no damage'], false]);
+  expect(night.mayPropose).toEqual([false, false]);
+  expect(damageRefusal('user', night.goal, {})).toBeUndefined();
   night.ok({ kind: 'approve', taskId: 'r/check-2', by: 'ada' });
-  expect(night.mayLand).toBe(true);
+  expect([night.mayLand, night.mayPropose]).toEqual([true, [true, true]]);
 });
 
 test.each([
@@ -175,10 +183,11 @@ test.each([
 ])('after its item is taken out, $why', ({ answers, lands }) => {
   const night = new Night({ ...BACKLOG, planner: undefined });
   night.judge({ findings: [loss({ items: ['i2'] })] });
+  expect(night.mayPropose).toEqual([false, true]);
   night.add('take-out', { takesOut: ['i2'] });
   night.work('take-out');
   night.judge({ answers });
-  expect(night.mayLand).toBe(lands);
+  expect([night.mayLand, night.mayPropose[0]]).toEqual([lands, lands]);
 });
 
 test.each([
