@@ -24,9 +24,7 @@ export function withDamage(
   for (const [id, own] of Map.groupBy(blamed, ({ criterion }) => criterion.id)) {
     const [findings, given] = [own.map(({ finding }) => finding), all.get(id)];
     const lines = [
-      ...findings.map(
-        ({ about, summary }) => `${about?.isSecurity ? 'New risk to security' : 'Regression'}: ${summary}`,
-      ),
+      ...findings.map(describeDamage),
       given?.status !== 'met' && given?.evidence,
       ...findings.map((finding) => finding.evidence),
     ];
@@ -35,6 +33,11 @@ export function withDamage(
     all.set(id, { ...criterion, status: 'unmet', evidence, damage: findings.map(({ summary }) => summary) });
   }
   return [...all.values()];
+}
+
+/** The finding as a whole sentence, because a report joins the lines of the evidence. */
+function describeDamage({ about, summary }: Finding): string {
+  return `${about?.isSecurity ? 'New risk to security' : 'Regression'}: ${summary.replace(/(?<![.!?])$/, '.')}`;
 }
 
 /**

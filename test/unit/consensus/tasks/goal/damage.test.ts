@@ -177,6 +177,12 @@ test('damage counts against the item of another tester, which has found it met',
   expect(night.goal.items[1]).toMatchObject({ damage: ['Invoices are lost.'], state: 'unmet' });
 });
 
+test.each(['Invoices are lost', 'Invoices are lost.'])('the evidence begins with "%s" as a sentence', (summary) => {
+  const night = new Night({ ...BACKLOG, planner: undefined });
+  night.judge({ findings: [loss({ items: ['i2'], summary })] });
+  expect(night.goal.items[1].evidence).toMatch(/^Regression: Invoices are lost\.\n/);
+});
+
 test.each([
   { why: 'no tester mentions it again', answers: [], lands: true },
   { why: 'it still occurs', answers: [{ id: 'check#1', state: 'reproduced' }], lands: false },
