@@ -1,6 +1,6 @@
 /**
  * Identifies the tickets of a file by their text. A file has no fixed format, so it is divided in every usual way, and the items
- * of its plan tell which division is the right one: the planner writes one item for each ticket, in their order.
+ * of its plan tell which division is the right one: the planner writes one item for each ticket.
  */
 
 import type { Nodes } from 'mdast';
@@ -63,23 +63,46 @@ export function listDivisions(text: string): readonly Division[] {
 }
 
 /**
- * The division that has a ticket for each of the `titles`. Among several, it is the one with the most words of the titles, and then the
- * coarsest. A single ticket gets the finest, because any passage around it changes when a second one is added.
+ * The ticket of each of the `titles`, from a division that has one for each. Among several, it is the one that matches the most
+ * titles, and then the coarsest. A single ticket gets the finest, because any passage around it changes when a second one is added.
  */
 export function chooseDivision(divisions: readonly Division[], titles: readonly string[]): Division | undefined {
   const scoreOf = (division: Division): number =>
     division.filter(({ text }, at) => !wordsOf(text).isDisjointFrom(wordsOf(titles[at] ?? ''))).length;
-  const fitting = divisions.filter(({ length }) => length === titles.length);
+  const fitting = divisions.filter(({ length }) => length === titles.length).map((one) => inOrderOf(titles, one));
   return (titles.length === 1 ? fitting.reverse() : fitting).sort((one, other) => scoreOf(other) - scoreOf(one))[0];
 }
 
-function wordsOf(text: string): ReadonlySet<string> {
-  return new Set(text.toLowerCase().match(/\p{L}{4,}/gu));
+/**
+ * The passages in the order of the `titles`, which a planner may have sorted differently. Titles and passages are paired by the
+ * number of words that occur in no other passage, the best pair first. Where that decides nothing, their positions do.
+ */
+function inOrderOf(titles: readonly string[], division: Division): Division {
+  const words = division.map(({ text }) => wordsOf(text));
+  const pairs = titles.flatMap((title, at) => {
+    const owners = [...wordsOf(title)]
+      .map((word) => words.flatMap((own, passage) => (own.has(word) ? passage : [])))
+      .flatMap((passages) => (passages.length === 1 ? passages : []));
+    return division.map((_, passage) => ({ at, passage, score: owners.filter((one) => one === passage).length }));
+  });
+  const distanceOf = ({ at, passage }: (typeof pairs)[number]): number => Math.abs(at - passage);
+  pairs.sort((one, other) => other.score - one.score || distanceOf(one) - distanceOf(other));
+  const [order, taken] = [new Map<number, number>(), new Set<number>()];
+  for (const { at, passage } of pairs) {
+    if (order.has(at) || taken.has(passage)) continue;
+    order.set(at, passage);
+    taken.add(passage);
+  }
+  return titles.flatMap((_, at) => division[order.get(at) ?? at] ?? []);
 }
 
-/** A hash of `text` that ignores its spacing. */
+function wordsOf(text: string): ReadonlySet<string> {
+  return new Set(text.toLowerCase().match(/\p{L}{4,}|\d{3,}/gu));
+}
+
+/** A hash of `text` that ignores its spacing and its Unicode normalization form. */
 export function digestOf(kind: Passage['kind'] | 'rest', text: string): string {
-  return sha256Of(`${kind} ${text.trim().replaceAll(/\s+/g, ' ')}`).slice(0, 16);
+  return sha256Of(`${kind} ${text.normalize().trim().replaceAll(/\s+/g, ' ')}`).slice(0, 16);
 }
 
 /** `text` without the `passages`, which may overlap. */

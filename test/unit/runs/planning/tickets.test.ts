@@ -41,3 +41,20 @@ test.each([
   const known = listDivisions(text).flatMap((all) => all.filter(({ digest }) => done?.includes(digest)));
   expect(withoutPassages(text, known)).toBe(rest);
 });
+
+test.each([
+  { why: 'the order of the file', titles: ['Discount codes work', 'Receipts print', 'It ships'], order: [1, 2, 3] },
+  { why: 'another order', titles: ['Receipts print', 'Shipping is free', 'Discount codes work'], order: [2, 3, 1] },
+  { why: 'the numbers of the tickets', titles: ['#303', '#101', '#202'], order: [3, 1, 2] },
+  { why: 'only words that all tickets have', titles: ['Please', 'Please', 'Please'], order: [1, 2, 3] },
+  { why: 'a word of another ticket', titles: ['Discount codes on receipts', 'Paper', 'Cost'], order: [1, 2, 3] },
+])('items with $why get their own tickets', ({ order, titles }) => {
+  const text =
+    '1. Please add discount codes (#101).\n2. Please print receipts (#202).\n3. Please, free shipping (#303).';
+  expect(ticketsOf(text, titles)?.map((ticket) => Number(ticket.text[0]))).toEqual(order);
+});
+
+test('a ticket stays the same in another Unicode normalization form', () => {
+  const [composed, decomposed] = ['NFC', 'NFD'].map((form) => ticketsOf('- Café\n- Receipts'.normalize(form)));
+  expect(decomposed?.[0]?.digest).toBe(composed?.[0]?.digest ?? '');
+});
