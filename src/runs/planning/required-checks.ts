@@ -31,7 +31,7 @@ export async function requireChecks(coders: PlannedCoders, { choices, projectKey
   const missing = choices.find(({ source, value, what }) => what === 'verify' && value === null && !source);
   const noTests =
     missing &&
-    `it has no test command (${missing.reason})\n  name one with --verify COMMAND, or run: raft-manager config --init\n  to merge the work untested, use --verify "", or 'verify: ""' in ${PROJECT_FILE_NAME}`;
+    `it has no test command (${missing.reason})\n  name one with --verify COMMAND, or let a model look for one: raft-manager config --init\n  to merge the work untested, use --verify "", or 'verify: ""' in ${PROJECT_FILE_NAME}`;
   const lines = [noTests, noSandbox].flatMap((problem) => (problem ? `cannot start the run: ${problem}` : []));
   if (lines.length > 0) throw new SwarmError(noSandbox ? 'SANDBOX_UNAVAILABLE' : 'BAD_INPUT', lines.join('\n'));
 }
