@@ -45,7 +45,7 @@ export async function readOpenTickets(request: Request): Promise<OpenTickets | u
   );
   const skipped = passages.filter(({ digest }) => done.has(digest));
   for (const { digest, text } of skipped)
-    warn(`skipped: "${shortened(oneLine(text), MAX_QUOTED_CHARS)}" ${done.get(digest)}`);
+    warn(`skipped: "${shortened(oneLine(text.replace(/\n.*/s, '')), MAX_QUOTED_CHARS)}" ${done.get(digest)}`);
   if (skipped.length > 0) warn('to plan a skipped ticket again, edit its text');
   const text = withoutPassages(whole, skipped);
   // The text around the tickets, such as a title, counts as done once a plan with it has delivered something.
@@ -85,7 +85,7 @@ export async function readOpenTickets(request: Request): Promise<OpenTickets | u
 
 /** Why each of the tickets with these `digests` is skipped, as a clause that follows its name. Those to plan are absent. */
 async function readDoneTickets(request: Request, digests: readonly string[]): Promise<ReadonlyMap<string, string>> {
-  const { cwd, project, signal, warn } = request;
+  const { cwd, goal = '', project, signal, warn } = request;
   const known = readPlannings(project).flatMap(({ planId = '', tickets = [] }) =>
     tickets.flatMap(({ digest, ids }) =>
       digests.includes(digest) ? { digest, sources: ids.map((id) => formatTicketSource(planId, id)) } : [],
@@ -102,15 +102,20 @@ async function readDoneTickets(request: Request, digests: readonly string[]): Pr
   );
   const reasons = known.map(({ digest, sources }) => ({
     digest,
-    all: sources.map((source) => whySkipped(records.get(source))),
+    all: sources.map((source) => whySkipped(records.get(source), goal)),
   }));
   return new Map(reasons.flatMap(({ all, digest }) => (all.includes(undefined) ? [] : [[digest, all.at(-1) ?? '']])));
 }
 
-/** Undefined for a ticket that is planned again. Unlike an issue, it has no comments to wait for, so a failure brings it back. */
-function whySkipped(record: IssueRecord | undefined): string | undefined {
+/**
+ * Undefined for a ticket that is planned again. Unlike an issue, it has no comments to wait for, so a failure brings it back. So does
+ * a question, if the command has a `goal` that may answer it.
+ */
+function whySkipped(record: IssueRecord | undefined, goal: string): string | undefined {
   if (record === undefined || record.state === 'ready' || record.state === 'in-planning') return undefined;
-  const { commits, fate, pullRequest } = record.attempt;
+  const { commits, fate, pullRequest, run } = record.attempt;
+  if (record.state === 'waits' && fate === 'asked' && goal.trim() === '')
+    return `${describeStanding(record)} (to see it: raft-manager runs show ${run?.id})`;
   if (record.state === 'waits' && fate === 'rejected') return `was done in ${pullRequest}, which is closed`;
   if (record.state === 'waits' && fate !== 'needless') return undefined;
   const commit = record.state === 'in-run' ? undefined : commits.at(-1);

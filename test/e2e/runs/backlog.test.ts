@@ -215,8 +215,12 @@ test('`--from` skips a ticket that has landed, until it is edited or its change 
   await plan('# Tickets\n1. Greet.\n2. Paint.', '--run', '--yes', '--agents', '1');
   const commit = repository.git('rev-parse', '--short=12', 'main');
 
-  const { stderr } = await plan('# Tickets\r\n1. Paint.\r\n2. Greet.\r\n3. Wave.', '--force');
+  const reordered = '# Tickets\r\n1. Paint.\r\n2. Greet.\r\n3. Wave.';
+  const { stderr } = await plan(reordered, '--force');
   expect(stderr).toMatch(new RegExp(`skipped: "2. Greet." has landed on main .*${commit}`));
+  expect(stderr).toContain('skipped: "1. Paint." has an unanswered question');
+  expect(project.read('prompt-plan')).toContain('# Tickets\\n3. Wave.');
+  await plan(reordered, 'Paint it red.', '--force');
   expect(project.read('prompt-plan')).toContain('# Tickets\\n1. Paint.\\n3. Wave.');
   const empty = await plan('# Tickets\n1. Greet.', '--force', '--allow-empty');
   expect([empty.exitCode, empty.stdout, project.read('prompt-plan')]).toEqual([
