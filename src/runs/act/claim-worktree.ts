@@ -24,7 +24,7 @@ import type { AttemptHost } from '#work/attempt/port.ts';
 import { confinementOf } from '#work/executors/trust/task-confinement.ts';
 import { remoteQueueLog } from '#work/merge-queue/queue-log.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
-import { requireConfinement } from '#work/worktree/isolation/confinement.ts';
+import { isStrict, requireConfinement } from '#work/worktree/isolation/confinement.ts';
 import { settingsOf } from '../record/settings.ts';
 
 export type ClaimSwarm = Pick<Swarm, 'execute' | 'query'>;
@@ -96,7 +96,7 @@ async function claimHostOf(
   const { model, name, nodes, verifyJobs, workspace, worktrees } = roster;
   const place = { environment, workspace, swarmRoot: folder.root };
   const confinement = confinementOf(task, place);
-  if (confinement !== undefined) await requireConfinement(environment, await findRepository(workspace));
+  if (isStrict(confinement)) await requireConfinement(environment, await findRepository(workspace));
   const run = present({ RAFT_MANAGER_RUN: task.runId ?? undefined });
   return {
     ...place,

@@ -24,5 +24,5 @@ export async function plannerConfinement(
   if (![defaults, ...tasks].some((spec) => sandboxModeOf(spec, definition) === 'strict')) return undefined;
   await requireConfinement(environment, repository);
   const request = { environment, spec: defaults, swarmRoot: project.state, workspace: repository };
-  return { environment, policyIn: (root) => taskPolicy({ ...request, mode: 'strict', root }) };
+  return { mode: 'strict', environment, policyIn: (root) => taskPolicy({ ...request, mode: 'strict', root }) };
 }

@@ -20,6 +20,7 @@ import { setupKeyOf } from '../merge-queue/setup-outage.ts';
 import { StoredTestHistory } from '../merge-queue/test-history.ts';
 import { checkWorktrees, findRepository } from '../worktree/checkout/check.ts';
 import { withOwnMoves } from '../worktree/commit/reflog.ts';
+import { isStrict } from '../worktree/isolation/confinement.ts';
 import { endDaemons } from '../worktree/isolation/daemons.ts';
 import { detachSubmodules } from '../worktree/isolation/planted-submodules.ts';
 import { openWorktree, type TaskWorktree } from '../worktree/open/worktree.ts';
@@ -248,7 +249,7 @@ async function openTaskWorktree(
   try {
     if (!worktree.isNew) requireSpace(worktree);
     // An earlier attempt may have been killed while its agent worked.
-    if (confinement !== undefined && !worktree.isNew) await detachSubmodules(worktree);
+    if (isStrict(confinement) && !worktree.isNew) await detachSubmodules(worktree);
     if (remote !== undefined && !worktree.isNew) {
       await endDaemons(worktree);
       await withOwnMoves(worktree, () => catchUp(worktree, remote, { signal }));

@@ -52,7 +52,7 @@ export interface AttemptHost extends Pick<ReviewedWorker, 'executor' | 'model'> 
   readonly worktrees?: string | undefined;
   /** Maximum concurrent runs of `verify` on this machine. Default: 1. */
   readonly verifyJobs?: number | undefined;
-  /** The sandbox of everything that executes the task's files. Undefined unless the task is strict. */
+  /** The sandbox of everything that executes the task's files. Undefined if it is off, or the machine has none. */
   readonly confinement: Confinement | undefined;
   /** The hooks that have run in this attempt so far. */
   readonly hooks: readonly HookRecord[];

@@ -80,9 +80,14 @@ function pnpmLocks(): readonly string[] {
 
 /**
  * Variables that make pnpm use the user's store. It cannot link files from there in the sandbox, and would create another
- * store in the worktree.
+ * store in the worktree. npm warns about them, so there are none unless one of `directories` has pnpm's lock file.
  */
-export function pnpmVariables(environment: Environment, writable: readonly string[]): Record<string, string> {
+export function pnpmVariables(
+  environment: Environment,
+  writable: readonly string[],
+  directories: readonly (string | undefined)[],
+): Record<string, string> {
+  if (!directories.some((top) => top && existsSync(join(top, 'pnpm-lock.yaml')))) return {};
   const store = pnpmStores(new UserDirectories(environment)).find((path) => writable.includes(canonical(path)));
   return store === undefined ? {} : { npm_config_store_dir: store, pnpm_config_store_dir: store };
 }
@@ -111,6 +116,16 @@ export function packageCaches(environment: Environment, excluded: readonly strin
     return candidates.filter(existsSync);
   });
   return unique(caches);
+}
+
+/**
+ * The directories in which tools keep what they have downloaded or can compute again, after creating them. Only the file
+ * sandbox makes them writable, because the programs in them later run unconfined.
+ */
+export function toolDirectories(user: UserDirectories): readonly string[] {
+  const directories = user.cache('');
+  for (const path of directories) create(path);
+  return directories;
 }
 
 /** Creates a cache directory. A cache that cannot be created is left out. Its package manager reports that when it needs it. */

@@ -66,9 +66,7 @@ export async function confine(
   await mkdir(temporary, { recursive: true, mode: 0o700 });
   const writable = [...policy.writable, temporary].map(canonical);
   const own = Object.entries(forSandbox(environment)).filter(([name]) => !WITHHELD.includes(name));
-  // npm warns about these variables, so they are set only for a pnpm project.
-  const usesPnpm = [cwd, policy.writable[0]].some((top) => top && existsSync(join(top, 'pnpm-lock.yaml')));
-  const defaults = usesPnpm ? pnpmVariables({ ...hostEnvironment, ...environment }, writable) : {};
+  const defaults = pnpmVariables({ ...hostEnvironment, ...environment }, writable, [cwd, policy.writable[0]]);
   const { carried, script } = startScript({
     command: [program, ...args],
     cwd,

@@ -27,6 +27,15 @@ const VARIABLES = [
   ...['AWS_SHARED_CREDENTIALS_FILE', 'AWS_WEB_IDENTITY_TOKEN_FILE', 'GOOGLE_APPLICATION_CREDENTIALS'],
 ];
 
+/** The files in Docker's hidden directory that its client needs: plugins, contexts, sockets, and settings without a login. */
+export function dockerFiles(user: UserDirectories): readonly string[] {
+  const hasLogin = (file: string): boolean => /"(?:auth|identitytoken)"/.test(String(readSettings(file)));
+  return [
+    ...user.under('DOCKER_CONFIG', '.docker', 'bin', 'cli-plugins', 'contexts', 'desktop', 'run'),
+    ...user.under('DOCKER_CONFIG', '.docker', 'config.json').filter((file) => !hasLogin(file)),
+  ];
+}
+
 /**
  * The usual locations of a user's credentials, including the logins of agent clients. Files that a package manager needs
  * to install from one of `registries` are not listed.

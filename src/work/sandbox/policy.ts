@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { PACKAGE_ROOT } from '#base/package-root.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { gitFolderOf, sharedFolder } from '#base/shell/git.ts';
@@ -7,9 +7,10 @@ import { statePlaces } from '#base/state/state-layout.ts';
 import { stateAround, trustFolder } from '#base/state/user-folder.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { clientFiles } from '../clients/catalog.ts';
-import { packageCaches } from './caches.ts';
-import { credentialPaths } from './credentials.ts';
-import { canonical, entriesIn, pathEntries, unique } from './paths.ts';
+import { listCheckouts } from '../git/checkouts.ts';
+import { packageCaches, toolDirectories } from './caches.ts';
+import { credentialPaths, dockerFiles } from './credentials.ts';
+import { canonical, entriesIn, pathEntries, UserDirectories, unique } from './paths.ts';
 import { PUBLIC_REGISTRIES, userRegistries } from './registries.ts';
 
 /** What a confined process may do. Paths are absolute and canonical. Everything that is not listed is read-only. */
@@ -34,6 +35,13 @@ export interface SandboxPolicy {
   readonly allowsNesting?: boolean;
   /** `TMPDIR` of all commands, and one of `writable`. Default: a new directory for each command. */
   readonly temporary?: string;
+  /** What differs for `setup` and `verify`. */
+  readonly steps?: {
+    /** The paths that are read-only in the file sandbox, which leaves all unlisted paths writable. */
+    readonly readOnly: readonly string[];
+    /** The paths that they may read and write besides `writable`, even if those are hidden from other commands. */
+    readonly writable: readonly string[];
+  };
 }
 
 export interface PolicyRequest {
@@ -44,6 +52,8 @@ export interface PolicyRequest {
   readonly root: string;
   /** The hosts that are allowed besides the package registries. */
   readonly hosts?: readonly string[];
+  /** The absolute paths of `sandboxPaths`. */
+  readonly paths?: readonly string[];
   /** State directories, or the directories of swarms in them. */
   readonly stateDirs?: readonly string[];
   /** The user's environment, which locates caches, credentials and registries. Not that of a task. */
@@ -88,7 +98,9 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
     // The launcher runs outside the sandbox.
     join(PACKAGE_ROOT, 'dist', 'bin'),
   ];
-  const writable = unique([root, ...caches]);
+  const listed = (request.paths ?? []).map(canonical);
+  const isHidden = (path: string): boolean => unreadable.some((hidden) => isWithin(hidden, path));
+  const writable = unique([root, ...caches, ...listed.filter((path) => !isHidden(path))]);
   const isWritable = (path: string): boolean => writable.some((folder) => isWithin(folder, path));
   // These wrappers are the `git` in a task's PATH, so they must stay readable.
   const gitWrappers = canonical(join(trustFolder(environment), 'worktrees', 'git-wrappers'));
@@ -103,6 +115,34 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
     unreadable,
     readable: [gitWrappers],
     hosts: unique([...PUBLIC_REGISTRIES, ...registries, ...hosts]),
+    steps:
+      mode === 'strict' ? { readOnly: [], writable: listed } : stepPaths(root, { environment, gitWrappers, listed }),
+  };
+}
+
+interface StepRequest {
+  readonly environment: Environment;
+  readonly gitWrappers: string;
+  /** The canonical paths of `sandboxPaths`. */
+  readonly listed: readonly string[];
+}
+
+/** The paths of the file sandbox for work in `root`. */
+function stepPaths(
+  root: string,
+  { environment, gitWrappers, listed }: StepRequest,
+): NonNullable<SandboxPolicy['steps']> {
+  const user = new UserDirectories(environment);
+  const home = canonical(user.home);
+  const checkouts = gitFolderOf(root) === undefined ? [] : listCheckouts({ repository: root });
+  // The git directory of a linked worktree has only its own index and submodules.
+  const own = checkouts.slice(1).filter(({ path }) => canonical(path) === root);
+  // The directory around it also receives the worktrees that are created while the command runs.
+  const guarded = [home, ...checkouts.map(({ path }) => path), ...own.map(() => dirname(root)), ...dockerFiles(user)];
+  const scratch = ['/tmp', ...user.named('TMPDIR'), ...toolDirectories(user), ...own.map(({ gitDir }) => gitDir)];
+  return {
+    readOnly: unique(guarded.map(canonical)).filter((path) => path !== '/'),
+    writable: [...scratch.map(canonical).filter((path) => path !== home), gitWrappers, ...listed],
   };
 }
 

@@ -9,6 +9,7 @@ import { openInspector } from '../../checks/held/screen.ts';
 import { Objects } from '../../git/objects.ts';
 import { cleanMessage, finalMessage, partMessage } from '../../worktree/commit/commit-message.ts';
 import { openMessageHooks } from '../../worktree/commit/message-hooks.ts';
+import { isStrict } from '../../worktree/isolation/confinement.ts';
 import { partTrailer, taskTrailer } from '../../worktree/record/task-commits.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
@@ -32,7 +33,7 @@ export async function openPartChecks(
   whole: string,
 ): Promise<(parts: readonly PlannedPart[]) => Promise<readonly PlannedPart[] | string>> {
   // As for a commit, the hooks of a strict task do not run.
-  const runHooks = confinement ? undefined : await openMessageHooks(worktree, { environment, signal });
+  const runHooks = isStrict(confinement) ? undefined : await openMessageHooks(worktree, { environment, signal });
   const inspector = await openInspector(worktree, new Objects(worktree.place, signal), {
     base: spec.base,
     known: [start],

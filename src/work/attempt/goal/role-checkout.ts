@@ -1,4 +1,5 @@
 /** The disposable checkout of the result in which a tester or planner works. */
+
 import { lstat, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifMissing, ifSwarmError } from '#base/errors/errors.ts';
@@ -14,6 +15,7 @@ import { ruleOutOutage, type SetupCheck, setupKeyOf } from '../../merge-queue/se
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
 import { checkoutTmpdirPath, removeTemporary } from '../../sandbox/temporary.ts';
 import { whyNoDirectory } from '../../worktree/files/directory.ts';
+import { isStrict } from '../../worktree/isolation/confinement.ts';
 import { daemonMark, endAbandonedDaemons, endDaemons } from '../../worktree/isolation/daemons.ts';
 import { detachSubmodules } from '../../worktree/isolation/planted-submodules.ts';
 import { readInstructions, saveInstructions, watchInstructions } from '../../worktree/open/kept-instructions.ts';
@@ -133,7 +135,7 @@ export class RoleCheckout {
     const { digest, restored } = inherited.baseline;
     this.restored = restored;
     // The earlier attempt may have been killed while its agent worked.
-    if (this.#request.host.confinement !== undefined) await detachSubmodules(this.worktree);
+    if (isStrict(this.#request.host.confinement)) await detachSubmodules(this.worktree);
     if ((await this.#readDigest()) !== digest) return false;
     const check = this.#setupCheck();
     if (check === undefined) return true;

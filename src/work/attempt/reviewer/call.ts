@@ -29,7 +29,7 @@ export interface CallSetting extends ReviewPlace {
   readonly fence: number;
   readonly signal: AbortSignal;
   readonly swarmBudget: UsageLimits;
-  /** The sandbox of a strict task, whose files the reviewer's program could execute. */
+  /** The task's sandbox. If it is strict, it also confines the reviewer's program, which could execute the task's files. */
   readonly confinement: Confinement | undefined;
   readonly recovery: RecoveryOptions;
   /** Records the reviewer's steps in the transcript. Absent if no transcript is kept. */

@@ -6,7 +6,7 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { type RecoveryOptions, withRecovery } from '../../executors/calls/recovery.ts';
 import type { Execution, Executor, JsonSchema, SavedTurn, SwarmTools } from '../../executors/port.ts';
 import type { Worktree } from '../../git/place.ts';
-import { type Confinement, guardSubmodules } from '../../worktree/isolation/confinement.ts';
+import { type Confinement, guardSubmodules, isStrict } from '../../worktree/isolation/confinement.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 
 export interface ConsultedAgent {
@@ -38,7 +38,7 @@ interface RoleCall {
   readonly base: string | undefined;
   readonly cwd: string;
   readonly variables: Execution['environment'];
-  /** The sandbox of a strict task, whose files the agent's program could execute. */
+  /** The task's sandbox. If it is strict, it also confines the agent's program, which could execute the task's files. */
   readonly confinement: Confinement | undefined;
   readonly recovery: RecoveryOptions;
 }
@@ -56,7 +56,7 @@ export function consult(call: RoleCall): {
   // Without the fence, a program cannot complete or fail the task by mistake.
   const { FENCE: _fence, ...environment } = variables;
   const execution = {
-    ...present({ sandbox: confinement?.policyIn(checkout.path) }),
+    ...(isStrict(confinement) && { sandbox: confinement.policyIn(checkout.path) }),
     maxTurns: undefined,
     checkpoint: { load: async () => undefined, save: async ({ usage }: SavedTurn) => caller.onUsage?.(usage) },
     ...caller,

@@ -9,19 +9,19 @@ import { confinementOf } from '../../executors/trust/task-confinement.ts';
 import type { Worktree } from '../../git/place.ts';
 import { runConfined } from '../../sandbox/confine.ts';
 import { findRepository } from '../../worktree/checkout/check.ts';
-import { type Confinement, requireConfinement, runIn } from '../../worktree/isolation/confinement.ts';
+import { type Confinement, isStrict, requireConfinement, runIn } from '../../worktree/isolation/confinement.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
-/** The confinement for everything that executes the task's files. Undefined unless the task or the agent file is strict. */
+/** The confinement for everything that executes the task's files. An agent file can only raise it to `strict`. */
 export function confinementOfAttempt(spec: TaskSpec, options: AttemptOptions): Confinement | undefined {
   const { definition, environment, swarmRoot, workspace } = options;
   const host = { environment, swarmRoot, workspace, protectedFiles: filesOf(definition) };
-  return confinementOf({ ...spec, sandbox: sandboxModeOf(spec, definition) }, host);
+  return confinementOf(sandboxModeOf(spec, definition) === 'strict' ? { ...spec, sandbox: 'strict' } : spec, host);
 }
 
 /** Why this worker must not start the task; undefined if it may. Another worker may be able to. */
 export async function whyNotConfined(spec: TaskSpec, options: AttemptOptions): Promise<string | undefined> {
-  if (confinementOfAttempt(spec, options) === undefined) return undefined;
+  if (!isStrict(confinementOfAttempt(spec, options))) return undefined;
   const { definition, environment, workspace } = options;
   // The merge queue and the other tasks of the result know only the task's own mode.
   if (spec.worktree !== undefined && spec.sandbox !== 'strict') {
@@ -36,12 +36,12 @@ export async function whyNotConfined(spec: TaskSpec, options: AttemptOptions): P
   }
 }
 
-/** Confines an agent's hooks: the user has allowed their text, but not the task's files, which they may execute. */
+/** Confines the hooks of a strict task: the user has allowed their text, but not the task's files, which they may execute. */
 export function hookLauncher(
   confinement: Confinement | undefined,
   { workspace, worktree }: { readonly workspace: string; readonly worktree: Worktree | undefined },
 ): HookRun['launch'] {
-  if (confinement === undefined) return undefined;
+  if (!isStrict(confinement)) return undefined;
   if (worktree !== undefined) return (run) => runIn(worktree, confinement, run);
   return (run) => runConfined(confinement.policyIn(workspace), run, confinement.environment);
 }

@@ -1,6 +1,7 @@
-/** The sandbox policy of a task, and the confinement of `setup`, `verify` and the other commands of a strict one. */
+/** The sandbox policy of a task, and the confinement of `setup`, `verify` and the other commands that run its files. */
 import { join } from 'node:path';
 import { locateProject } from '#base/state/state-layout.ts';
+import { hasFileSandbox } from '../../sandbox/file-sandbox.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
 import type { Confinement } from '../../worktree/isolation/confinement.ts';
 import { type HostSpec, taskHosts } from './sandbox-trust.ts';
@@ -26,8 +27,14 @@ export function taskPolicy({ spec, swarmRoot, workspace, ...request }: TaskPolic
 
 type CommandHost = Pick<TaskPolicyRequest, 'environment' | 'protectedFiles' | 'swarmRoot' | 'workspace'>;
 
-/** The confinement of a strict task's commands; undefined for other tasks. `host` describes the process that runs them. */
+/**
+ * The confinement of a task's commands. A task that names no mode gets `auto`, because the merge queue does not know
+ * whose work it runs. Undefined for `off`, and for `auto` on a machine without a sandbox.
+ *
+ * @param host - the process that runs the commands.
+ */
 export function confinementOf(spec: HostSpec, host: CommandHost): Confinement | undefined {
-  if (spec.sandbox !== 'strict') return undefined;
-  return { environment: host.environment, policyIn: (root) => taskPolicy({ ...host, mode: 'strict', root, spec }) };
+  const [{ sandbox: mode = 'auto' }, { environment }] = [spec, host];
+  if (mode === 'off' || (mode === 'auto' && !hasFileSandbox(environment))) return undefined;
+  return { mode, environment, policyIn: (root) => taskPolicy({ ...host, mode, root, spec }) };
 }

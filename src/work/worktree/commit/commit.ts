@@ -13,7 +13,7 @@ import { grantWorktreeAccess } from '../files/access.ts';
 import { refuseNestedWork } from '../files/nested-repositories.ts';
 import { wasSubstituted } from '../files/substitutes.ts';
 import { cargoVariables } from '../isolation/cargo.ts';
-import type { Confinement } from '../isolation/confinement.ts';
+import { type Confinement, isStrict } from '../isolation/confinement.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../record/record.ts';
 import type { Refusal } from '../record/refusal.ts';
@@ -56,7 +56,7 @@ export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
   /** Variables for the user's git hooks: `raft-manager guard` needs `RAFT_MANAGER_DIR` and `AGENT_ID`. */
   readonly environment?: Readonly<Record<string, string>>;
   /**
-   * The sandbox of a strict task. If it is set, the user's git hooks do not run: they execute the task's files, and
+   * The task's sandbox. If it is strict, the user's git hooks do not run: they execute the task's files, and
    * those that stage or stash need the git directory, which the sandbox protects.
    */
   readonly confinement?: Confinement | undefined;
@@ -334,8 +334,8 @@ async function runGitCommit(worktree: Worktree, run: CommitRun): Promise<HookRej
   await rm(draft, { force: true });
   const options = ['--quiet', '--allow-empty', '--cleanup=whitespace', '--file=-', ...(isAmended ? ['--amend'] : [])];
   try {
-    const git = confinement ? gitIn : gitWithHooks;
-    const variables = confinement
+    const git = isStrict(confinement) ? gitIn : gitWithHooks;
+    const variables = isStrict(confinement)
       ? identityIn(environment)
       : { ...environment, ...(await cargoVariables(worktree, { cwd: worktree.path, environment })) };
     const { exitCode, output } = await git(worktree, ['commit', signingOption(settings), ...options], {

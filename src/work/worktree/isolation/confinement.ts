@@ -1,4 +1,4 @@
-/** Runs the commands of a task with `sandbox: strict` in the sandbox, in whichever checkout has its files. */
+/** Runs the commands of a task in its sandbox, in whichever checkout has its files. */
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
@@ -6,16 +6,24 @@ import type { Environment } from '#definitions/hooks/environment.ts';
 import { unconfinedGitPrograms } from '../../git/git-programs.ts';
 import type { Worktree } from '../../git/place.ts';
 import { requireSandbox } from '../../sandbox/availability.ts';
+import { pnpmVariables } from '../../sandbox/caches.ts';
 import { runConfined } from '../../sandbox/confine.ts';
+import { fileSandboxPrefix } from '../../sandbox/file-sandbox.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import { detachSubmodules } from './planted-submodules.ts';
 
-/** The sandbox of a strict task. */
+/** The sandbox of the commands that run a task's files. */
 export interface Confinement {
+  /** `auto` stands for the file sandbox. `strict` also confines the network, the client and hooks. */
+  readonly mode: SandboxPolicy['mode'];
   /** The user's environment, in which the programs of the sandbox are found. */
   readonly environment: Environment;
   /** The policy for commands that work in `root`. */
   policyIn(root: string): SandboxPolicy;
+}
+
+export function isStrict(confinement: Confinement | undefined): confinement is Confinement & { mode: 'strict' } {
+  return confinement?.mode === 'strict';
 }
 
 /** `confinement`, with a further directory that commands may write to. */
@@ -38,9 +46,19 @@ export async function runIn(
   run: ProgramRun,
 ): Promise<ProgramResult> {
   if (confinement === undefined) return runProgram(run);
-  await requireSandbox(confinement.environment);
+  const { environment, mode } = confinement;
   const policy = confinement.policyIn(worktree.path);
-  return guardSubmodules(worktree, confinement, () => runConfined(policy, run, confinement.environment));
+  const writable = [...policy.writable, ...(policy.steps?.writable ?? [])];
+  if (mode === 'auto') {
+    const [program = run.program, ...args] = [...fileSandboxPrefix(policy, environment), run.program, ...run.args];
+    const defaults = pnpmVariables({ ...environment, ...run.environment }, writable, [run.cwd, worktree.path]);
+    return runProgram({ ...run, program, args, environment: { ...defaults, ...run.environment } });
+  }
+  await requireSandbox(environment);
+  const unreadable = policy.unreadable.filter((path) => !writable.includes(path));
+  return guardSubmodules(worktree, confinement, () =>
+    runConfined({ ...policy, unreadable, writable }, run, environment),
+  );
 }
 
 /** Calls `work`, which lets a confined process write to `worktree`, and then makes the worktree safe for git again. */
@@ -49,7 +67,7 @@ export function guardSubmodules<T>(
   confinement: Confinement | undefined,
   work: () => Promise<T>,
 ): Promise<T> {
-  return confinement === undefined ? work() : work().finally(() => detachSubmodules(worktree));
+  return isStrict(confinement) ? work().finally(() => detachSubmodules(worktree)) : work();
 }
 
 /**

@@ -11,7 +11,7 @@ import { wrapperDirectory } from '../../git/wrapper-path.ts';
 import { canonical, entriesIn, installedPath, pathEntries, unique } from '../../sandbox/paths.ts';
 import { replaceFile } from '../shared-state/store.ts';
 import { cargoVariables } from './cargo.ts';
-import { type Confinement, runIn, withWritable } from './confinement.ts';
+import { type Confinement, isStrict, runIn, withWritable } from './confinement.ts';
 import { isolationDirectory } from './directory.ts';
 import { counterpartOf, type Redirection, redirectionTo } from './other-checkouts.ts';
 import { copyingVariables, installCopyingWrappers } from './package-managers.ts';
@@ -37,11 +37,23 @@ export async function runIsolated(
   confinement: Confinement | undefined,
   run: ProgramRun,
 ): Promise<ProgramResult> {
-  // A strict task must not choose a program that runs outside its sandbox.
-  const layer = await pythonLayer(worktree, { ...run, environment: confinement?.environment ?? run.environment });
+  const layer = await confinedPythonLayer(worktree, confinement, run);
   const environment = await isolate(worktree, run, { layer, role: 'check' });
-  const sandbox = confinement && layer !== undefined ? withWritableLayer(confinement, canonical(layer)) : confinement;
+  const sandbox =
+    isStrict(confinement) && layer !== undefined ? withWritableLayer(confinement, canonical(layer)) : confinement;
   return runIn(worktree, sandbox, { ...run, environment });
+}
+
+/**
+ * The Python layer for a command, as `pythonLayer` returns it. Its interpreter runs outside the sandbox, so a strict
+ * task must not choose it.
+ */
+export function confinedPythonLayer(
+  worktree: Worktree,
+  confinement: Confinement | undefined,
+  command: Command,
+): Promise<string | undefined> {
+  return pythonLayer(worktree, isStrict(confinement) ? { ...command, environment: confinement.environment } : command);
 }
 
 /**
@@ -71,7 +83,7 @@ export async function executorEnvironment(
   confinement: Confinement | undefined,
   command: Command,
 ): Promise<Variables> {
-  if (confinement !== undefined) return finishEnvironment(worktree, command, []);
+  if (isStrict(confinement)) return finishEnvironment(worktree, command, []);
   return isolate(worktree, command, { layer: await pythonLayer(worktree, command), role: 'executor' });
 }
 
@@ -86,11 +98,8 @@ export async function testerEnvironment(
   confinement: Confinement | undefined,
   command: Command,
 ): Promise<Variables> {
-  const layer = await pythonLayer(worktree, {
-    ...command,
-    environment: confinement?.environment ?? command.environment,
-  });
-  return isolate(worktree, command, { layer, role: confinement === undefined ? 'tester' : 'check' });
+  const layer = await confinedPythonLayer(worktree, confinement, command);
+  return isolate(worktree, command, { layer, role: isStrict(confinement) ? 'check' : 'tester' });
 }
 
 /**

@@ -6,7 +6,7 @@ import type { Worktree } from '../../git/place.ts';
 import { withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { canonical, installedPath } from '../../sandbox/paths.ts';
 import { programsIn, startsUnmarkedServer } from '../isolation/commands.ts';
-import type { Confinement } from '../isolation/confinement.ts';
+import { type Confinement, isStrict } from '../isolation/confinement.ts';
 import type { setupInputsDigest } from './inputs.ts';
 
 export type SetupStep = Parameters<typeof setupInputsDigest>[1] & { readonly confinement: Confinement | undefined };
@@ -34,7 +34,7 @@ export function outputKey(worktree: Worktree, step: SetupStep, inputs: string): 
   const programs = ['node', 'python3', ...programsIn(command).filter((name) => !name.includes('/'))]
     .flatMap((name) => installedPath(name, environment) ?? [])
     .map((path) => stampOf(canonical(path)));
-  const hosts = confinement?.policyIn(worktree.path).hosts;
+  const hosts = isStrict(confinement) ? confinement.policyIn(worktree.path).hosts : undefined;
   return sha256Of(JSON.stringify([inputs, command, directory, variables.sort(), programs, hosts]));
 }
 

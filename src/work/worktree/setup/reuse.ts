@@ -8,7 +8,7 @@ import { gitIn, type Worktree } from '../../git/place.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';
 import { attributeRepositories } from '../files/nested-repositories.ts';
 import { asSetup, uncommittedWork } from '../files/provenance.ts';
-import { pythonLayer } from '../isolation/python.ts';
+import { confinedPythonLayer } from '../isolation/environment.ts';
 import { unconfirmedInputs } from './inputs.ts';
 import { lacksInputs, pathBoundKey, type SetupStep } from './key.ts';
 import { type Observation, watchSetup } from './output.ts';
@@ -114,7 +114,7 @@ async function startWatching({ step, worktree }: Request): Promise<Watch | undef
   if (untracked.length > 0 && (await uncommittedWork(worktree)).length > 0) return undefined;
   // The Python layer is created now, so that it does not count as an effect of the command.
   const cwd = join(worktree.path, directory);
-  await pythonLayer(worktree, { cwd, environment: confinement?.environment ?? environment, signal });
+  await confinedPythonLayer(worktree, confinement, { cwd, environment, signal });
   const inputs = await unconfirmedInputs(worktree, step);
   const observe = await watchSetup(worktree, command);
   return observe && { observe, reads: inputs && new SourceReads(worktree, inputs) };

@@ -7,6 +7,7 @@ import { excludingOmitted } from '../../git/omitted-paths.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withSandboxCause } from '../../sandbox/blocked.ts';
 import { hostsIn, PUBLIC_REGISTRIES, userRegistries } from '../../sandbox/registries.ts';
+import { isStrict } from '../isolation/confinement.ts';
 import { DEPENDENCY_PATHSPECS } from '../setup/manifests.ts';
 import type { Step } from './step.ts';
 
@@ -52,7 +53,7 @@ export async function diagnoseInstall(worktree: Worktree, failed: FailedInstall)
   const noSpace = NO_SPACE.exec(output)?.[0];
   if (noSpace !== undefined) throw new SwarmError('DISK_FULL', `${name}: ${noSpace}; free disk space`);
   const line = networkErrorIn(output);
-  const isBlocked = confinement !== undefined && withSandboxCause('', output) !== '';
+  const isBlocked = isStrict(confinement) && withSandboxCause('', output) !== '';
   if (line === undefined || isBlocked) return undefined;
   const error = externalError('unavailable', `${name}: ${line}`);
   const unresolved = unresolvedHostIn(line);

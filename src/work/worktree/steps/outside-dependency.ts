@@ -1,4 +1,5 @@
 /** Recognizes a command that fails because it needs a path beside the user's repository, which worktrees lack. */
+
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
@@ -7,6 +8,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { excludingOmitted } from '../../git/omitted-paths.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
+import { isStrict } from '../isolation/confinement.ts';
 import type { Step } from './step.ts';
 
 interface FailedStep extends Pick<Step, 'command' | 'confinement' | 'directory'> {
@@ -36,8 +38,8 @@ export async function explainOutsideDependency(worktree: Worktree, failed: Faile
     findMissing((await referencedPaths(worktree, output).catch(ifSwarmError)) ?? []);
   if (entry === undefined) return undefined;
   const cause = `${entry} is outside the repository, so worktrees lack it`;
-  // A confined `setup` cannot write beside its checkout.
-  if (confinement !== undefined) return `${cause} (move it into the repository)`;
+  // A strict `setup` cannot write beside its checkout.
+  if (isStrict(confinement)) return `${cause} (move it into the repository)`;
   const link = relative(join(top, directory), join(top, entry));
   // The checkouts of a run share the link. Without -f, the command also does no harm in the user's checkout.
   const script = `ln -s ${shellWord(resolve(place.repository, entry))} ${dirname(link)} || test -e ${shellWord(link)}`;

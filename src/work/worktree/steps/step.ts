@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { timeoutReason } from '#base/errors/reasons.ts';
 import { runBash } from '#base/shell/bash.ts';
 import { failureOf, type ProgramResult } from '#base/shell/program.ts';
@@ -7,10 +7,11 @@ import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { Worktree } from '../../git/place.ts';
 import { withSandboxCause } from '../../sandbox/blocked.ts';
+import { canonical } from '../../sandbox/paths.ts';
 import { widenCheckout } from '../checkout/sparse-checkout.ts';
 import { attributeRepositories } from '../files/nested-repositories.ts';
 import { asSetup } from '../files/provenance.ts';
-import type { Confinement } from '../isolation/confinement.ts';
+import { type Confinement, isStrict, withWritable } from '../isolation/confinement.ts';
 import { daemonMark, endDaemons, hasDaemons } from '../isolation/daemons.ts';
 import { runIsolated } from '../isolation/environment.ts';
 import { unshareFiles } from '../isolation/shared-files.ts';
@@ -34,7 +35,7 @@ export interface Step {
   readonly isFresh?: boolean | undefined;
   /** The whole environment; `RAFT_SLOT` and the variables of `daemonMark` are added. */
   readonly environment: Readonly<Record<string, string>>;
-  /** The sandbox of the command. Undefined only for a task without `sandbox: strict`. */
+  /** The sandbox of the command. Undefined if it is off, or the machine has none. */
   readonly confinement: Confinement | undefined;
   readonly timeoutMs: Millis;
   readonly timeline?: Timeline | undefined;
@@ -100,9 +101,14 @@ export async function runSetup(worktree: Worktree, step: Step, onStart?: () => v
 async function runSetupCommand(worktree: Worktree, step: Step, reads: SourceReads | undefined): Promise<StepResult> {
   await removeDependencyLinks(worktree);
   const startedAt = Date.now();
-  // A sandbox prevents hard links to a cache, and a copy could give the command a file that is hidden from it.
-  const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
-  const command = () => runStep(worktree, step, 'setup');
+  // Under `auto`, it may link a dependency from outside the repository into the directory around the worktree.
+  const confinement =
+    step.confinement?.mode === 'auto'
+      ? withWritable(step.confinement, canonical(dirname(worktree.path)))
+      : step.confinement;
+  // A copy could give a strict task a file that is hidden from it. Its sandbox prevents hard links to a cache.
+  const unshare = () => (isStrict(confinement) ? undefined : unshareFiles(worktree, startedAt));
+  const command = () => runStep(worktree, { ...step, confinement }, 'setup');
   const run = () => attributeRepositories(worktree, () => reads?.watch(command) ?? command()).finally(unshare);
   const result = await asSetup(worktree, run);
   if (result.kind === 'passed') await widenCheckout(worktree);
@@ -135,5 +141,5 @@ function resultOf({ durationMs, end, output }: ProgramResult, { confinement, tim
   // Bash defines these exit codes.
   if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
   if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };
-  return { kind: outcome, reason: confinement ? withSandboxCause(reason, output) : reason, ...common };
+  return { kind: outcome, reason: isStrict(confinement) ? withSandboxCause(reason, output) : reason, ...common };
 }

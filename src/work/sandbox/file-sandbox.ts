@@ -1,0 +1,92 @@
+/**
+ * The file sandbox, in which `setup` and `verify` run under `auto`. It only makes paths read-only or hides them. Unlike
+ * the sandbox runtime, it leaves the network, Unix sockets and processes alone, so tests reach Docker and databases,
+ * and a daemon of `setup` outlives its command. It prevents accidents, and does not hold a hostile program.
+ */
+import { statSync } from 'node:fs';
+import { orElse } from '#base/errors/errors.ts';
+import { ifInaccessible } from '#base/shell/restricted-paths.ts';
+import { spawnSync } from '#base/shell/spawn.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import { isSandboxDisabled } from './availability.ts';
+import { installedPath } from './paths.ts';
+import type { SandboxPolicy } from './policy.ts';
+
+/** What a command may do with a path and all that is below it. */
+interface Rule {
+  readonly path: string;
+  readonly access: 'read' | 'write' | 'none';
+  readonly isDirectory: boolean;
+}
+
+/**
+ * A script that turns off the compiler daemons which all checkouts share, and executes its arguments. A daemon keeps the
+ * sandbox in which it was started, so it could not write to the next checkout, and the user's own daemon has none.
+ */
+const WITHOUT_SHARED_DAEMONS = [
+  'export GRADLE_OPTS="$GRADLE_OPTS -Dorg.gradle.daemon=false -Dorg.gradle.project.kotlin.compiler.execution.strategy=in-process"',
+  'export MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false SCCACHE_SERVER_UDS="/tmp/raft-sccache-$$" SCCACHE_IDLE_TIMEOUT=60',
+  'exec "$@"',
+].join('; ');
+
+/** The results of the trial start, by program. */
+const probes = new Map<string, boolean>();
+
+/** The program that enforces the file sandbox; undefined if it is missing, disabled, or may not create a sandbox here. */
+function findEnforcer(environment: Environment): string | undefined {
+  if (isSandboxDisabled(environment)) return undefined;
+  const program = process.platform === 'darwin' ? '/usr/bin/sandbox-exec' : installedPath('bwrap', environment);
+  if (program === undefined) return undefined;
+  const probe = () => spawnSync(program, [...argumentsFor([]), '/bin/sh', '-c', ':'], { stdio: 'ignore' }).status === 0;
+  return probes.getOrInsertComputed(program, probe) ? program : undefined;
+}
+
+export function hasFileSandbox(environment: Environment): boolean {
+  return findEnforcer(environment) !== undefined;
+}
+
+/** The program and arguments that run the command after them in the file sandbox. Empty if the machine has none. */
+export function fileSandboxPrefix(policy: SandboxPolicy, environment: Environment): readonly string[] {
+  const program = findEnforcer(environment);
+  if (program === undefined) return [];
+  return [program, ...argumentsFor(rulesOf(policy)), '/bin/sh', '-c', WITHOUT_SHARED_DAEMONS, 'sh'];
+}
+
+/**
+ * The rules for the paths of `policy` that exist. A later rule overrides an earlier one, so a directory comes before the
+ * paths in it. Of several rules for one path, the last in this function holds.
+ */
+function rulesOf({ readable = [], readOnly, steps, unreadable, writable }: SandboxPolicy): readonly Rule[] {
+  const granting = (access: Rule['access'], paths: readonly string[] = []) =>
+    paths.map((path) => [path, access] as const);
+  const accessByPath = new Map([
+    ...granting('read', [...readOnly, ...(steps?.readOnly ?? [])]),
+    ...granting('none', unreadable),
+    ...granting('read', readable),
+    ...granting('write', [...writable, ...(steps?.writable ?? [])]),
+  ]);
+  const rules = [...accessByPath].flatMap(([path, access]) => {
+    const found = orElse(() => statSync(path), ifInaccessible);
+    return found === undefined ? [] : [{ path, access, isDirectory: found.isDirectory() }];
+  });
+  return rules.sort((one, other) => one.path.length - other.path.length);
+}
+
+function argumentsFor(rules: readonly Rule[]): readonly string[] {
+  if (process.platform !== 'darwin') return ['--dev-bind', '/', '/', ...rules.flatMap(mountOf), '--'];
+  // The paths are parameters, so they need no quoting.
+  const parameters = rules.flatMap(({ path }, at) => ['-D', `PATH${at}=${path}`]);
+  const profile = rules.map(({ access }, at) => {
+    const filter = `(subpath (param "PATH${at}"))`;
+    const [read, write] = [access === 'none' ? 'deny' : 'allow', access === 'write' ? 'allow' : 'deny'];
+    return `(${read} file-read-data ${filter})(${write} file-write* ${filter})`;
+  });
+  return [...parameters, '-p', `(version 1)(allow default)${profile.join('')}`];
+}
+
+/** The options of bubblewrap for a rule. A hidden directory or file is empty, and what is written to it is discarded. */
+function mountOf({ access, isDirectory, path }: Rule): readonly string[] {
+  if (access === 'none') return isDirectory ? ['--tmpfs', path] : ['--dev-bind', '/dev/null', path];
+  // With `-try`, another worktree may be removed before the command starts.
+  return [access === 'read' ? '--ro-bind-try' : '--bind-try', path, path];
+}
