@@ -20,7 +20,7 @@ export const DESCRIPTIVE_KEYS: ReadonlySet<string> = new Set([
 /** Keys of a task file that users expect in an agent file. */
 const OF_TASKS: readonly string[] = [
   ...['agent', 'dependsOn', 'directory', 'env', 'envFrom', 'maxCostUsd', 'maxTokens', 'retries', 'review'],
-  ...['sandboxHosts', 'stall', 'timeout', 'workspace'],
+  ...['sandboxHosts', 'sandboxPaths', 'stall', 'timeout', 'workspace'],
 ];
 
 const HOOK_NAME = /^((pre|post)(_task|_execution)?|(Pre|Post|Session|Subagent|Permission|UserPrompt)[A-Z]\w+|Stop)$/;

@@ -5,7 +5,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import { addedPaths, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import type { YamlEntries, YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { overlay } from './checks.ts';
 import type { Cut } from './cut-text.ts';
@@ -99,6 +99,7 @@ export function admitTasks(input: TaskInput, sources: KeySources = {}): TaskFile
   if (isInline) refuseInline(problems);
   else {
     checkHostsAllowed(tasks, { given, project }, problems);
+    checkPathsAllowed(tasks, { given, project }, problems);
     checkWebhookAllowed(entries?.get('notify'), { ...project, ...given }, problems);
     if (entries !== undefined && areAllShared) checkWithoutWorktrees(entries, runGoal, problems);
     checkGraph(tasks, { known, place }, problems);
@@ -173,6 +174,19 @@ function checkHostsAllowed(
   if (task === undefined) return;
   const flags = (task.spec.sandboxHosts ?? []).map((host) => quoted(`--sandbox-host ${host}`)).join(', ');
   const message = `task ${quoted(task.spec.id)} has \`sandboxHosts\`, which a file cannot add to --sandbox strict; remove the key, or allow the hosts with ${flags}`;
+  problems.push({ at: task.at, message, widensSandbox: true });
+}
+
+/** Nor has that user allowed the paths that a task file lists. */
+function checkPathsAllowed(
+  tasks: readonly PlacedTask[],
+  { given = {}, project }: KeySources,
+  problems: Problem[],
+): void {
+  if (given.sandbox !== 'strict' || given.sandboxPaths !== undefined) return;
+  const task = tasks.find(({ spec }) => addedPaths(spec, project).length > 0);
+  if (task === undefined) return;
+  const message = `task ${quoted(task.spec.id)} has \`sandboxPaths\`, which a task file cannot add to --sandbox strict; remove the key, or move it to ${PROJECT_FILE_NAME} and start a new run`;
   problems.push({ at: task.at, message, widensSandbox: true });
 }
 

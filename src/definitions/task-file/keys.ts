@@ -342,9 +342,9 @@ export const SHARED = {
   },
   sandbox: {
     type: types.choice(SANDBOX_MODES),
-    default: 'that of the agent file, otherwise `off`',
+    default: '`auto` for `setup` and `verify`; for the agent that of its file, otherwise `off`',
     description:
-      "`auto` confines the agent's commands that no rule allows. `strict` confines everything that the task executes.",
+      "`auto` confines `setup`, `verify` and the agent's commands that no rule allows. `strict` confines everything that the task executes.",
     page: 'reference/sandbox-policy.md',
     flag: ['--sandbox <mode>', 'how the commands of every task are confined; overrides the task file'],
     surfaces: ['api', 'boardPlan', 'mcpRun', 'plan'],
@@ -357,6 +357,14 @@ export const SHARED = {
       'Hosts that confined commands may connect to besides the package registries, such as `api.example.com`, `*.example.com` or `127.0.0.1:5000`.',
     aliases: ['hosts', 'allowedDomains'],
     flag: ['--sandbox-host <host>', 'host that confined commands may connect to (repeatable)'],
+    surfaces: ['api', 'plan'],
+  },
+  sandboxPaths: {
+    type: types.SANDBOX_PATHS,
+    description:
+      'Further paths that confined commands may read and write: absolute, starting with `~/`, or from the top of your checkout.',
+    page: 'reference/sandbox-policy.md#further-paths',
+    aliases: ['allowWrite'],
     surfaces: ['api', 'plan'],
   },
   stall: {

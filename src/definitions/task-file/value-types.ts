@@ -19,7 +19,14 @@ import { parseDuration } from '#base/values/duration.ts';
 import { ID_PATTERN, isId } from '#base/values/ids.ts';
 import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
 import { parseDirectory } from '#consensus/tasks/task/directory.ts';
-import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '#consensus/tasks/task/sandbox.ts';
+import {
+  isSandboxHost,
+  MAX_SANDBOX_HOSTS,
+  MAX_SANDBOX_PATHS,
+  SANDBOX_HOST_RULE,
+  SANDBOX_PATH,
+  SANDBOX_PATH_RULE,
+} from '#consensus/tasks/task/sandbox.ts';
 import { microsOf, usdOf } from '#consensus/tasks/task/usage.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { mayBeSet } from '../hooks/environment.ts';
@@ -413,6 +420,18 @@ export const HOSTS: ValueType<readonly string[]> = {
       if (!isSandboxHost(host.text)) reject(host, `invalid host ${quoted(host.text)}; ${SANDBOX_HOST_RULE}`, problems);
     }
     return hosts.map((host) => host.text);
+  },
+};
+
+export const SANDBOX_PATHS: ValueType<readonly string[]> = {
+  ...list('paths', MAX_SANDBOX_PATHS, { type: SCALAR, pattern: '^(?!~(?!/))[^$*?]+$' }),
+  read(entry, problems) {
+    const paths = readNames(entry, { max: MAX_SANDBOX_PATHS, maxChars: 1_024 }, problems);
+    for (const path of whileFew(problems, paths)) {
+      if (!SANDBOX_PATH.test(path.text))
+        reject(path, `invalid path ${quoted(path.text)}; ${SANDBOX_PATH_RULE}`, problems);
+    }
+    return paths.map((path) => path.text);
   },
 };
 

@@ -25,7 +25,7 @@ export type KnownWork = Pick<
   TaskDetail,
   | ('id' | 'title' | 'prompt' | 'priority' | 'requires' | 'dependsOn' | 'reason')
   | ('timeoutMs' | 'model' | 'maxTurns' | 'maxTokens' | 'maxCostUsd' | 'worktree')
-  | ('agentName' | 'files' | 'goal' | 'sandbox' | 'sandboxHosts' | 'stallMs')
+  | ('agentName' | 'files' | 'goal' | 'sandbox' | 'sandboxHosts' | 'sandboxPaths' | 'stallMs')
 >;
 
 type ImportedKey = Exclude<

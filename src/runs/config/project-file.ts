@@ -90,7 +90,7 @@ export async function loadAllowedKeys(caller: Caller): Promise<ProjectKeys | und
  */
 export async function sessionTaskDefaults(caller: Caller): Promise<Partial<TaskSpec>> {
   const keys = (await loadProjectFile(caller))?.keys ?? {};
-  return pickFields([...EXECUTION_KEYS, 'retries', 'sandbox', 'sandboxHosts'], keys);
+  return pickFields([...EXECUTION_KEYS, 'retries', 'sandbox', 'sandboxHosts', 'sandboxPaths'], keys);
 }
 
 /** Says why the project file may not be used, with the command that allows it. Undefined if it is allowed. */

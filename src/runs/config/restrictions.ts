@@ -6,6 +6,7 @@ import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { ROLES, type RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
+import { addedPaths } from '#consensus/tasks/task/sandbox.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import { checkSpecOf, loosensSetupInputs } from '#definitions/task-file/checks.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
@@ -22,15 +23,18 @@ import type { RunSettings } from '../record/settings.ts';
 
 type Rules = { readonly [Key in ProjectKey]?: boolean };
 
-/** Whether `keys` loosen each key of a task. A key that `project` does not set restricts nothing. */
+/** Whether `keys` loosen each key of a task. Only the sandbox is restricted even if `project` does not set it. */
 function taskRules(keys: ProjectKeys, project: ProjectKeys): Rules {
   const modes = [undefined, 'off', 'auto', 'strict'];
   return {
     workspace: project.workspace === 'worktree' && keys.workspace !== 'worktree',
-    sandbox: modes.indexOf(keys.sandbox) < modes.indexOf(project.sandbox),
+    // `setup` and `verify` are confined by default, so `off` loosens a project that names no mode.
+    sandbox:
+      keys.sandbox === 'off' ? project.sandbox !== 'off' : modes.indexOf(keys.sandbox) < modes.indexOf(project.sandbox),
     sandboxHosts:
       (project.sandbox ?? project.sandboxHosts) !== undefined &&
       (keys.sandboxHosts ?? []).some((host) => !project.sandboxHosts?.includes(host)),
+    sandboxPaths: addedPaths(keys, project).length > 0,
     env: Object.entries(project.env ?? {}).some(([name, value]) => keys.env?.[name] !== value),
     envFrom: (project.envFrom ?? []).some((name) => !keys.envFrom?.includes(name)),
     retries: exceeds(keys.retries, project.retries),
@@ -99,7 +103,7 @@ export function checkTasksWithin(project: ProjectKeys, tasks: readonly TaskSpec[
       ...worktree,
       workspace: worktree ? 'worktree' : 'shared',
     } as const;
-    rejectLoosened(taskRules(keys, project), `task ${spec.id}`);
+    rejectLoosened(taskRules(keys, project), `task ${spec.id}`, project);
   }
 }
 
@@ -129,7 +133,7 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     const message = `the run has a \`remote\` that ${PROJECT_FILE_NAME} does not, which only the user may set; omit the key, or ask the user to use the command line`;
     throw new SwarmError('BAD_INPUT', message);
   }
-  rejectLoosened(rules, 'the run');
+  rejectLoosened(rules, 'the run', project);
 }
 
 /**
@@ -178,9 +182,10 @@ export function checkLandingWithin(
   throw new SwarmError('BAD_INPUT', message);
 }
 
-function rejectLoosened(rules: Rules, subject: string): void {
-  const loosened = PROJECT_KEYS.filter((key) => rules[key]).map(quoted);
+function rejectLoosened(rules: Rules, subject: string, project: ProjectKeys): void {
+  const loosened = PROJECT_KEYS.filter((key) => rules[key]);
   if (loosened.length === 0) return;
-  const message = `${subject} overrides ${loosened.join(', ')} of ${PROJECT_FILE_NAME}, which only the user may do; omit these settings, or ask the user to use the command line`;
+  const isDefault = loosened.every((key) => (key === 'sandbox' || key === 'sandboxPaths') && !project[key]);
+  const message = `${subject} overrides ${loosened.map(quoted).join(', ')}${isDefault ? '' : ` of ${PROJECT_FILE_NAME}`}, which only the user may do; omit these settings, or ask the user to use the command line`;
   throw new SwarmError('BAD_INPUT', message);
 }

@@ -15,6 +15,7 @@ import { ITEM_PULL_LEVEL } from '#consensus/tasks/run/item-pulls.ts';
 import { PLANNING_LEVEL } from '#consensus/tasks/run/run.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
+import { SANDBOX_PATHS_LEVEL } from '#consensus/tasks/task/sandbox.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { Swarm } from '#swarm/port.ts';
@@ -39,6 +40,7 @@ export interface UnattendedKeys extends Pick<RunGoal, 'planner' | 'tester'> {
   readonly planning?: Usage;
   readonly prPerItem?: boolean;
   readonly review?: ReviewSpec;
+  readonly sandboxPaths?: readonly string[];
   readonly setupInputs?: readonly string[] | false;
   readonly stallMs?: number;
 }
@@ -67,6 +69,7 @@ export function requiredLevel(
   given: readonly (UnattendedKeys | undefined)[],
 ): { readonly key: string; readonly level: number } | undefined {
   if (given.some((keys) => keys?.planning)) return { key: 'budgetUsd` or `budgetTokens', level: PLANNING_LEVEL };
+  if (given.some((keys) => keys?.sandboxPaths)) return { key: 'sandboxPaths', level: SANDBOX_PATHS_LEVEL };
   if (given.some((keys) => keys?.prPerItem)) return { key: 'prPerItem', level: ITEM_PULL_LEVEL };
   if (given.some(namesAcpAgent)) return { key: 'executor: acp: COMMAND', level: ACP_LEVEL };
   if (given.some((keys) => keys?.agentName !== undefined)) return { key: 'agent', level: NAMED_AGENT_LEVEL };

@@ -6,7 +6,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
-import { type SandboxSpec, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import { addedPaths, type SandboxSpec, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import {
   type CheckSpec,
   checkSpecOf,
@@ -42,6 +42,8 @@ export async function projectKeysOf(run: SubmitTarget['run'], context: SubmitCon
   const { project = {} } = besides;
   const isRestricted = (field: string): boolean =>
     field in project ||
+    field === 'sandboxPaths' ||
+    (field === 'sandbox' && defaults.sandbox === 'off') ||
     (field === 'sandboxHosts' && 'sandbox' in project) ||
     (field === 'secondPass' && 'review' in project);
   return Object.fromEntries(Object.entries(defaults).filter(([field]) => isRestricted(field)));
@@ -103,8 +105,10 @@ export function checkNotLoosened(tasks: readonly TaskSpec[], defaults: TaskDefau
   }
 }
 
-function loosenedSandbox({ sandbox, sandboxHosts = [] }: TaskSpec, defaults: TaskDefaults): string | undefined {
+function loosenedSandbox(task: TaskSpec, defaults: TaskDefaults): string | undefined {
+  const { sandbox, sandboxHosts = [] } = task;
   if (sandbox !== defaults.sandbox && sandbox !== 'strict') return 'sandbox';
+  if (addedPaths(task, defaults).length > 0) return 'sandboxPaths';
   return sandboxHosts.every((host) => defaults.sandboxHosts?.includes(host)) ? undefined : 'sandboxHosts';
 }
 

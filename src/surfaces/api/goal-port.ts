@@ -6,7 +6,7 @@ import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { GoalPlan, PlanningEvent } from '#runs/planning/goal-plan.ts';
 import type { ProjectOptions } from './run-port.ts';
 
-/** `setup`, `verify`, `into`, `review`, `tester`, `sandbox` and `sandboxHosts` are written to the task file. */
+/** `setup`, `verify`, `into`, `review`, `tester` and the keys of the sandbox are written to the task file. */
 export interface PlanGoalOptions extends ProjectOptions, SandboxSpec {
   /** The executor of the tasks. Default: the installed client. */
   readonly executor?: ExecutorName;

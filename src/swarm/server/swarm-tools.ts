@@ -66,9 +66,9 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence<Ful
     },
     async submit(tasks, key = randomUUID()) {
       const worktree = checkedWorktree(machine, task.taskId);
-      const { env, envFrom, goal, sandbox, sandboxHosts } = machine.tasks.get(task.taskId)?.spec ?? {};
+      const { env, envFrom, goal, sandbox, sandboxHosts, sandboxPaths } = machine.tasks.get(task.taskId)?.spec ?? {};
       // The commands of the worktree need the variables.
-      const inherited = { goal, sandboxHosts, worktree, ...(worktree && { env, envFrom }) };
+      const inherited = { goal, sandboxHosts, sandboxPaths, worktree, ...(worktree && { env, envFrom }) };
       const drafts = tasks.map((one) =>
         present({ ...one, ...inherited, sandbox: one.sandbox === 'strict' ? one.sandbox : sandbox }),
       );

@@ -93,6 +93,7 @@ const taskSpec = record<command.TaskSpec>(
     files: texts,
     sandbox: oneOf(...SANDBOX_MODES),
     sandboxHosts: texts,
+    sandboxPaths: texts,
     model: text,
     maxTurns: positive,
     maxTokens: positive,

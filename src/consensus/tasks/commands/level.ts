@@ -31,6 +31,7 @@ import type { AgentResult } from '../task/evidence.ts';
 import { RETRY_PAUSED_LEVEL } from '../task/lifecycle.ts';
 import { STEERING_LEVEL } from '../task/messages.ts';
 import { NAMED_AGENT_LEVEL } from '../task/named-agent.ts';
+import { SANDBOX_PATHS_LEVEL } from '../task/sandbox.ts';
 import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
 import type { Usage } from '../task/usage.ts';
 import type { WorktreeSpec } from '../task/worktree.ts';
@@ -135,6 +136,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
   if (command.kind === 'start-run' && 'planning' in command.plan) return PLANNING_LEVEL;
+  if (tasksOf(command).some((spec) => 'sandboxPaths' in spec)) return SANDBOX_PATHS_LEVEL;
   if (usesDamage(command)) return DAMAGE_LEVEL;
   if (usesFolds(command)) return FOLD_LEVEL;
   if (usesEvidence(command)) return EVIDENCE_LEVEL;
@@ -184,8 +186,13 @@ function releasedLevelOf(command: TaskCommand): number {
 
 /** Whether the command submits or revises a task whose `worktree` has this key. */
 export function hasWorktreeKey(command: TaskCommand, key: keyof WorktreeSpec): boolean {
-  if (command.kind === 'submit') return command.tasks.some(({ worktree }) => worktree?.[key] !== undefined);
-  return command.kind === 'revise' && command.task.worktree?.[key] !== undefined;
+  return tasksOf(command).some(({ worktree }) => worktree?.[key] !== undefined);
+}
+
+/** The tasks that the command submits or revises. */
+function tasksOf(command: TaskCommand): readonly TaskSpec[] {
+  if (command.kind === 'submit') return command.tasks;
+  return command.kind === 'revise' ? [command.task] : [];
 }
 
 function usesLevel13Fields(command: TaskCommand): boolean {
@@ -233,8 +240,7 @@ function usesLevel10Fields(command: TaskCommand): boolean {
 
 function namesArea(command: TaskCommand): boolean {
   const isOfArea = ({ role }: TaskSpec): boolean => (role?.area ?? role?.round) !== undefined;
-  if (command.kind === 'submit') return command.tasks.some(isOfArea);
-  if (command.kind === 'revise') return isOfArea(command.task);
+  if (tasksOf(command).some(isOfArea)) return true;
   return command.kind === 'start-run' && areasOf(command.plan.goal?.criteria).length > 0;
 }
 
@@ -243,8 +249,7 @@ function usesLevel9Fields(command: TaskCommand): boolean {
   if (command.kind === 'enqueue') return 'hasPostHook' in command || 'isPlainRevert' in command.requested;
   if (command.kind === 'record-review') return command.review?.restatesConcerns !== undefined;
   if (command.kind === 'report-queue') return 'splitReason' in command || 'advice' in command;
-  if (command.kind === 'submit') return command.tasks.some(consultsAcpAgent);
-  if (command.kind === 'revise') return consultsAcpAgent(command.task);
+  if (tasksOf(command).some(consultsAcpAgent)) return true;
   return command.kind === 'start-run' && (hasCoverage(command.plan.goal) || namesAcpAgent(command.plan.goal));
 }
 
@@ -358,8 +363,7 @@ function usesRunFields(command: TaskCommand): boolean {
 }
 
 function usesHistoryFields(command: TaskCommand): boolean {
-  if (command.kind === 'submit') return command.tasks.some(hasLaterFields);
-  if (command.kind === 'revise') return hasLaterFields(command.task);
+  if (tasksOf(command).some(hasLaterFields)) return true;
   if (command.kind !== 'complete' && command.kind !== 'fail') return false;
   const { denied, result, ungrantable, work } = command;
   return (denied ?? ungrantable ?? result ?? work?.diffstat ?? work?.archived ?? work?.checks) !== undefined;

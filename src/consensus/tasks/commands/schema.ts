@@ -35,7 +35,15 @@ import {
 import { MAX_DIGEST_ROWS } from '../goal/digest.ts';
 import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
 import { isDirectoryPath } from '../task/directory.ts';
-import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES } from '../task/sandbox.ts';
+import {
+  isSandboxHost,
+  MAX_SANDBOX_HOSTS,
+  MAX_SANDBOX_PATHS,
+  SANDBOX_HOST_RULE,
+  SANDBOX_MODES,
+  SANDBOX_PATH,
+  SANDBOX_PATH_RULE,
+} from '../task/sandbox.ts';
 import { bareId } from '../task/task-id.ts';
 import { PRIORITIES, type TaskCommand } from './command.ts';
 import { objectId as commitId, failureCause, pattern, reviewSpec, runGoal, taskRole } from './evidence-schema.ts';
@@ -108,6 +116,7 @@ const taskSpec = z
     files: z.array(pattern).max(MAX_TASK_FILES).exactOptional(),
     sandbox: z.enum(SANDBOX_MODES).exactOptional(),
     sandboxHosts: z.array(z.string().refine(isSandboxHost, SANDBOX_HOST_RULE)).max(MAX_SANDBOX_HOSTS).exactOptional(),
+    sandboxPaths: z.array(z.string().regex(SANDBOX_PATH, SANDBOX_PATH_RULE)).max(MAX_SANDBOX_PATHS).exactOptional(),
     model: key.exactOptional(),
     maxTurns: z.int().positive().max(MAX_TURNS).exactOptional(),
     maxTokens: amount.positive().exactOptional(),

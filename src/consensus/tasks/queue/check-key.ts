@@ -28,7 +28,9 @@ export function checkKey(task: Checks): string {
   return JSON.stringify(setupInputs === undefined ? parts : [...parts, setupInputs]);
 }
 
-/** Equal for tasks whose `setup` and `verify` run in the same sandbox. Undefined if they run outside any. */
-export function confinementKey({ sandbox, sandboxHosts = [] }: SandboxSpec): string | undefined {
-  return sandbox === 'strict' ? JSON.stringify([...new Set(sandboxHosts)].sort()) : undefined;
+/** Equal for tasks whose `setup` and `verify` run in the same sandbox. Undefined for the default one. */
+export function confinementKey({ sandbox, sandboxHosts = [], sandboxPaths = [] }: SandboxSpec): string | undefined {
+  if (sandbox === 'off') return sandbox;
+  const hosts = sandbox === 'strict' ? JSON.stringify([...new Set(sandboxHosts)].sort()) : undefined;
+  return sandboxPaths.length === 0 ? hosts : JSON.stringify([hosts, [...new Set(sandboxPaths)].sort()]);
 }

@@ -7,6 +7,7 @@ import { present } from '#base/values/present.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import type { MachineState } from '../machine/state.ts';
 import { worksFor } from '../run/sharing.ts';
+import { SANDBOX_PATHS_LEVEL } from '../task/sandbox.ts';
 import { bareId } from '../task/task-id.ts';
 import { checkKey } from './check-key.ts';
 import { baseFailureNotice, type MachineChecks, type MachineFailure, type QueueRecord } from './queue-record.ts';
@@ -38,10 +39,12 @@ export function machineOfHolder(state: MachineState, queue: QueueRecord, holder 
 }
 
 /** Undefined if the task is gone or has no `verify`. */
-function checkKeyOf({ tasks }: MachineState, taskId: string | undefined): string | undefined {
+function checkKeyOf({ level, tasks }: MachineState, taskId: string | undefined): string | undefined {
   const spec = tasks.get(taskId ?? '')?.spec;
   if (spec?.worktree?.verify === undefined) return undefined;
-  return checkKey({ ...spec, taskId: spec.id, worktree: spec.worktree });
+  // At lower levels, `off` and `auto` verify alike.
+  const mode = level < SANDBOX_PATHS_LEVEL && spec.sandbox === 'off' && ({ sandbox: 'auto' } as const);
+  return checkKey({ ...spec, ...mode, taskId: spec.id, worktree: spec.worktree });
 }
 
 /** The machines on which the head fails the commands of this task. */

@@ -8,6 +8,7 @@ import type { Evidence } from './evidence.ts';
 import { hasMessageAfter, messagesIn } from './note.ts';
 import { withCoverage } from './review-coverage.ts';
 import type { PendingReview } from './review-record.ts';
+import { sandboxSpecOf } from './sandbox.ts';
 import {
   type AttemptJson,
   isPrompt,
@@ -156,7 +157,7 @@ function usageJson(usage: Usage | null | undefined): Usage | null {
 /** The flat record with its complete work, which may be long. */
 export function toDetail(record: TaskRecord): TaskDetail<FullId> {
   const { prompt, run, timeoutMs, model, maxTurns, maxTokens, maxCostMicros, worktree } = record.spec;
-  const { agentName, files, goal, sandbox, sandboxHosts, stallMs } = record.spec;
+  const { agentName, files, goal, stallMs } = record.spec;
   return {
     ...toJson(record),
     prompt: prompt ?? null,
@@ -170,7 +171,8 @@ export function toDetail(record: TaskRecord): TaskDetail<FullId> {
     ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: approvedCommitOf(record) }),
     ...present({ replannedFor: record.replannedFor, authorWork: record.authorWork }),
     ...(record.replannedFor === 'task' && present({ unresolvedReviewIndex: record.unresolvedReview?.index })),
-    ...present({ agentName, files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
+    ...present({ agentName, files, goal, stallMs, pendingReview: pendingReviewOf(record) }),
+    ...sandboxSpecOf(record.spec),
   };
 }
 

@@ -303,7 +303,7 @@ export interface TaskDetail<Id extends TaskId = TaskId>
   extends TaskJson<Id>,
     PlanContext,
     Pick<GoalMarks, 'replannedFor'>,
-    Pick<TaskSpec, 'agentName' | 'files' | 'sandbox' | 'sandboxHosts' | 'stallMs'> {
+    Pick<TaskSpec, 'agentName' | 'files' | 'sandbox' | 'sandboxHosts' | 'sandboxPaths' | 'stallMs'> {
   /** Instructions for a model. */
   readonly prompt: string | null;
   /** A shell command. */

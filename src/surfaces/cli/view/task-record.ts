@@ -59,6 +59,7 @@ export type TaskInRun = TaskDetail & { readonly runTasks?: readonly TaskJson[] }
 export function recordLines(task: TaskInRun, most = Number.POSITIVE_INFINITY, failure?: string): readonly string[] {
   const all = `raft-manager task show ${task.id} | less`;
   const end = (text: string): readonly string[] => lastLines(plainLines(text), most, all);
+  const sandbox = { sandbox: task.sandbox, hosts: task.sandboxHosts?.join(' '), paths: task.sandboxPaths?.join(' ') };
   const facts: readonly (readonly [string, string])[] = [
     ['task', task.id],
     ...(task.runId == null ? [] : [['run', task.runId] as const]),
@@ -69,8 +70,7 @@ export function recordLines(task: TaskInRun, most = Number.POSITIVE_INFINITY, fa
     ['requires', task.requires.join(' ') || '-'],
     ['depends on', task.dependsOn.join(' ') || '-'],
     ...(task.files === undefined ? [] : [['files', task.files.join(' ')] as const]),
-    ...(task.sandbox === undefined ? [] : [['sandbox', task.sandbox] as const]),
-    ...(task.sandboxHosts?.length ? [['hosts', task.sandboxHosts.join(' ')] as const] : []),
+    ...Object.entries(sandbox).flatMap(([name, value]) => (value ? [[name, value] as const] : [])),
     ['agent', task.agent ?? '-'],
     ['machine', (task.worktree?.remote === undefined ? otherMachine(task.machine) : task.machine) ?? '-'],
     ['fence', String(task.fence ?? '-')],

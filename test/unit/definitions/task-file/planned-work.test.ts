@@ -31,6 +31,10 @@ test.each([
   [['prompt: p', 'sandboxHosts: ["*"]'], '4:20: invalid host'],
   [['prompt: p', 'sandboxHosts: ["*.com"]'], '4:20: invalid host'],
   [['prompt: p', 'sandboxHosts: ["a.example:0"]'], '4:20: invalid host'],
+  [['prompt: p', 'sandboxPaths: [~alice/data]'], '4:20: invalid path `~alice/data`; expected a path such as'],
+  [['prompt: p', 'sandboxPaths: [$HOME/data]'], '4:20: invalid path'],
+  [['prompt: p', 'sandboxPaths: [/srv/*.db]'], '4:20: invalid path'],
+  [['prompt: p', 'sandboxPaths: ["a\\nb"]'], '4:20: invalid path'],
 ])('%j is rejected', (lines, message) => {
   expect(faults(taskA(...lines))).toEqual([expect.stringContaining(message)]);
 });

@@ -56,6 +56,14 @@ test('--sandbox strict keeps the hosts that the user has allowed', () => {
   expect(tasks).toMatchObject([{ sandboxHosts: ['db.test'] }]);
 });
 
+test('with --sandbox strict, only the project file may list paths', () => {
+  const sources = { given: { sandbox: 'strict' } } as const;
+  expect(admit('sandboxPaths: [~/.a, .git]', '', sources).tasks).toMatchObject([{ sandboxPaths: ['~/.a', '.git'] }]);
+  expect(() => admit('sandboxPaths: [~/.a]', 'sandboxPaths: [~/.b]', sources)).toThrow(
+    'cannot add to --sandbox strict',
+  );
+});
+
 test("a task file cannot add a webhook to the project's strict sandbox", () => {
   const notify = 'notify: http://127.0.0.1:1/';
   expect(() => admit('sandbox: strict', notify)).toThrow('cannot add a webhook');

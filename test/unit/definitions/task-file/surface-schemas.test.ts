@@ -6,6 +6,8 @@ import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts'
 test.each([
   { why: 'turn off the sandbox of a run', surface: 'mcpRun', keys: { sandbox: 'off' } },
   { why: 'open hosts for a run', surface: 'mcpRun', keys: { sandboxHosts: ['example.com'] } },
+  { why: 'open paths for a run', surface: 'mcpRun', keys: { sandboxPaths: ['~/'] } },
+  { why: 'open paths for a task', surface: 'mcpTask', keys: { sandboxPaths: ['~/'] } },
   { why: 'choose the executor', surface: 'mcpRun', keys: { executor: 'exec: sh' } },
   { why: 'turn off the sandbox of a task', surface: 'mcpTask', keys: { sandbox: 'off' } },
   { why: 'open hosts for a task', surface: 'mcpTask', keys: { sandboxHosts: ['example.com'] } },

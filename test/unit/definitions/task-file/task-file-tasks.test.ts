@@ -5,7 +5,7 @@ import { faults, taskA } from './task-files.ts';
 describe('one task', () => {
   const duration = '`timeout` must be seconds (`90`) or a number with ms, s, m or h (`5m`), above 0 and at most 7 days';
   const keys =
-    '`id`, `title`, `source`, `prompt`, `run`, `requires`, `priority`, `dependsOn`, `timeout`, `retries`, `env`, `envFrom`, `model`, `maxTurns`, `maxTokens`, `maxCostUsd` and 18 more';
+    '`id`, `title`, `source`, `prompt`, `run`, `requires`, `priority`, `dependsOn`, `timeout`, `retries`, `env`, `envFrom`, `model`, `maxTurns`, `maxTokens`, `maxCostUsd` and 19 more';
 
   test.each([
     {

@@ -17,6 +17,8 @@ test.each([
   ['setup: make', 'setupInputs: [README.md]'],
   ['testReport: a.xml', 'testReport: false'],
   ['sandbox: strict', 'sandboxHosts: [a.test]'],
+  ['sandbox: auto', 'sandbox: off'],
+  ['sandboxPaths: [~/.a]', 'sandboxPaths: [~/.a, ~/.b]'],
   ['secondPass: true', 'secondPass: false'],
   ['secondPass: false', 'secondPass: true'],
   ['review: {when: findings}', 'secondPass: true'],
@@ -27,7 +29,6 @@ test.each([
 
 test.each([
   ['sandbox', 'strict', 'auto'],
-  ['sandbox', 'auto', 'off'],
   ['review', 'true', '{when: findings}'],
   ['review', '{when: findings}', 'false'],
   ['testChanges', 'hold', 'allow'],
@@ -42,6 +43,12 @@ test.each([
   expect(() => check(`${key}: ${tight}`, `${key}: ${loose}`)).toThrow(`overrides \`${key}\``);
   expect(() => check(`${key}: ${loose}`, `${key}: ${tight}`)).not.toThrow();
   expect(() => check('', `${key}: ${loose}`)).not.toThrow();
+});
+
+test.each(['sandbox: off', 'sandboxPaths: [~/.a]'])('a model has %s only if the user has chosen it', (keys) => {
+  expect(() => check('', keys)).toThrow(`overrides \`${keys.split(':')[0]}\`, which only the user may do`);
+  expect(() => check(keys, keys)).not.toThrow();
+  expect(() => check(keys, 'sandbox: auto\nsandboxPaths: []')).not.toThrow();
 });
 
 test('a model cannot make the budget of the project soft', () => {

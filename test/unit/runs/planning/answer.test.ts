@@ -38,7 +38,7 @@ test('accepts numbers as ids, and null for what is optional', () => {
 
 const FORBIDDEN =
   `secondPass run setup verify env envFrom sandbox sandboxHosts review testChanges checkChanges testReport model
-  executor workspace directory into requires maxCostUsd maxFileSize timeout goal __proto__`.split(/\s+/);
+  sandboxPaths executor workspace directory into requires maxCostUsd maxFileSize timeout goal __proto__`.split(/\s+/);
 
 test.each(FORBIDDEN)('rejects the key %s at the top and in a task', (key) => {
   const output = `{"${key}": "x", "tasks": [{"id": "a", "prompt": "p", "${key}": "x"}]}`;

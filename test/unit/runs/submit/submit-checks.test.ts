@@ -68,7 +68,7 @@ test('a swarm below log level 6 rejects a reviewer', async () => {
 });
 
 test('a task passes its sandbox on, and cannot widen it', async () => {
-  const own = { sandbox: 'strict', sandboxHosts: ['a.example', 'b.example'] };
+  const own = { sandbox: 'strict', sandboxHosts: ['a.example', 'b.example'], sandboxPaths: ['~/.a'] };
   const defaults = await defaultsFor(targetOf(own), contextOf(AGENT));
   expect(defaults).toEqual(own);
   const add = (keys: object) => () =>
@@ -77,6 +77,7 @@ test('a task passes its sandbox on, and cannot widen it', async () => {
   expect(add({ sandbox: 'auto' })).toThrow('`sandbox`');
   expect(add({ sandbox: undefined })).toThrow('`sandbox`');
   expect(add({ sandboxHosts: ['c.example'] })).toThrow('`sandboxHosts`');
+  expect(add({ sandboxPaths: ['~/.a', '~/.b'] })).toThrow('`sandboxPaths`');
 });
 
 test('a swarm below log level 6 rejects a sandbox, and takes tasks without their hints', async () => {

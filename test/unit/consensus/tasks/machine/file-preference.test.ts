@@ -70,3 +70,12 @@ test('a log below level 6 does not know the new keys', () => {
     expect(log.code({ kind: 'submit', key: 'k', tasks: [{ id: 'a', ...keys }] })).toBe('MALFORMED');
   }
 });
+
+test.each([
+  { level: 14, code: 'MALFORMED' },
+  { level: 15, code: 'ok' },
+])('at level $level, a task with `sandboxPaths` is $code', ({ code, level }) => {
+  log = new Log();
+  log.ok({ kind: 'raise-level', level });
+  expect(log.code({ kind: 'submit', key: 'k', tasks: [{ id: 'a', sandboxPaths: ['~/.a'] }] })).toBe(code);
+});

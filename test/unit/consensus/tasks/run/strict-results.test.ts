@@ -52,3 +52,15 @@ test.each([
   const step = new MergePolicy(() => false).next(log.view, []);
   expect(step).toMatchObject({ batch: { task: { sandbox }, requests: batch.map((taskId) => ({ taskId })) } });
 });
+
+test.each([
+  { why: 'other paths', other: { sandboxPaths: ['~/.a'] } },
+  { why: 'no sandbox', other: { sandbox: 'off' } },
+])('a task with $why is not verified in one batch with those that have the default sandbox', ({ other }) => {
+  const log = new MergeLog();
+  log.ok({ kind: 'raise-level', level: 15 });
+  for (const [name, keys] of Object.entries({ a: {}, b: other, c: { sandbox: 'auto' } })) log.add(name, {}, keys);
+  log.enqueue('a', 'b', 'c');
+  const step = new MergePolicy(() => false).next(log.view, []);
+  expect(step).toMatchObject({ batch: { requests: [{ taskId: 'r/a' }, { taskId: 'r/c' }] } });
+});
