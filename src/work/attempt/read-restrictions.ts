@@ -6,7 +6,6 @@ import { loadAgentFile } from '#definitions/agents/load.ts';
 import { WORKER_ROLES } from '#definitions/agents/roles.ts';
 import { patternOf, toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
-import { isSecretPath } from '../checks/held/user-secrets.ts';
 import { CLIENTS } from '../clients/catalog.ts';
 import { homeOf, projectDirectories, readSettingsText } from '../executors/agent-cli/settings-files.ts';
 import { findOwnAgents } from '../executors/agent-files/agent-search.ts';
@@ -15,6 +14,7 @@ import { matchesDenyPattern } from '../executors/permissions/tool-access.ts';
 import { userSetupOf } from '../executors/registry.ts';
 import { credentialPaths } from '../sandbox/credentials.ts';
 import { canonical } from '../sandbox/paths.ts';
+import { isSecretPath } from '../worktree/files/secret-files.ts';
 
 export interface ReadRuleSources {
   readonly cwd: string;

@@ -10,11 +10,11 @@ import { plain } from '#base/shell/plain-text.ts';
 import { listText, shortened } from '#base/values/text.ts';
 import type { Failure, FailureSignature } from '#consensus/tasks/queue/merge-policy.ts';
 import { withPositions } from '../checks/failure-signature.ts';
-import { isSecretPath } from '../checks/held/user-secrets.ts';
 import { shapeOf } from '../checks/test-names.ts';
 import { clientFiles } from '../clients/catalog.ts';
 import type { Worktree } from '../git/place.ts';
 import { isDependencyPath, MARKERS } from '../worktree/files/dependency-folders.ts';
+import { isSecretPath } from '../worktree/files/secret-files.ts';
 import type { CheckOutcome } from './port.ts';
 import { type Environments, withVariableAdvice } from './withheld-variables.ts';
 

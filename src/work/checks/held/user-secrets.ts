@@ -1,7 +1,7 @@
 /** Reads the secret files of the user's checkout. What it learns stays in memory. */
 import { existsSync } from 'node:fs';
-import { readdir, readFile, stat } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { readFile, stat } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
@@ -9,7 +9,7 @@ import { clientFiles } from '../../clients/catalog.ts';
 import { Pauses } from '../../git/changes.ts';
 import { withoutNul } from '../../git/objects.ts';
 import { gitFolder } from '../../git/place.ts';
-import { isDependencyPath } from '../../worktree/files/dependency-folders.ts';
+import { expandFolders, isSearched, isSecretPath, TEMPLATE } from '../../worktree/files/secret-files.ts';
 import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
 import type { Match } from './tokens.ts';
 
@@ -22,17 +22,9 @@ export interface UserSecrets {
   valuesIn(text: string): readonly Match[];
 }
 
-const SECRET_FILE =
-  /^(?:\.env(?:rc)?(?:[._-].*)?|.*\.env|\.dev\.vars|[._]netrc|\.(?:npmrc|pypirc|pgpass|htpasswd|git-credentials)|id_(?:rsa|dsa|ecdsa|ed25519)|kubeconfig|.*\.(?:pem|key|p8|p12|pfx|jks|keystore|tfvars)|(?:.*[._-])?(?:secrets?|credentials?|token|service.?account)(?:(?:[._-].*)?\.(?:json|ya?ml|toml|ini|txt|properties|conf|cfg|xml))?)$/i;
-const SECRET_FOLDER = /^\.?(?:secrets?|credentials)$/i;
-const TEMPLATE = /[._-](?:example|sample|template|tmpl|dist|defaults?)(?:\.\w+)?$/i;
-
 const MAX_FILES = 500;
 const MAX_FILE_BYTES = 256 * 1024;
 const MAX_VALUES = 1000;
-/** How many untracked directories are searched. They may be build output of any size. */
-const MAX_SEARCHED_FOLDERS = 200;
-const MAX_DEPTH = 3;
 /** The shortest file whose copies are reported. A shorter file, such as `{}`, may equal another one by chance. */
 const MIN_COPY_CHARS = { secret: 8, included: 64 } as const;
 
@@ -73,11 +65,6 @@ function normalized(text: string): string {
   return text.replaceAll('\r', '').trim();
 }
 
-/** Whether the name of a file or of its directory marks it as secret. */
-export function isSecretPath(path: string): boolean {
-  return !TEMPLATE.test(path) && (SECRET_FILE.test(basename(path)) || SECRET_FOLDER.test(basename(dirname(path))));
-}
-
 /** The paths to read, each with a flag: true for a secret file, false for one that is merely copied to worktrees. */
 async function secretPaths(checkout: string, signal: AbortSignal | undefined): Promise<readonly [string, boolean][]> {
   // A bare repository has no files.
@@ -92,28 +79,9 @@ async function secretPaths(checkout: string, signal: AbortSignal | undefined): P
     existsSync(include) ? list('--others', '--ignored', `--exclude-from=${include}`) : [],
     existsSync(join(gitFolder(checkout), 'git-crypt')) ? list('--', ':(attr:filter=git-crypt)') : [],
   ]);
-  const secret = new Set([...[...(await expand(checkout, untracked)), ...included].filter(isSecretPath), ...encrypted]);
+  const secret = new Set([...[...expandFolders(checkout, untracked), ...included].filter(isSecretPath), ...encrypted]);
   const instructions = untracked.filter((path) => clientFiles('localInstructions').includes(basename(path)));
   return [...new Set([...secret, ...instructions, ...included])]
     .slice(0, MAX_FILES)
     .map((path) => [path, secret.has(path)]);
-}
-
-function isSearched(path: string): boolean {
-  return !isDependencyPath(path) && !/(?:^|\/)\.(?:git|raft-manager)\//.test(path);
-}
-
-/** Replaces directories, which end with `/`, by their files, breadth first. */
-async function expand(checkout: string, paths: readonly string[]): Promise<readonly string[]> {
-  const files = paths.filter((path) => !path.endsWith('/'));
-  const folders = paths.filter((path) => path.endsWith('/')).map((path) => ({ path, depth: 1 }));
-  for (const [at, { depth, path }] of folders.entries()) {
-    if (at === MAX_SEARCHED_FOLDERS) break;
-    for (const entry of (await readdir(join(checkout, path), { withFileTypes: true }).catch(unreadable)) ?? []) {
-      const inner = `${path}${entry.name}`;
-      if (!entry.isDirectory()) files.push(inner);
-      else if (depth < MAX_DEPTH && isSearched(`${inner}/`)) folders.push({ path: `${inner}/`, depth: depth + 1 });
-    }
-  }
-  return files;
 }
