@@ -7,7 +7,6 @@ import { statePlaces } from '#base/state/state-layout.ts';
 import { stateAround, trustFolder } from '#base/state/user-folder.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { clientFiles } from '../clients/catalog.ts';
-import { listCheckouts } from '../git/checkouts.ts';
 import { packageCaches, toolDirectories } from './caches.ts';
 import { credentialPaths, dockerFiles } from './credentials.ts';
 import { canonical, entriesIn, pathEntries, UserDirectories, unique } from './paths.ts';
@@ -36,12 +35,14 @@ export interface SandboxPolicy {
   /** `TMPDIR` of all commands, and one of `writable`. Default: a new directory for each command. */
   readonly temporary?: string;
   /** What differs for `setup` and `verify`. */
-  readonly steps?: {
-    /** The paths that are read-only in the file sandbox, which leaves all unlisted paths writable. */
-    readonly readOnly: readonly string[];
-    /** The paths that they may read and write besides `writable`, even if those are hidden from other commands. */
-    readonly writable: readonly string[];
-  };
+  readonly steps?: StepPaths;
+}
+
+interface StepPaths {
+  /** The paths that are read-only in the file sandbox, which leaves all unlisted paths writable. */
+  readonly readOnly: readonly string[];
+  /** The paths that they may read and write besides `writable`, even if those are hidden from other commands. */
+  readonly writable: readonly string[];
 }
 
 export interface PolicyRequest {
@@ -52,6 +53,8 @@ export interface PolicyRequest {
   readonly root: string;
   /** The hosts that are allowed besides the package registries. */
   readonly hosts?: readonly string[];
+  /** The tops of all checkouts of the repository. */
+  readonly checkouts?: readonly string[];
   /** The absolute paths of `sandboxPaths`. */
   readonly paths?: readonly string[];
   /** State directories, or the directories of swarms in them. */
@@ -104,6 +107,7 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
   const isWritable = (path: string): boolean => writable.some((folder) => isWithin(folder, path));
   // These wrappers are the `git` in a task's PATH, so they must stay readable.
   const gitWrappers = canonical(join(trustFolder(environment), 'worktrees', 'git-wrappers'));
+  const files = mode === 'auto' ? fileSandboxPaths(request, isLinkedWorktree ? gitDir : undefined) : undefined;
   return {
     mode,
     unasked,
@@ -115,35 +119,29 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
     unreadable,
     readable: [gitWrappers],
     hosts: unique([...PUBLIC_REGISTRIES, ...registries, ...hosts]),
-    steps:
-      mode === 'strict' ? { readOnly: [], writable: listed } : stepPaths(root, { environment, gitWrappers, listed }),
+    steps: {
+      readOnly: files?.readOnly ?? [],
+      writable: [...(files ? [...files.writable, gitWrappers] : []), ...listed],
+    },
   };
 }
 
-interface StepRequest {
-  readonly environment: Environment;
-  readonly gitWrappers: string;
-  /** The canonical paths of `sandboxPaths`. */
-  readonly listed: readonly string[];
-}
-
-/** The paths of the file sandbox for work in `root`. */
-function stepPaths(
-  root: string,
-  { environment, gitWrappers, listed }: StepRequest,
-): NonNullable<SandboxPolicy['steps']> {
+/**
+ * The paths of the file sandbox.
+ *
+ * @param ownGitDir - the git directory of a linked worktree, which has only its index and submodules.
+ */
+function fileSandboxPaths(
+  { checkouts = [], environment, root }: PolicyRequest,
+  ownGitDir: string | undefined,
+): StepPaths {
   const user = new UserDirectories(environment);
   const home = canonical(user.home);
-  const checkouts = gitFolderOf(root) === undefined ? [] : listCheckouts({ repository: root });
-  // The git directory of a linked worktree has only its own index and submodules.
-  const own = checkouts.slice(1).filter(({ path }) => canonical(path) === root);
-  // The directory around it also receives the worktrees that are created while the command runs.
-  const guarded = [home, ...checkouts.map(({ path }) => path), ...own.map(() => dirname(root)), ...dockerFiles(user)];
-  const scratch = ['/tmp', ...user.named('TMPDIR'), ...toolDirectories(user), ...own.map(({ gitDir }) => gitDir)];
-  return {
-    readOnly: unique(guarded.map(canonical)).filter((path) => path !== '/'),
-    writable: [...scratch.map(canonical).filter((path) => path !== home), gitWrappers, ...listed],
-  };
+  // The directory around a worktree also receives those that are created while the command runs.
+  const [neighbours, own] = ownGitDir === undefined ? [[], []] : [[dirname(root)], [ownGitDir]];
+  const readOnly = [home, ...checkouts, ...neighbours, ...dockerFiles(user)].map(canonical);
+  const writable = ['/tmp', ...user.named('TMPDIR'), ...toolDirectories(user), ...own].map(canonical);
+  return { readOnly: readOnly.filter((path) => path !== '/'), writable: writable.filter((path) => path !== home) };
 }
 
 /**

@@ -32,7 +32,7 @@ export function makeMachine() {
   write('checkout/.git/.raft-manager/swarm/token', 'made-up token');
   const stateDirs = [join(checkout, '.git/.raft-manager/swarm')];
   const policy = (request: Partial<PolicyRequest> = {}): SandboxPolicy =>
-    sandboxPolicy({ mode: 'strict', root, stateDirs, environment, ...request });
+    sandboxPolicy({ mode: 'strict', root, checkouts: [checkout, root], stateDirs, environment, ...request });
   const run = (script: string, under = policy(), more: Partial<ProgramRun> = {}) => {
     const { signal } = new AbortController();
     const command = { program: 'bash', args: ['-c', script], cwd: root, environment, timeoutMs: 60_000, signal };

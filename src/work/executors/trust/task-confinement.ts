@@ -1,12 +1,15 @@
 /** The sandbox policy of a task, and the confinement of `setup`, `verify` and the other commands that run its files. */
 import { join } from 'node:path';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { locateProject } from '#base/state/state-layout.ts';
 import { hasFileSandbox } from '../../sandbox/file-sandbox.ts';
+import { canonical } from '../../sandbox/paths.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
 import type { Confinement } from '../../worktree/isolation/confinement.ts';
-import { type HostSpec, taskHosts } from './sandbox-trust.ts';
+import { checkoutsOf } from '../../worktree/isolation/other-checkouts.ts';
+import { checkoutOf, type HostSpec, taskHosts } from './sandbox-trust.ts';
 
-interface TaskPolicyRequest extends Omit<PolicyRequest, 'hosts' | 'stateDirs'> {
+interface TaskPolicyRequest extends Omit<PolicyRequest, 'checkouts' | 'hosts' | 'stateDirs'> {
   readonly spec: HostSpec;
   /** A directory in the user's checkout. */
   readonly workspace: string;
@@ -22,7 +25,10 @@ interface TaskPolicyRequest extends Omit<PolicyRequest, 'hosts' | 'stateDirs'> {
 export function taskPolicy({ spec, swarmRoot, workspace, ...request }: TaskPolicyRequest): SandboxPolicy {
   // The project may have a state directory besides the one that `--dir` names.
   const stateDirs = [swarmRoot, locateProject(undefined, {}, workspace).state, join(request.root, '.raft-manager')];
-  return sandboxPolicy({ ...request, stateDirs, hosts: taskHosts(spec, workspace, request.environment).hosts });
+  const top = checkoutOf(canonical(workspace));
+  const checkouts = gitFolderOf(top) === undefined ? [] : checkoutsOf(top);
+  const { hosts } = taskHosts(spec, workspace, request.environment);
+  return sandboxPolicy({ ...request, checkouts, hosts, stateDirs });
 }
 
 type CommandHost = Pick<TaskPolicyRequest, 'environment' | 'protectedFiles' | 'swarmRoot' | 'workspace'>;
