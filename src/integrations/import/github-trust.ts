@@ -7,6 +7,8 @@ export interface TrustRules {
   readonly permissions: Pick<Permissions, 'canWrite' | 'of'>;
   /** The labels that vouch for an issue if a person with write access has set one. They need the fields `edits` and `events`. */
   readonly trustedLabels: readonly string[];
+  /** Why no label may vouch for anything at present. */
+  readonly whyNoVouching?: string | undefined;
 }
 
 /** The labels of an issue that are among `names`. GitHub ignores their case. */
@@ -47,13 +49,19 @@ function findVouching(issue: Issue, { permissions, trustedLabels }: TrustRules):
   return trusted.sort((one, other) => one.createdAt - other.createdAt)[0];
 }
 
+/** Whether a label lets text of someone without write access through: an issue, or the comments of its reporter. */
+export function isVouchedFor(issue: Issue, rules: TrustRules): boolean {
+  const { permissions, whyNoVouching } = rules;
+  return whyNoVouching === undefined && !permissions.canWrite(issue) && findVouching(issue, rules) !== undefined;
+}
+
 /** Why the title and body of an issue are trusted only if the user names it. Undefined if they are trusted anyway. */
 export function whyUntrusted(issue: Issue, rules: TrustRules): string | undefined {
-  const { permissions, trustedLabels } = rules;
+  const { permissions, trustedLabels, whyNoVouching } = rules;
   const access = permissions.of(issue);
   if (access.kind === 'write') return undefined;
   const vouching = findVouching(issue, rules);
-  if (vouching !== undefined) {
+  if (vouching !== undefined && whyNoVouching === undefined) {
     const edit = listEdits(issue).find((one) => one.at >= vouching.createdAt && !permissions.canWrite(one));
     const editor = edit?.author ? ` by ${edit.author.login}` : '';
     return (
@@ -65,7 +73,8 @@ export function whyUntrusted(issue: Issue, rules: TrustRules): string | undefine
       ? `whose permission could not be determined (${access.cause})`
       : 'who has no write access to the repository';
   const label = trustedLabels.length === 0 ? '' : ', and no person with write access has labelled it';
-  return `was opened by ${issue.author?.login ?? 'a deleted user'}, ${author}${label}; review it first`;
+  const rest = vouching === undefined ? `${label}; review it first` : `; ${whyNoVouching}`;
+  return `was opened by ${issue.author?.login ?? 'a deleted user'}, ${author}${rest}`;
 }
 
 /** The comments that a reader of an issue sees. */
@@ -75,7 +84,8 @@ export function listShownComments({ comments }: Issue): readonly IssueComment[] 
 
 /** The shown comments of people with write access, and those of the reporter that a label covers. */
 export function listTrustedComments(issue: Issue, rules: TrustRules): readonly IssueComment[] {
-  const [reporter, vouchedAt = Number.NaN] = [loginOf(issue), findVouching(issue, rules)?.createdAt];
+  const reporter = isVouchedFor(issue, rules) ? loginOf(issue) : undefined;
+  const vouchedAt = findVouching(issue, rules)?.createdAt ?? Number.NaN;
   const isCovered = (comment: IssueComment): boolean =>
     reporter !== undefined && loginOf(comment) === reporter && (comment.lastEditedAt || comment.createdAt) < vouchedAt;
   return listShownComments(issue).filter((comment) => rules.permissions.canWrite(comment) || isCovered(comment));

@@ -7,11 +7,11 @@ import { Permissions } from './github-access.ts';
 import { fetchIssues, type Issue, type IssueField, type IssueRequest } from './github-issues.ts';
 import { classifyIssues } from './github-items.ts';
 import { findRepository, parseOutput, type Repository } from './github-repository.ts';
-import { listTrustees } from './github-trust.ts';
+import { listTrustees, type TrustRules } from './github-trust.ts';
 import type { ParsedSource } from './source.ts';
 import type { Tool } from './tool.ts';
 
-export interface Selection extends Pick<IssueRequest, 'onProgress'> {
+export interface Selection extends Pick<IssueRequest, 'onProgress'>, Pick<TrustRules, 'whyNoVouching'> {
   /** If not empty, only these issues and those of `label` are read. Listing an issue explicitly marks its text as trusted. */
   readonly numbers: readonly number[];
   /** `[HOST/]OWNER/NAME`. Default: the repository that `gh` finds for the working directory. */
@@ -103,7 +103,7 @@ export async function readSelectedIssues(
 /** Turns issues into items, without those that are `proposed`, untrusted or linked to an open pull request. */
 export function toGithubSource(read: SelectedIssues, proposed: ProposedIssues): GithubSource {
   const { issues, permissions, repository, selection, wanted, warnings } = read;
-  const { numbers, repo, trustedLabels = [] } = selection;
+  const { numbers, repo, trustedLabels = [], whyNoVouching } = selection;
   const context = {
     path: repository.path,
     repo,
@@ -112,6 +112,7 @@ export function toGithubSource(read: SelectedIssues, proposed: ProposedIssues): 
     proposed,
     permissions,
     trustedLabels,
+    whyNoVouching,
   };
   const parsed = classifyIssues(issues, context);
   const found = new Set(issues.map(({ number }) => number));

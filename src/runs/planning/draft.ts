@@ -122,12 +122,13 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
       wantsPullRequest(request, projectKeys) === true && (request.prPerItem ?? projectKeys.prPerItem ?? false);
     backlog = await readBacklog(
       { ...pickFields(['trustLabel'], projectKeys), ...request, prPerItem },
-      { ...context, warn },
+      { ...context, projectKeys, warn },
     );
     if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
     return await plan({
       ...(file?.writtenKeys.verify === '' && { verify: '' }),
       ...request,
+      ...present({ sandbox: backlog?.sandbox }),
       backlog,
       cwd,
       environment,
@@ -285,8 +286,10 @@ async function newDraft(
   if (planning.willRun) await requireChecks(coders, { ...planning, choices });
   const checks = { ...(await planChecks(coders, planning)), ...present({ review: planning.review }) };
   const text = emptyPlan({ ...planning, ...checks, name: planning.out, goal, directory, choices });
+  // In a plan the key says whether a label has admitted a stranger, so it overrides that of the project.
+  const trustLabel = planning.backlog?.hasStrangers || (projectKeys.trustLabel && planning.backlog ? false : undefined);
   return {
-    text: withKeys(text, present({ trustLabel: planning.trustLabel, specification })),
+    text: withKeys(text, present({ trustLabel, specification })),
     choices,
     ...present({ base: planning.fetched }),
   };

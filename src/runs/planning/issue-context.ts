@@ -23,7 +23,7 @@ type PlannedIssue = Pick<IssueText, 'body' | 'remarks' | 'title'> & { readonly i
 
 export interface ContextSources
   extends Pick<GithubSource, 'permissions' | 'repository'>,
-    Pick<TrustRules, 'trustedLabels'> {
+    Omit<TrustRules, 'permissions'> {
   readonly gh: Tool;
   warn(text: string): void;
 }

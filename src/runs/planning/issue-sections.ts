@@ -5,7 +5,7 @@ import { KIB } from '#base/limits/units.ts';
 import type { Issue } from '#integrations/import/github-issues.ts';
 import { visibleIssue } from '#integrations/import/github-items.ts';
 import { sourceOfIssue } from '#integrations/import/github-repository.ts';
-import { labelsAmong } from '#integrations/import/github-trust.ts';
+import { isVouchedFor, labelsAmong } from '#integrations/import/github-trust.ts';
 import { formatIssue, type IssueText, introduceIssues } from '#prompts/issue-text.ts';
 import type { RunContext } from '../record/context.ts';
 import { type ContextSources, describeLostContext, readIssueContext } from './issue-context.ts';
@@ -46,8 +46,16 @@ export function quoteIssue(
   return { ...text, issue, bytes: Buffer.byteLength(`\n\n${formatIssue(text).text}`) };
 }
 
-/** The text for `items`. Their context gets the room that they leave. Warns of all that agents lack. @throws SwarmError if GitHub fails. */
-export async function writeSections(items: readonly QuotedIssue[], sources: Sources): Promise<string> {
+/**
+ * The text for `items`, and the numbers of the issues in it that a label vouches for. Their context gets the room that they
+ * leave. Warns of all that agents lack.
+ *
+ * @throws SwarmError if GitHub fails.
+ */
+export async function writeSections(
+  items: readonly QuotedIssue[],
+  sources: Sources,
+): Promise<{ readonly text: string; readonly vouched: readonly number[] }> {
   const { warn } = sources;
   const { context, links } = await readIssueContext(items, sources);
   let room = items.reduce((left, { bytes }) => left - bytes, MAX_BACKLOG_BYTES);
@@ -85,5 +93,6 @@ export async function writeSections(items: readonly QuotedIssue[], sources: Sour
       );
     return text;
   });
-  return [introduceIssues(texts), ...sections].join('\n\n');
+  const vouched = all.flatMap(({ issue }) => (isVouchedFor(issue, sources) ? issue.number : []));
+  return { text: [introduceIssues(texts), ...sections].join('\n\n'), vouched };
 }

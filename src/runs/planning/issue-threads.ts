@@ -12,7 +12,7 @@ import type { IssueRecords } from '../read/issue-records.ts';
 /** The most earlier attempts at one issue that agents get: a rejected change, the question about it, and a failure. */
 const MAX_ATTEMPTS = 3;
 
-export interface ThreadSources extends Pick<GithubSource, 'permissions'>, Pick<TrustRules, 'trustedLabels'> {
+export interface ThreadSources extends Pick<GithubSource, 'permissions'>, Omit<TrustRules, 'permissions'> {
   readonly records: IssueRecords;
   /** What `describeChanges` has found. */
   readonly changes: ReadonlyMap<PastAttempt, string>;
@@ -58,7 +58,8 @@ export function describeOmittedComments(issues: readonly Issue[], rules: TrustRu
     nodesOf(issue.comments).length === PAGE_SIZE ||
     listTrustedComments(issue, rules).length < listShownComments(issue).length;
   const numbers = issues.filter(isCut).map(({ number }) => `#${number}`);
-  const reporter = rules.trustedLabels.length === 0 ? '' : ", and the reporter's from before the label";
+  const reporter =
+    rules.trustedLabels.length === 0 || rules.whyNoVouching ? '' : ", and the reporter's from before the label";
   const rule = `of the last ${PAGE_SIZE}, agents get only those of people with write access${reporter}`;
   return numbers.length === 0 ? [] : [`${listText(numbers, PAGE_SIZE)}: comments were left out; ${rule}`];
 }

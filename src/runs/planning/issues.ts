@@ -6,6 +6,7 @@ import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
 import { counted, listText, oneLine, shortened } from '#base/values/text.ts';
 import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
+import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import { readSelectedIssues } from '#integrations/import/github.ts';
 import { nodesOf } from '#integrations/import/github-issues.ts';
@@ -24,6 +25,7 @@ import { selectIssues } from './issue-selection.ts';
 import { describeReturns, describeSkips } from './issue-skips.ts';
 import { listToldAttempts } from './issue-threads.ts';
 import type { CheckedAnswer } from './planner.ts';
+import { whyNoStrangers, whyStrict } from './strangers.ts';
 
 /** The issues of a request. */
 export interface Backlog {
@@ -35,11 +37,15 @@ export interface Backlog {
   readonly items: readonly PlannedCriterion[];
   /** Sentences on the issues that were skipped or left for later, and on those that others are assigned to. */
   readonly remarks: readonly string[];
+  /** Whether `text` quotes someone without write access, because a label vouches for it. */
+  readonly hasStrangers: boolean;
+  /** The mode that such text needs, unless the user has chosen one. */
+  readonly sandbox?: 'strict';
   /** Keeps another `plan` from taking them. The caller releases it. */
   readonly claim: IssueClaim;
 }
 
-type Context = Pick<RunContext, 'cwd' | 'environment'> & ReadContext;
+type Context = Pick<RunContext, 'cwd' | 'environment'> & ReadContext & { readonly projectKeys: ProjectKeys };
 
 /**
  * Reads the issues that a request selects, by the rules of `task import`, and claims those that are ready. Takes the named ones
@@ -70,8 +76,10 @@ async function selectBacklog(
   // `gh` takes a comma for the end of a label.
   const labels = label.flatMap((names) => names.split(','));
   const trustedLabels = trustLabel ? labels : [];
+  const planning = { ...request, ...context };
+  const whyNoVouching = await whyNoStrangers(planning);
   const read = await readSelectedIssues(gh, {
-    ...{ numbers: named, label, trustedLabels, isOldestFirst: true, onProgress: request.onReading },
+    ...{ numbers: named, label, trustedLabels, whyNoVouching, isOldestFirst: true, onProgress: request.onReading },
     ...present({ repo: overridingRepository() }),
     fields: ['comments', 'labels', 'assignees', 'parent', 'events', ...(trustLabel ? (['edits'] as const) : [])],
   });
@@ -92,25 +100,29 @@ async function selectBacklog(
   );
   const attempts = first.flatMap(({ issue }) => listToldAttempts(issue, records));
   const changes = await describeChanges(attempts, { ...context, agentFiles: runOptions?.agentFile ?? [], repository });
-  const sources = { ...context, ...source, changes, gh, labels, records, trustedLabels };
+  const sources = { ...context, ...source, changes, gh, labels, records, trustedLabels, whyNoVouching };
   const issues = selectIssues(
     first.map(({ id, issue, needs }) => quoteIssue(issue, { id, needs }, sources)),
     limit,
   );
-  const text = await writeSections(issues, sources);
+  const { text, vouched } = await writeSections(issues, sources);
   const returns = describeReturns(
     issues.map(({ issue }) => issue),
     records,
   );
+  const strictness = whyStrict(vouched, planning);
   const remarks = [
     describeRest(candidates, { issues, limit, whyLimited }) ?? [],
     describeAssignees(issues) ?? [],
+    strictness ?? [],
   ].flat();
   for (const line of [...returns, ...remarks]) warn(line);
   const planned = issues.flatMap(({ issue }) => records.get(issue.number) ?? []);
   return {
     title: `Issues of ${source.origin}`,
     text,
+    hasStrangers: vouched.length > 0,
+    ...(strictness !== undefined && { sandbox: 'strict' }),
     items: issues.map(({ id, issue, source: name, title }) => ({
       id,
       text: oneLine(title) || `#${issue.number}`,

@@ -152,7 +152,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     : [
         noReviewerWarning(taskFile),
         await sandboxWarnings(taskFile.tasks, roster, environment),
-        await strangerWarnings(taskFile, roster, environment),
+        strangerWarnings(taskFile),
         await setupWarnings(taskFile.tasks, roster, environment),
         await testerWarnings(goal, settings, environment),
       ];

@@ -2,7 +2,6 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
@@ -35,24 +34,11 @@ export async function sandboxWarnings(
   );
 }
 
-/** Says which sandbox the agents have, if a label may have vouched for the issues of strangers. Empty otherwise. */
-export async function strangerWarnings(
-  { runGoal, tasks, trustLabel }: Pick<TaskFile, 'runGoal' | 'tasks' | 'trustLabel'>,
-  roster: Roster,
-  environment: Environment,
-): Promise<readonly string[]> {
-  if (!trustLabel || !runGoal?.criteria.some(({ item }) => item?.source)) return [];
-  const isUsable = !isSandboxDisabled(environment) && (await whyNoSandbox(roster, environment)) === undefined;
-  const modes = new Set<SandboxMode>();
-  for (const task of new Map(tasks.filter(isPrompt).map((one) => [one.sandbox, one])).values()) {
-    for (const agent of isUsable ? await agentsFor(task, roster) : []) modes.add(sandboxModeOf(task, agent));
-    if (!isUsable || confinableNodes(task, roster).length < roster.nodes.length) modes.add('off');
-  }
-  const advice = modes.size === 1 && modes.has('strict') ? '' : '; choose it with --sandbox strict';
-  const places = [...modes].map((mode) => (mode === 'off' ? 'without a sandbox' : `in the sandbox ${mode}`));
-  return [
-    `strangers may have written these issues, and agents run ${places.join(' or ')}; only strict is a security boundary${advice}`,
-  ];
+/** Warns if a label has vouched for the issues of strangers, and the user has chosen another mode than `strict`. */
+export function strangerWarnings({ runGoal, tasks, trustLabel }: TaskFile): readonly string[] {
+  const hasStrangers = trustLabel && runGoal?.criteria.some(({ item }) => item?.source);
+  if (!hasStrangers || tasks.every(({ sandbox }) => sandbox === 'strict')) return [];
+  return ['strangers may have written these issues, and only --sandbox strict is a security boundary'];
 }
 
 async function whyNoSandbox(

@@ -95,7 +95,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   ]);
   const proxy = await pictureProxy();
   project.env.http_proxy = proxy.url;
-  const planned = await plan('--trust-label');
+  const planned = await plan('--trust-label', '--sandbox', 'auto');
   expect(planned.exitCode, planned.stderr).toBe(0);
   expect(planned.stderr.split('\n').filter((line) => /#\d/.test(line))).toEqual([
     expect.stringContaining('#4 was edited by visitor after it was labelled'),
@@ -122,7 +122,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   change(3, { state: 'CLOSED', stateReason: 'NOT_PLANNED' });
   const { exitCode, stderr, stdout } = await project.run(['run', 'plan.yaml', '--agents', '1']);
   expect(exitCode, stdout + stderr).toBe(1);
-  expect(stderr).toContain('agents run without a sandbox; only strict is a security boundary');
+  expect(stderr).toContain('only --sandbox strict is a security boundary');
   expect(it.repository.git('ls-tree', '-r', '--name-only', 'main').split('\n')).toEqual([
     'base.txt',
     'item-1',
@@ -137,6 +137,18 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
     '#3 was closed as not planned',
   ]);
   expect(stdout).toMatch(/#3 is no longer wanted.*Issues on GitHub.*closed as not planned\n\nDetails/s);
+});
+
+test("without a sandbox, a stranger's text reaches no agent, and the other issues are planned as usual", async () => {
+  const { plan, project } = await tracker([
+    { number: 1, by: 'visitor', body: 'UNTRUSTED' },
+    { number: 2, body: 'See #1.' },
+  ]);
+  const { exitCode, stderr } = await plan('--trust-label', '--out', `${project.folder}/plan.yaml`);
+  expect(exitCode, stderr).toBe(0);
+  expect(stderr).toMatch(/skipped: \S+#1 was opened by visitor.*needs "strict".*RAFT_MANAGER_NO_SANDBOX=1/);
+  expect(project.read('plan.yaml')).toContain('do-item-2');
+  expect(project.read('plan.yaml')).not.toMatch(/UNTRUSTED|^sandbox:|^trustLabel:/m);
 });
 
 const WITH_QUESTION = [{ number: 1 }, { number: 2 }, { number: 3, body: 'Ask first.' }];

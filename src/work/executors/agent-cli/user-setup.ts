@@ -27,6 +27,8 @@ export interface UserSetup {
   worktreeNotices?(where: AgentSearch): Promise<readonly string[]>;
   /** Throws SwarmError HOOK_DENIED if the repository can start a program through settings outside the planner's checkout. */
   checkForPlanner?(checkout: Worktree, cwd: string): Promise<void>;
+  /** Throws SwarmError BAD_INPUT if the settings keep the client from running under `strict`. */
+  checkForStrict?(where: AgentSearch): Promise<void>;
 }
 
 /** Maximum length of the list of names in a notice. */

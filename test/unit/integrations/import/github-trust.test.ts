@@ -70,9 +70,10 @@ test("only a label brings the reporter's comments, and only as they were then", 
     { body: 'late', author: actor('eve'), createdAt: 10 },
     { body: 'maintainer', author: actor('ann'), createdAt: 11 },
   ];
-  const bodies = (trustedLabels) =>
-    listTrustedComments(issueWith({ comments }), { permissions, trustedLabels }).map(({ body }) => body);
+  const bodies = (trustedLabels, whyNoVouching?: string) =>
+    listTrustedComments(issueWith({ comments }), { permissions, trustedLabels, whyNoVouching }).map(({ body }) => body);
   expect([bodies(['ready']), bodies([])]).toEqual([['early', 'maintainer'], ['maintainer']]);
+  expect(bodies(['ready'], 'no sandbox')).toEqual(['maintainer']);
 });
 
 test.each([

@@ -31,15 +31,20 @@ esac`;
  */
 export async function geminiShell(call: ClientCall, settings: GeminiSettings): Promise<ShellSetup> {
   const { environment, execution } = call;
-  if (settings.hasOwnSandbox && execution.sandbox?.mode === 'strict') {
-    throw new SwarmError(
-      'BAD_INPUT',
-      'cannot run Gemini CLI with sandbox "strict": its own sandbox cannot start inside; turn off GEMINI_SANDBOX, tools.sandbox and security.toolSandboxing, or use sandbox "auto"',
-    );
-  }
+  if (execution.sandbox?.mode === 'strict') checkNoOwnSandbox(settings);
   if (settings.isPlanning || !runsUnasked(execution)) return ALLOW_LIST;
   if (settings.hasOwnSandbox) return allowListBecause('your Gemini CLI settings start its own sandbox');
   return unaskedShell(call, { shell: 'bash', unwrap: UNWRAP, prefixes: settings.allowedPrefixes }, async (script) => ({
     PATH: `${dirname(script)}:${environment.PATH ?? '/usr/local/bin:/usr/bin:/bin'}`,
   }));
+}
+
+/** Checks that the client can run under `strict`. @throws SwarmError BAD_INPUT if it would start its own sandbox. */
+export function checkNoOwnSandbox(settings: GeminiSettings): void {
+  if (settings.hasOwnSandbox) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      'cannot run Gemini CLI with sandbox "strict": its own sandbox cannot start inside; turn off GEMINI_SANDBOX, tools.sandbox and security.toolSandboxing, or use sandbox "auto"',
+    );
+  }
 }

@@ -7,6 +7,7 @@ import { definitionNames, listingNotice, type UserSetup, withheldNotices } from 
 import { activeHooksOfFile, checkoutGuardProblem, keysInUse, WIDENING_KEYS } from './checkout-setup.ts';
 import { findSessionDirectory } from './confinement.ts';
 import { type GeminiSettings, readGeminiSettings, type SettingsFile } from './settings.ts';
+import { checkNoOwnSandbox } from './shell.ts';
 
 /** Names the parts of the user's setup of Gemini CLI that the agent of a task does not get. */
 export const geminiSetup: UserSetup = {
@@ -46,6 +47,7 @@ export const geminiSetup: UserSetup = {
       ),
     ];
   },
+  checkForStrict: async (where) => checkNoOwnSandbox(await settingsFor(where)),
 };
 
 function settingsFor({ directory, environment }: AgentSearch): Promise<GeminiSettings> {
