@@ -194,7 +194,10 @@ export async function settleSubmodules(worktree: Folder): Promise<void> {
 export async function staleSubmodules(worktree: Folder): Promise<readonly string[]> {
   const { settled = {} } = await stateOf(worktree);
   const heads = await headsOf(Object.keys(settled).flatMap((path) => repositoryAt(worktree.path, path) ?? []));
-  return Object.keys(heads).filter((path) => heads[path] === settled[path]);
+  const paths = Object.keys(heads);
+  // Git rejects a pathspec inside a submodule.
+  const isNested = (path: string): boolean => paths.some((outer) => path.startsWith(`${outer}/`));
+  return paths.filter((path) => heads[path] === settled[path] && !isNested(path));
 }
 
 /** The object id of each of `paths` in `commit`, by path. Paths that the commit lacks are left out. */
