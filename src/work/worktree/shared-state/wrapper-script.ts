@@ -15,7 +15,7 @@ export interface WrapperPaths {
  * `hooks` receives the hooks of installers, and `refs` lists the user's refs, stash entries and remotes as `OBJECT NAME` lines.
  */
 export function wrapperScript({ common, folder }: WrapperPaths): string {
-  const body = [PREAMBLE, CONFIG, REFS, HOOKS, DISPATCH].join('\n').replaceAll('%{', '${');
+  const body = [PREAMBLE, CONFIG, REFS, SUBMODULE, HOOKS, DISPATCH].join('\n').replaceAll('%{', '${');
   return `#!/bin/sh\nraft_dir=${shellWord(folder)}\nraft_common=${shellWord(common)}\n${body}`;
 }
 
@@ -191,10 +191,6 @@ stash() {
   done || exit
 }
 
-submodule() {
-  case " $* " in *' deinit '*) is_users_repository && refuse 'unregister a submodule ("git rm" removes one)' ;; esac
-}
-
 remote() {
   case %{1-} in set-url | remove | rm | rename) is_users_repository || return ;; *) return ;; esac
   shift
@@ -205,7 +201,28 @@ remote() {
   done
 }`;
 
+const SUBMODULE = String.raw`
+# Git registers submodules in the shared configuration, and has no option to write elsewhere. So it gets a git directory
+# with a copy of that file and links to the rest, and what it registers there becomes the worktree's configuration.
+submodule() {
+  is_users_repository || return
+  case " $* " in *' deinit '*) refuse 'unregister a submodule ("git rm" removes one)' ;; esac
+  raft_copy=$(mktemp -d) && raft_file=$raft_copy/config || exit
+  trap 'rm -rf "$raft_copy"' EXIT
+  ln -s "$raft_common"/* "$raft_copy" && rm "$raft_file" && cp "$raft_common/config" "$raft_file" || exit
+  (export GIT_COMMON_DIR="$raft_copy"; eval "run $raft_options"' submodule "$@"')
+  raft_status=$?
+  cmp -s "$raft_common/config" "$raft_file" ||
+    git config --file "$raft_file" --name-only --get-regexp '^submodule\..+\.' | while read -r raft_name; do
+      git config --file "$raft_dir/local" "$raft_name" "$(git config --file "$raft_file" "$raft_name")"
+    done
+  exit $raft_status
+}`;
+
 const HOOKS = `
+# "git lfs install" would write the shared hooks and configuration, although the user's settings already apply here.
+lfs() { [ "%{1-}" = install ] && is_users_repository && plain config filter.lfs.process >/dev/null && exit; }
+
 # Installers ask where the hooks are, and get a copy of the directory. A relative core.hooksPath is not shared.
 rev_parse() {
   case " $* " in *' --git-path hooks'[/\\ ]*) is_users_repository || return ;; *) return ;; esac
@@ -237,6 +254,7 @@ inspect() {
     checkout | switch) reset_branch "$@" ;;
     update-ref) update_ref "$@" ;;
     rev-parse) rev_parse "$@" ;;
+    lfs) lfs "$@" ;;
     stash) stash "$@" ;;
     submodule) submodule "$@" ;;
     remote) remote "$@" ;;

@@ -1,10 +1,14 @@
 // Also runs with bash as sh: see .ci/bash-as-sh.
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { commitTask } from '#work/worktree/commit/commit.ts';
+import { stageWork } from '#work/worktree/commit/stage.ts';
+import { attributeRepositories } from '#work/worktree/files/nested-repositories.ts';
 import { makeClean } from '#work/worktree/open/clean-checkout.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
+import { withSubmodule } from '../../../../support/worktree/submodule.ts';
 import { guarded, guardedRun, shell } from './guarded-run.ts';
 
 test('git config in a task changes the configuration of its worktree only', async () => {
@@ -52,6 +56,28 @@ test('an installer that asks git for the hooks gets a copy of them', async () =>
     git config core.hooksPath .husky/_; git rev-parse --git-path hooks`;
   expect((await guarded(worktree, script)).stdout).toBe('mine\n.husky/_');
   expect([read(common, 'hooks/pre-commit'), await report()]).toEqual(['mine', []]);
+});
+
+test("submodules, also nested ones, are registered in the task's configuration only", async () => {
+  const { git, place, sh, top } = withSubmodule();
+  sh(top, 'cd lib; git submodule -q add "$LIB" inner; git commit -qm inner; git push -q origin HEAD:refs/heads/inner');
+  sh(top, 'git commit -qam inner; git submodule -q deinit --all; git remote add origin "$LIB"');
+  const worktree = await openWorktree({ ...place, head: git('rev-parse', 'HEAD') }, 'one');
+  onTestFinished(() => worktree.release());
+  const before = read(top, '.git/config');
+  const setup = `
+    git submodule -q init lib; git submodule -q sync; git submodule -q update --init --recursive
+    git submodule status --recursive | cut -c 1,43- | cut -d '(' -f 1; git submodule -q update none || echo "failed $?"`;
+  const { stdout } = await attributeRepositories(worktree, () => guarded(worktree, setup));
+  expect([stdout, read(top, '.git/config')]).toEqual(['lib \n lib/inner \nfailed 1', before]);
+  expect(await stageWork(worktree, undefined)).toBeUndefined();
+});
+
+test('git lfs install changes nothing if the user has set up Git LFS', async () => {
+  const { common, repository, worktree } = await guardedRun();
+  repository.git('config', '--global', 'filter.lfs.process', 'git-lfs filter-process');
+  const before = read(common, 'config');
+  expect([(await guarded(worktree, 'git lfs install --local')).status, read(common, 'config')]).toEqual([0, before]);
 });
 
 test('a clean checkout forgets the configuration of the previous one', async () => {
