@@ -47,7 +47,17 @@ const JAVA_PROXY = /(?<!\S)-Dhttps?\.(?:proxyHost|proxyPort|nonProxyHosts)=(?:"[
  */
 const JAVA_TRUST = /(?<!\S)-Djavax\.net\.ssl\.trustStore(?:(?:Type)?=(?:"[^"]*"|'[^']*'|\S)*|Password=changeit(?!\S))/g;
 
-/** The part of the user's environment that locates tools. Its only secrets are passwords in URLs. */
+/** Matches the hosts of public registries that take a token. */
+export const PUBLIC_REGISTRY: RegExp = anyOf(
+  '([\\w-]+\\.)*((npmjs|pypi|maven|gradle|rubygems|nuget)\\.org|(npmjs|yarnpkg|sonatype)\\.com|crates\\.io|maven\\.apache\\.org)(:443)?',
+);
+
+/** `text` without the logins in the URLs of public registries. */
+export function withoutPublicLogins(text: string): string {
+  return text.replace(/(?<=\/\/)[^\s/]+@([\w.-]+)/g, (all, host: string) => (PUBLIC_REGISTRY.test(host) ? host : all));
+}
+
+/** The part of the user's environment that locates tools. Its only secrets are the passwords of proxies and private registries. */
 export function toolVariables(from: Partial<Variables>): Variables {
   const entries = Object.keys(from).flatMap((name) => {
     // `npx` exports the settings of the user's checkout, which would override the .npmrc of a worktree.
@@ -57,7 +67,7 @@ export function toolVariables(from: Partial<Variables>): Variables {
       return options.length === 0 ? [] : [[name, options.join(' ')]];
     }
     const isListed = LOCATIONS.test(name) || NPM_SETTING.test(name) || TOOL_PROXY.test(name);
-    return isListed && from[name] !== undefined ? [[name, from[name]]] : [];
+    return isListed && from[name] !== undefined ? [[name, withoutPublicLogins(from[name])]] : [];
   });
   return Object.fromEntries(entries);
 }

@@ -1,9 +1,9 @@
-/** Confines the planner of a strict plan, and the writer of its closing message. */
+/** Confines the planner of a plan, and the writer of its closing message. */
 
 import type { SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
-import { taskPolicy } from '#work/executors/trust/task-confinement.ts';
+import { confinementOf } from '#work/executors/trust/task-confinement.ts';
 import { type Confinement, requireConfinement } from '#work/worktree/isolation/confinement.ts';
 import type { RunContext } from '../record/context.ts';
 
@@ -13,7 +13,7 @@ interface Planned extends Pick<RunContext, 'environment' | 'project'> {
 }
 
 /**
- * The sandbox of the planner. Undefined unless the plan, one of its tasks or the planner's agent file is strict.
+ * The sandbox of the planner. It is strict if the plan, one of its tasks or the planner's agent file is.
  *
  * @throws SwarmError SANDBOX_UNAVAILABLE
  */
@@ -21,8 +21,8 @@ export async function plannerConfinement(
   { defaults, tasks }: { readonly defaults: SandboxSpec; readonly tasks: readonly SandboxSpec[] },
   { definition, environment, project, repository }: Planned,
 ): Promise<Confinement | undefined> {
-  if (![defaults, ...tasks].some((spec) => sandboxModeOf(spec, definition) === 'strict')) return undefined;
-  await requireConfinement(environment, repository);
-  const request = { environment, spec: defaults, swarmRoot: project.state, workspace: repository };
-  return { mode: 'strict', environment, policyIn: (root) => taskPolicy({ ...request, mode: 'strict', root }) };
+  const isStrict = [defaults, ...tasks].some((spec) => sandboxModeOf(spec, definition) === 'strict');
+  if (isStrict) await requireConfinement(environment, repository);
+  const host = { environment, swarmRoot: project.state, workspace: repository };
+  return confinementOf(isStrict ? { ...defaults, sandbox: 'strict' } : defaults, host);
 }

@@ -9,6 +9,7 @@ import { present } from '#base/values/present.ts';
 import { refusedHostsNote } from './blocked.ts';
 import { pnpmVariables } from './caches.ts';
 import { LAUNCH_VARIABLE, type Launch, REFUSED_FILE } from './launch.ts';
+import { maskPrefix } from './masks.ts';
 import { canonical, pathEntries, readSettings, unique } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';
 import { startScript } from './start-script.ts';
@@ -74,9 +75,11 @@ export async function confine(
     hosts: policy.hosts,
   });
   const owner = { pid: process.pid, start: processStart(process.pid) };
-  const launch: Launch = { policy: { ...policy, writable }, folder, script, owner };
   // Writable directories are left out of `PATH`, because an earlier command could have put a `bwrap` there.
   const path = pathEntries(hostEnvironment).filter((entry) => !writable.some((one) => isWithin(one, canonical(entry))));
+  const masks = policy.masks?.filter((mask) => !writable.includes(mask.path)) ?? [];
+  const prefix = maskPrefix(masks, { PATH: path.join(':') });
+  const launch: Launch = { policy: { ...policy, masks: [], writable }, folder, prefix, script, owner };
   return {
     program: process.execPath,
     args: [LAUNCHER],

@@ -53,7 +53,7 @@ export function credentialPaths(
   return [
     ...user.inHome(...IN_HOME),
     ...user.config(...IN_CONFIG, ...(platform === 'darwin' ? BROWSERS.darwin : BROWSERS.linux)),
-    ...user.data('keyrings'),
+    ...user.data('keyrings', 'gem/credentials'),
     ...user.named(...VARIABLES).flatMap((list) => list.split(':').filter((path) => path.startsWith('/'))),
     ...CLIENTS.flatMap((client) => client.credentials(user)),
     ...[...user.named('NETRC'), ...user.inHome('.netrc')].filter((file) => !hasRegistryLogin(file)),

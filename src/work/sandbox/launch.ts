@@ -7,6 +7,8 @@ export interface Launch {
   readonly folder: string;
   /** The bash script that starts the command inside the sandbox. */
   readonly script: string;
+  /** The program and arguments that apply the policy's masks. The masks themselves may be too many for a variable. */
+  readonly prefix: readonly string[];
   /** The process that needs the command. The launcher ends the command if it dies. */
   readonly owner: { readonly pid: number; readonly start: string | undefined };
 }

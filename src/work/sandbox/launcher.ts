@@ -64,7 +64,7 @@ async function configureMaven({ folder: directory, policy }: Launch): Promise<vo
   Object.assign(process.env, await mavenVariables(request));
 }
 
-async function supervise(command: string, { folder }: Launch, stop: AbortSignal): Promise<number> {
+async function supervise(command: string, { folder, prefix }: Launch, stop: AbortSignal): Promise<number> {
   const spawn = await loadSpawn();
   const terminated = 128 + constants.signals.SIGTERM;
   if (stop.aborted) return terminated;
@@ -72,7 +72,8 @@ async function supervise(command: string, { folder }: Launch, stop: AbortSignal)
   const isLinux = process.platform === 'linux';
   // bubblewrap dies with its parent, and kills the command without warning when it gets a signal. So it is a direct
   // child, in a session where signals to our process group do not reach it.
-  const spawned = spawn(['/bin/sh', '-c', `exec ${command}`], {
+  const masking = prefix.flatMap((word) => (word === '--' ? ['--die-with-parent', word] : word));
+  const spawned = spawn([...masking, '/bin/sh', '-c', `exec ${command}`], {
     cwd: folder,
     environment: { ...process.env, [`${CARRIER}ID`]: id },
     stdio: [0, 1, 2],

@@ -9,6 +9,7 @@ import type { Environment } from '#definitions/hooks/environment.ts';
 import { clientFiles } from '../clients/catalog.ts';
 import { packageCaches, toolDirectories } from './caches.ts';
 import { credentialPaths, dockerFiles } from './credentials.ts';
+import { createMasks, type Mask, pathsToDeny } from './masks.ts';
 import { canonical, entriesIn, pathEntries, UserDirectories, unique } from './paths.ts';
 import { PUBLIC_REGISTRIES, userRegistries } from './registries.ts';
 
@@ -26,6 +27,8 @@ export interface SandboxPolicy {
    * not exist.
    */
   readonly unreadable: readonly string[];
+  /** The files with secrets, in place of which a substitute is read. */
+  readonly masks?: readonly Mask[];
   /** Exceptions to `unreadable`. */
   readonly readable?: readonly string[];
   /** The hosts that may be reached: `NAME`, `*.DOMAIN` or an IP address, each with an optional `:PORT`. */
@@ -55,6 +58,8 @@ export interface PolicyRequest {
   readonly hosts?: readonly string[];
   /** The tops of all checkouts of the repository. */
   readonly checkouts?: readonly string[];
+  /** The canonical paths of the secret files in the user's checkouts. */
+  readonly secretFiles?: readonly string[];
   /** The absolute paths of `sandboxPaths`. */
   readonly paths?: readonly string[];
   /** State directories, or the directories of swarms in them. */
@@ -85,10 +90,12 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
   const common = gitDir === undefined ? undefined : canonical(sharedFolder(gitDir) ?? gitDir);
   const isLinkedWorktree = gitDir !== undefined && canonical(gitDir) !== common;
   const registries = userRegistries(environment);
+  const masks = createMasks({ environment, gitDir: common, secretFiles: request.secretFiles ?? [] });
   const secrets = [
     trustFolder(environment),
     ...stateDirs.flatMap(stateSecrets),
     ...credentialPaths(environment, registries),
+    ...pathsToDeny(masks),
   ];
   const unreadable = unique(secrets.map(canonical)).filter((path) => path !== root);
   const caches = packageCaches(environment, [root, ...(common === undefined ? [] : [common]), ...unreadable]);
@@ -102,7 +109,8 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
     join(PACKAGE_ROOT, 'dist', 'bin'),
   ];
   const listed = (request.paths ?? []).map(canonical);
-  const isHidden = (path: string): boolean => unreadable.some((hidden) => isWithin(hidden, path));
+  const isHidden = (path: string): boolean =>
+    unreadable.some((hidden) => isWithin(hidden, path)) || masks.some((mask) => mask.path === path);
   const writable = unique([root, ...caches, ...listed.filter((path) => !isHidden(path))]);
   const isWritable = (path: string): boolean => writable.some((folder) => isWithin(folder, path));
   // These wrappers are the `git` in a task's PATH, so they must stay readable.
@@ -117,7 +125,8 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
       ...(common === undefined ? [] : [common]),
     ]).filter((path) => !isWithin(path, root)),
     unreadable,
-    readable: [gitWrappers],
+    masks,
+    readable: [gitWrappers, ...masks.flatMap(({ substitute, variable }) => (variable ? substitute : []))],
     hosts: unique([...PUBLIC_REGISTRIES, ...registries, ...hosts]),
     steps: {
       readOnly: files?.readOnly ?? [],

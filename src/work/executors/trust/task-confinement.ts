@@ -5,11 +5,12 @@ import { locateProject } from '#base/state/state-layout.ts';
 import { hasFileSandbox } from '../../sandbox/file-sandbox.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
+import { checkoutSecrets } from '../../worktree/files/checkout-secrets.ts';
 import type { Confinement } from '../../worktree/isolation/confinement.ts';
 import { checkoutsOf } from '../../worktree/isolation/other-checkouts.ts';
 import { checkoutOf, type HostSpec, taskHosts } from './sandbox-trust.ts';
 
-interface TaskPolicyRequest extends Omit<PolicyRequest, 'checkouts' | 'hosts' | 'stateDirs'> {
+interface TaskPolicyRequest extends Omit<PolicyRequest, 'checkouts' | 'hosts' | 'secretFiles' | 'stateDirs'> {
   readonly spec: HostSpec;
   /** A directory in the user's checkout. */
   readonly workspace: string;
@@ -28,7 +29,9 @@ export function taskPolicy({ spec, swarmRoot, workspace, ...request }: TaskPolic
   const top = checkoutOf(canonical(workspace));
   const checkouts = gitFolderOf(top) === undefined ? [] : checkoutsOf(top);
   const { hosts } = taskHosts(spec, workspace, request.environment);
-  return sandboxPolicy({ ...request, checkouts, hosts, stateDirs });
+  const others = checkouts.filter((path) => path === top || path !== canonical(request.root));
+  const secretFiles = checkoutSecrets(top, others);
+  return sandboxPolicy({ ...request, checkouts, hosts, secretFiles, stateDirs });
 }
 
 type CommandHost = Pick<TaskPolicyRequest, 'environment' | 'protectedFiles' | 'swarmRoot' | 'workspace'>;
