@@ -144,7 +144,9 @@ function checkDelegated(
 ): void {
   for (const { id, worktree: keys } of tasks.filter(isPrompt))
     if (keys || defaults.workspace === 'worktree') checkSecondPassKept(`task ${id}`, { chosen: defaults, keys });
-  checkTasksWithin(projectKeys, tasks);
+  // A task passes on the sandbox that the user has given it.
+  const { sandbox, sandboxPaths } = defaults;
+  checkTasksWithin({ ...projectKeys, ...present({ sandboxPaths }), ...(sandbox === 'off' && { sandbox }) }, tasks);
 }
 
 /**
