@@ -80,7 +80,7 @@ const BROWSER =
 /** Tells an agent that runs commands what its sandbox allows. */
 export function sandboxLimits({ unasked }: SandboxFacts): string {
   const commands = unasked ? 'You may run any shell command; it runs in a sandbox.' : 'Commands may run in a sandbox.';
-  return `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Only commands can write to $TMPDIR, not your file tools. ${COMMAND_SIZE} ${BROWSER} Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
+  return `${commands} It can write only to your working tree, $TMPDIR, package caches and paths that the user listed, and connect only to package registries and hosts that the user listed. Only commands can write to $TMPDIR, not your file tools. ${COMMAND_SIZE} ${BROWSER} Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
 }
 
 /** The marker that starts the line with the verdict. `id` is random, so that no file under review can contain the marker. */
