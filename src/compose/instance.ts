@@ -34,12 +34,14 @@ import { agentsOf, attemptSettings, workerSettings } from '#swarm/server/worker-
 import { NodeMetrics } from '#swarm/telemetry/node-metrics.ts';
 import type { TaskTracer, TracerOptions } from '#swarm/telemetry/task-tracer.ts';
 import type { AttemptOptions, InstanceServices } from '#work/attempt/worker/attempt-options.ts';
+import { tasksOfOtherMachine } from '#work/attempt/worker/fitness.ts';
 import { mergeSettingsOf, resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
 import { SpareSupply } from '#work/attempt/worker/spare-supply.ts';
 import { Worker, type WorkerOptions } from '#work/attempt/worker/worker.ts';
 import { createAttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
 import { QueueKeeper } from '#work/merge-queue/keeper.ts';
 import { ResultFollower } from '#work/merge-queue/result-follower.ts';
+import { lacksFileSandbox } from '#work/sandbox/unconfined-steps.ts';
 import { openState, type StateOptions } from './state.ts';
 
 export interface ComposeOptions extends StateOptions {
@@ -205,11 +207,12 @@ function sharedRunPlugins(attempts: AttemptOptions): readonly PluginFactory[] {
 /** The worker of an instance, with the runner of its attempts and the holder of its merge queues. */
 function createWorker(options: AttemptOptions & InstanceServices & Omit<WorkerOptions, 'runAttempt'>): Worker {
   const spares = new SpareSupply(options);
+  const isUnfitFor = (run: string): boolean => lacksFileSandbox(tasksOfOtherMachine(options, run), options.environment);
   return new Worker({
     ...options,
     spares,
     runAttempt: createAttemptRunner({ ...options, spares }),
-    createKeeper: (worker) => new QueueKeeper({ ...options, ...mergeSettingsOf(options), ...worker }),
+    createKeeper: (worker) => new QueueKeeper({ ...options, ...mergeSettingsOf(options), ...worker, isUnfitFor }),
   });
 }
 

@@ -49,7 +49,7 @@ const PLAN_DEFAULTS: Partial<Record<ProjectKey, string>> = {
 };
 
 function defaultText(key: ProjectKey, planDefault: string | undefined): string | null {
-  if (key === 'sandbox') return 'auto in worktrees, otherwise off; with your own agent file, as it says, or off';
+  if (key === 'sandbox') return 'auto in worktrees, otherwise off; an agent with your own file has its mode, or off';
   const text = KEYS[key].default?.replaceAll('`', '') ?? null;
   return planDefault === undefined ? text : `${planDefault} for "plan"; otherwise ${text}`;
 }

@@ -6,6 +6,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Succession } from '#consensus/tasks/run/succession.ts';
 import { readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { whyStepsUnconfined } from '#work/sandbox/unconfined-steps.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
 import type { FollowJob } from '../follow/detach.ts';
 import { whyOtherLogin } from '../host/stand-in.ts';
@@ -30,7 +31,7 @@ const OTHER_LOGIN_DELAY_MS: Millis = 20_000;
 /**
  * Plans the takeover of a run as the log has it: edits of the task file and failed tasks wait for a user.
  *
- * @throws SwarmError HOOK_DENIED if a stand-in has not allowed its project file; as `fetchRunResult`.
+ * @throws SwarmError HOOK_DENIED if a stand-in has not allowed its project file; SANDBOX_UNAVAILABLE; as `fetchRunResult`.
  */
 export async function planTakeover({ key, takeover }: TakeoverJob, context: RunContext): Promise<PlannedRun> {
   const { log, run } = await new Catalog(context).run(key);
@@ -40,6 +41,9 @@ export async function planTakeover({ key, takeover }: TakeoverJob, context: RunC
   const planned = { ...stored, staleFence: takeover.fence, duty: takeover.duty };
   if (takeover.duty !== 'stand-in') return planned;
   const keys = await loadAllowedKeys(context);
+  const { defaults } = settings;
+  const unconfined = await whyStepsUnconfined([{ ...defaults, worktree: defaults }], context.environment);
+  if (unconfined !== undefined) throw new SwarmError('SANDBOX_UNAVAILABLE', unconfined);
   await fetchRunResult(context, run);
   if (settings.forgeLogin !== undefined && (await whyOtherLogin(settings)) !== undefined)
     await sleep(OTHER_LOGIN_DELAY_MS);

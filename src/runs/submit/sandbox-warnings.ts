@@ -13,6 +13,7 @@ import { decideUnasked, sandboxModeOf, taskHosts } from '#work/executors/trust/s
 import { isSandboxDisabled, sandboxProblem } from '#work/sandbox/availability.ts';
 import { pathProblem } from '#work/sandbox/confine.ts';
 import { unique } from '#work/sandbox/paths.ts';
+import { whyStepsUnconfined } from '#work/sandbox/unconfined-steps.ts';
 
 /** Returns the warnings about the sandboxes of `tasks`. Each is returned once, however many tasks and instances it concerns. */
 export async function sandboxWarnings(
@@ -23,9 +24,13 @@ export async function sandboxWarnings(
   if (isSandboxDisabled(environment)) return [];
   const { workspace } = roster;
   const confined = await confinedKinds(tasks, roster);
-  if (confined.length === 0) return [];
+  const ofSteps = await whyStepsUnconfined(tasks, environment);
+  if (confined.length === 0) return ofSteps === undefined ? [] : [ofSteps];
   const problem = await whyNoSandbox(roster, environment);
-  if (problem !== undefined) return [`agents may run only the commands that their files allow, because ${problem}`];
+  if (problem !== undefined) {
+    const ofAgents = 'agents may run only the commands that their files allow';
+    return [ofSteps === undefined ? `${ofAgents}, because ${problem}` : `${ofAgents}, and ${ofSteps}`];
+  }
   return unique(
     confined.flatMap(({ agent, task }) => [
       ...[(agent && decideUnasked(agent, workspace).notice) ?? []].flat(),

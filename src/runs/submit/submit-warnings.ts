@@ -70,7 +70,8 @@ async function swarmSandboxWarnings(
   { folder, run }: SubmitTarget,
   { environment }: SubmitContext,
 ): Promise<readonly string[]> {
-  if (run !== undefined || !tasks.some((task) => isPrompt(task) || task.sandbox === 'strict')) return [];
+  const mayBeConfined = (task: TaskSpec) => isPrompt(task) || task.sandbox === 'strict' || task.worktree !== undefined;
+  if (run !== undefined || !tasks.some(mayBeConfined)) return [];
   const { sandboxWarnings } = await import('./sandbox-warnings.ts');
   return sandboxWarnings(tasks, loadRoster(folder), environment);
 }

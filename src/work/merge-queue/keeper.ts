@@ -19,6 +19,8 @@ import type { LocalQueues } from './queue-log.ts';
 export interface MergeSettings {
   /** Returns the repository of a queue on this machine. Must be cheap, because it is called before the queue is taken. */
   openWorkspace(queue: string): MergeWorkspace;
+  /** Whether this machine must not verify the work of a shared run. */
+  isUnfitFor?(queue: string): boolean;
   /** How many batches are verified concurrently. Default: 1. */
   readonly jobs?: number | undefined;
 }
@@ -106,15 +108,15 @@ export class QueueKeeper {
   }
 
   /**
-   * Whether this helper must leave the queue of a shared run, because the run has stopped or has excluded it. The host
-   * does not stop a helper, which may still have an attempt after it was excluded.
+   * Whether this helper must leave the queue of a shared run, because the run has stopped or has excluded it, or its
+   * machine is unfit. The host does not stop a helper, which may still have an attempt after it was excluded.
    */
   #isDismissed(name: string): boolean {
-    const { instanceId, machine, runKey } = this.#options;
+    const { instanceId, isUnfitFor, machine, runKey } = this.#options;
     const run = machine.runs.get(name);
     if (runKey !== undefined || run?.plan.sharing === undefined) return false;
     const hasStopped = run.phase === 'stopped' || run.phase === 'cancelled';
-    return hasStopped || isExcluded(machine.instances.get(instanceId) ?? {}, run);
+    return hasStopped || isExcluded(machine.instances.get(instanceId) ?? {}, run) || isUnfitFor?.(name) === true;
   }
 
   #isNeeded(name: string, { hasAttempt, workspace }: { hasAttempt: boolean; workspace: MergeWorkspace }): boolean {

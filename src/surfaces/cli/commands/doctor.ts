@@ -10,6 +10,7 @@ import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { type Checkup, examine } from '#swarm/health/doctor.ts';
 import { type Finding, note, type Remark, wrong } from '#swarm/health/doctor-instance.ts';
 import { isSandboxDisabled, sandboxProblem } from '#work/sandbox/availability.ts';
+import { hasFileSandbox } from '#work/sandbox/file-sandbox.ts';
 import { EXIT, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions } from '../options.ts';
 import { nodeRange, ownCommand } from '../own-package.ts';
@@ -57,7 +58,7 @@ async function executeDoctor(dir: string | undefined, options: PlaceOptions & { 
   const caller = { cwd: process.cwd(), environment: process.env };
   const found = dir === undefined ? await examineProject(project, runtime, caller) : await examine(project, runtime);
   const isDisabled = isSandboxDisabled(process.env);
-  // Not an error, because only `sandbox: strict` requires one.
+  // Not an error, because a run can do without one.
   const sandbox = isDisabled ? [] : await sandboxRemarks();
   const sandboxState = isDisabled ? 'disabled' : sandbox.length === 0 ? 'available' : 'not available';
   const checkup = {
@@ -79,7 +80,8 @@ async function checkSandboxOnly(options: PlaceOptions): Promise<void> {
 
 async function sandboxRemarks(): Promise<readonly Remark[]> {
   const advice = await sandboxProblem(process.env);
-  const what = 'no sandbox is available: "auto" keeps the allow-lists of agents, and "strict" does not start';
+  const steps = hasFileSandbox(process.env) ? '' : ' and runs setup and verify with your rights';
+  const what = `no sandbox is available: "auto" keeps the allow-lists of agents${steps}, and "strict" does not start`;
   return advice === undefined ? [] : [{ about: 'sandbox', path: null, what, advice }];
 }
 

@@ -36,9 +36,9 @@ file, and so is --planner if the plan has criteria. An unedited, untracked plan
 whose run has ended is replaced. With --run --yes and no --out, any other
 plan.yaml is kept, and the new plan gets a name beside it.
 
---run needs a test command, and a sandbox if its agents use one; --verify "" and
---sandbox off start without. It first tries setup and verify, unless they have
-passed on this machine. Its exit code is that of the run, or 1 if you quit.
+--run needs a test command, and a sandbox; --verify "" and --sandbox off start
+without. It first tries setup and verify, unless they have passed on this
+machine. Its exit code is that of the run, or 1 if you quit.
 
 Examples:
   raft-manager plan "Move all date handling to Temporal" --run

@@ -1,20 +1,25 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 
-import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { SANDBOX_MODES, type SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { usdText } from '#consensus/tasks/task/usage.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
-import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
+import { loadWorkers } from '#swarm/data-dir/node-agents.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { confinesUnderAuto } from '#work/executors/port.ts';
 import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { sandboxProblem } from '#work/sandbox/availability.ts';
+import { hasFileSandbox } from '#work/sandbox/file-sandbox.ts';
+import { needsFileSandbox } from '#work/sandbox/unconfined-steps.ts';
 import { type Setting, targetSetting } from '../view/plan.ts';
 
+/** What holds for the processes in each mode. */
 const SANDBOX_EFFECTS: Readonly<Record<SandboxMode, string>> = {
-  auto: "agents' commands cannot write to your files or read your credentials",
-  strict: 'agents, setup and verify cannot write to your files or read your credentials',
-  off: "none, so agents' commands run with your rights",
+  strict:
+    'can write only to their worktree and caches, reach only registries and the model, and read no known credentials (strict)',
+  auto: 'cannot write to your checkout or home directory, except to caches, or read known credentials (auto)',
+  off: 'will run with your rights',
 };
 
 export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEnv): Promise<readonly Setting[]> {
@@ -61,26 +66,57 @@ function reviewText({ tasks }: PlannedRun): string {
   return steps.join('; ') || 'none';
 }
 
+/** Says which processes are confined on this machine, what that prevents, and which are not. */
 async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.ProcessEnv): Promise<string> {
-  const agents = (await loadRosterAgents(settings.roster)).map(({ own }) => own);
-  const modes = new Set(tasks.flatMap((task) => agents.map((agent) => sandboxModeOf(task, agent))));
-  const hosts = new Set(tasks.flatMap(({ sandboxHosts = [] }) => sandboxHosts));
-  const executors = settings.roster.nodes.map((node) => executorOf(settings.roster, node));
-  const mayConfine = modes.has('strict') || executors.some(confinesUnderAuto);
-  const problem = modes.has('auto') && mayConfine ? await sandboxProblem(environment) : undefined;
-  const unconfined = new Set(
-    executors.flatMap((name) => (confinesUnderAuto(name) ? [] : `"${name.replace(/:.*/s, ':')}"`)),
+  const workers = await loadWorkers(settings.roster);
+  const agents = tasks.filter(isPrompt).flatMap((task) =>
+    workers.map(({ executor, inWorktree, own }) => ({
+      executor,
+      mode: sandboxModeOf(task, task.worktree ? inWorktree : own),
+    })),
   );
+  const asksForAuto = agents.some(({ executor, mode }) => mode === 'auto' && confinesUnderAuto(executor));
+  const lacksFiles = tasks.some(needsFileSandbox) && !hasFileSandbox(environment);
+  const problem = asksForAuto || lacksFiles ? await sandboxProblem(environment) : undefined;
+  const processes = [
+    ...tasks.flatMap((task) => commandsOf(task, lacksFiles ? 'off' : 'auto')),
+    ...agents.flatMap(({ executor, mode }): readonly Processes[] => {
+      if (mode !== 'auto' || problem !== undefined) return [{ name: 'agents', mode: mode === 'strict' ? mode : 'off' }];
+      if (!confinesUnderAuto(executor)) return [{ name: `"${executor.replace(/:.*/s, ':')}" agents`, mode: 'off' }];
+      const unconfined = ['the commands that you allow', 'hooks', 'MCP servers'];
+      return [{ name: "agents' commands", mode }, ...unconfined.map((name) => ({ name, mode: 'off' as const }))];
+    }),
+  ];
+  const list = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(new Set(names));
+  const confined = tasks.filter(({ sandbox }) => sandbox !== 'off');
+  const hosts = list(confined.flatMap(({ sandboxHosts = [] }) => sandboxHosts));
+  const paths = list(confined.flatMap(({ sandboxPaths = [] }) => sandboxPaths));
+  const effects = SANDBOX_MODES.map((mode) => {
+    const names = list(processes.flatMap((one) => (one.mode === mode ? one.name : [])));
+    return names && `${names} ${SANDBOX_EFFECTS[mode]}`;
+  });
+  const notes = [
+    hosts && `additional hosts: ${hosts}`,
+    paths && `additional paths: ${paths}`,
+    problem && `not available: ${problem}`,
+  ];
+  return [...effects, ...notes].filter(Boolean).join('; ');
+}
+
+/** A kind of process of a run, and the sandbox that it gets on this machine. */
+interface Processes {
+  readonly name: string;
+  readonly mode: SandboxMode;
+}
+
+/** The shell commands of a task. `underAuto` is the sandbox that `setup` and `verify` get in the mode `auto`. */
+function commandsOf(task: TaskSpec, underAuto: SandboxMode): readonly Processes[] {
+  const { sandbox = 'auto', worktree } = task;
+  const steps = (['setup', 'verify'] as const).filter((name) => worktree?.[name]);
   return [
-    ...[...modes].flatMap((mode) =>
-      mode === 'auto' && (!mayConfine || problem !== undefined) ? [] : `${SANDBOX_EFFECTS[mode]} (${mode})`,
-    ),
-    ...(modes.has('auto') && unconfined.size > 0
-      ? [`none for ${[...unconfined].join(' and ')} agents; --sandbox strict confines them`]
-      : []),
-    ...(hosts.size === 0 ? [] : [`additional hosts: ${[...hosts].join(', ')}`]),
-    ...(problem === undefined ? [] : [`not available: ${problem}`]),
-  ].join('; ');
+    ...steps.map((name) => ({ name, mode: sandbox === 'auto' ? underAuto : sandbox })),
+    ...(isPrompt(task) ? [] : [{ name: '"run" tasks', mode: sandbox === 'auto' ? ('off' as const) : sandbox }]),
+  ];
 }
 
 function counted(names: readonly string[]): ReadonlyMap<string, number> {

@@ -2,11 +2,13 @@
 
 import { hasCode, isTransient } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { startingMachineOf } from '#consensus/tasks/run/sharing.ts';
 import { usesWorkerModel } from '#consensus/tasks/task/task.ts';
 import { isExecutorName } from '#definitions/agents/executor-name.ts';
 import { runsModel } from '../../executors/model-support.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { checkRemote } from '../../git/remote-refs.ts';
+import { whyStepsUnconfined } from '../../sandbox/unconfined-steps.ts';
 import { findRepository } from '../../worktree/checkout/check.ts';
 import { fetchCommits } from '../../worktree/result/result-branch.ts';
 import type { AttemptOptions } from './attempt-options.ts';
@@ -21,8 +23,9 @@ export async function whyUnfitForRun(
   options: AttemptOptions,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const { workspace } = options;
-  const unconfined = await whyNotConfined(spec, options);
+  const { environment, workspace } = options;
+  const others = tasksOfOtherMachine(options, spec.worktree?.run ?? '');
+  const unconfined = (await whyNotConfined(spec, options)) ?? (await whyStepsUnconfined(others, environment));
   if (unconfined !== undefined || spec.worktree?.remote === undefined) return unconfined;
   const { base, remote, run } = spec.worktree;
   return missingIn(async () => {
@@ -30,6 +33,19 @@ export async function whyUnfitForRun(
     await checkRemote(clone, remote);
     await fetchCommits(clone, [base], { remote, signal });
   });
+}
+
+/**
+ * The tasks of a run that was started on another machine; none for any other run. Its user was not told if this machine
+ * has no sandbox, so it must not run their `setup` and `verify` without one.
+ */
+export function* tasksOfOtherMachine(
+  { instanceId, machine }: Pick<AttemptOptions, 'instanceId' | 'machine'>,
+  runId: string,
+): Iterable<TaskSpec> {
+  const sharing = machine.runs.get(runId)?.plan.sharing;
+  if (sharing === undefined || startingMachineOf(sharing) === machine.instances.get(instanceId)?.machine) return;
+  for (const record of machine.tasks.values()) if (record.runId === runId) yield record.spec;
 }
 
 /** Why this machine cannot run the reviewer or the role of a task; undefined if it has their clients. */

@@ -12,7 +12,7 @@ import { on, SharedQueue } from '../../../support/tasks/shared-queue.ts';
 const SECOND: Millis = 1_000;
 
 /** Runs the keeper of the member `m` for two minutes, and returns its requests for the queue. `events` are by second. */
-async function requestsOf(log: SharedQueue, events: Readonly<Record<number, () => unknown>> = {}) {
+async function requestsOf(log: SharedQueue, events: Readonly<Record<number, () => unknown>> = {}, options = {}) {
   const [time, requests] = [new VirtualTime(), [] as string[]];
   const execute = async (command: TaskCommand): Promise<never> => {
     if (command.kind === 'take-queue')
@@ -29,6 +29,7 @@ async function requestsOf(log: SharedQueue, events: Readonly<Record<number, () =
     // It gives the queue up at once, and has no reason to take it again.
     openWorkspace: () => ({ whyUnable: () => 'no sandbox' }) as never,
     isWorking: () => true,
+    ...options,
     onTrouble: (error) => expect.unreachable(String(error)),
   });
   const onChanged = (): void => {
@@ -76,4 +77,8 @@ test('a worker that is excluded from a run does not ask for its queue while it f
   log.schedule();
   log.ok({ kind: 'fail', ...log.held('b'), code: UNFIT_FOR_RUN, isDeclined: true, next: 'park', reason: 'no sandbox' });
   expect(await requestsOf(log)).toEqual([]);
+});
+
+test('a machine that is unfit for a shared run never asks for its queue', async () => {
+  expect(await requestsOf(leftToHost(), {}, { isUnfitFor: () => true })).toEqual([]);
 });
