@@ -17,7 +17,7 @@ import {
   parseSettings,
   type SettingsSource,
 } from './git-settings.ts';
-import { absolutePath, type ProgramEnd, type ProgramResult, runProgram } from './program.ts';
+import { absolutePath, type ProgramEnd, type ProgramResult, type ProgramRun, runProgram } from './program.ts';
 import { spawnSync } from './spawn.ts';
 
 export interface GitOptions {
@@ -126,6 +126,8 @@ export interface GitRun extends GitOptions {
   readonly timeoutMs?: Millis;
   /** Receives the redacted output of both streams, including that of hooks. */
   onGitOutput?(text: string): void;
+  /** Starts git, for example in a sandbox. Default: `runProgram`. */
+  readonly launch?: ((run: ProgramRun) => Promise<ProgramResult>) | undefined;
 }
 
 export interface GitAnswer {
@@ -261,12 +263,12 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
 
 /** Starts git once. The `stdout` of the result is complete, and not redacted. */
 async function runOnce(subcommand: string, args: readonly string[], run: GitRun): Promise<ProgramResult> {
-  const { cwd, hooks, settings = [], signal, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
+  const { cwd, hooks, launch = runProgram, settings = [], signal, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
   const connects = mayConnect(subcommand, run);
   const tooMuch = new AbortController();
   const printed: string[] = [];
   let length = 0;
-  const result = await runProgram({
+  const result = await launch({
     program: 'git',
     args: [...asArguments([...safeSettings(hooks), ...PLAIN_SETTINGS, ...settings]), ...args],
     environment: {

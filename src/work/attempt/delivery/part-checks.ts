@@ -10,6 +10,7 @@ import { Objects } from '../../git/objects.ts';
 import { cleanMessage, finalMessage, partMessage } from '../../worktree/commit/commit-message.ts';
 import { openMessageHooks } from '../../worktree/commit/message-hooks.ts';
 import { isStrict } from '../../worktree/isolation/confinement.ts';
+import { userCommandLauncher } from '../../worktree/isolation/user-commands.ts';
 import { partTrailer, taskTrailer } from '../../worktree/record/task-commits.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
@@ -32,8 +33,11 @@ export async function openPartChecks(
   { items, signal, start }: CheckedChange,
   whole: string,
 ): Promise<(parts: readonly PlannedPart[]) => Promise<readonly PlannedPart[] | string>> {
+  const launch = userCommandLauncher(worktree, confinement);
   // As for a commit, the hooks of a strict task do not run.
-  const runHooks = isStrict(confinement) ? undefined : await openMessageHooks(worktree, { environment, signal });
+  const runHooks = isStrict(confinement)
+    ? undefined
+    : await openMessageHooks(worktree, { environment, launch, signal });
   const inspector = await openInspector(worktree, new Objects(worktree.place, signal), {
     base: spec.base,
     known: [start],

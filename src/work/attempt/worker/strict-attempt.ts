@@ -10,6 +10,7 @@ import type { Worktree } from '../../git/place.ts';
 import { runConfined } from '../../sandbox/confine.ts';
 import { findRepository } from '../../worktree/checkout/check.ts';
 import { type Confinement, isStrict, requireConfinement, runIn } from '../../worktree/isolation/confinement.ts';
+import { userCommandLauncher } from '../../worktree/isolation/user-commands.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
 /** The confinement for everything that executes the task's files. An agent file can only raise it to `strict`. */
@@ -36,12 +37,12 @@ export async function whyNotConfined(spec: TaskSpec, options: AttemptOptions): P
   }
 }
 
-/** Confines the hooks of a strict task: the user has allowed their text, but not the task's files, which they may execute. */
+/** Confines an agent's hooks: the user has allowed their text, but not the task's files, which they may execute. */
 export function hookLauncher(
   confinement: Confinement | undefined,
   { workspace, worktree }: { readonly workspace: string; readonly worktree: Worktree | undefined },
 ): HookRun['launch'] {
-  if (!isStrict(confinement)) return undefined;
+  if (!isStrict(confinement)) return worktree && userCommandLauncher(worktree, confinement);
   if (worktree !== undefined) return (run) => runIn(worktree, confinement, run);
   return (run) => runConfined(confinement.policyIn(workspace), run, confinement.environment);
 }

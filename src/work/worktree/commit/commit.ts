@@ -3,7 +3,7 @@ import { hasCode } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { COMMIT_ADVICE } from '#prompts/feedback.ts';
-import { gitWithHooks, hasGitHook, readIfPresent } from '../../git/git-hooks.ts';
+import { COMMIT_HOOKS, gitWithHooks, hasGitHook, readIfPresent } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
 import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.ts';
 import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
@@ -14,6 +14,7 @@ import { refuseNestedWork } from '../files/nested-repositories.ts';
 import { wasSubstituted } from '../files/substitutes.ts';
 import { cargoVariables } from '../isolation/cargo.ts';
 import { type Confinement, isStrict } from '../isolation/confinement.ts';
+import { userCommandLauncher } from '../isolation/user-commands.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../record/record.ts';
 import type { Refusal } from '../record/refusal.ts';
@@ -333,12 +334,17 @@ async function runGitCommit(worktree: Worktree, run: CommitRun): Promise<HookRej
   const draft = gitFile(worktree, 'COMMIT_EDITMSG');
   await rm(draft, { force: true });
   const options = ['--quiet', '--allow-empty', '--cleanup=whitespace', '--file=-', ...(isAmended ? ['--amend'] : [])];
+  const hooks = await Promise.all(COMMIT_HOOKS.map((event) => hasGitHook(event, worktree.place.repository, signal)));
+  const launch = hooks.includes(true) ? userCommandLauncher(worktree, confinement) : undefined;
+  // The sandbox hides the signing keys, so `finishCommits` signs the commit.
+  const signing = signingOption({ isSigned: settings.isSigned && launch === undefined });
   try {
     const git = isStrict(confinement) ? gitIn : gitWithHooks;
     const variables = isStrict(confinement)
       ? identityIn(environment)
       : { ...environment, ...(await cargoVariables(worktree, { cwd: worktree.path, environment })) };
-    const { exitCode, output } = await git(worktree, ['commit', signingOption(settings), ...options], {
+    const { exitCode, output } = await git(worktree, ['commit', signing, ...options], {
+      launch,
       input: message,
       settings: UTF8_MESSAGES,
       environment: { ...settings.identity, ...variables, ...CHECKPOINT },

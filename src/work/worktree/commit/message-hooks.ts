@@ -20,7 +20,7 @@ export type MessageHooks = (message: string) => Promise<string | { readonly reje
 /** The message hooks of a worktree. @throws SwarmError BAD_INPUT if there are some, and git is too old to run them by themselves. */
 export async function openMessageHooks(
   worktree: Worktree,
-  { environment, signal }: Pick<GitRun, 'environment' | 'signal'>,
+  { environment, launch, signal }: Pick<GitRun, 'environment' | 'launch' | 'signal'>,
 ): Promise<MessageHooks> {
   const installed: (readonly string[])[] = [];
   for (const hook of MESSAGE_HOOKS)
@@ -39,7 +39,7 @@ export async function openMessageHooks(
       const { exitCode, output } = await gitWithHooks(
         worktree,
         ['hook', 'run', '--ignore-missing', event, '--', file, ...args],
-        run,
+        { ...run, launch },
       );
       if (exitCode !== 0) return `the ${event} hook rejected a message: ${output.trim()}`;
     }
