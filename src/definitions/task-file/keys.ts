@@ -77,7 +77,7 @@ export const FILE_ONLY = {
     type: types.BOOLEAN,
     default: '`false`',
     description:
-      "Whether `plan --label` takes anyone's issue that a person with write access has labelled. A run of such issues names its sandbox.",
+      "Whether `plan --label` takes anyone's issue that a person with write access has labelled. A plan with such an issue is strict, and has this key.",
     page: 'reference/issues.md#whose-text-is-trusted',
   },
   history: {

@@ -140,7 +140,7 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly agents?: number;
   /** The run stops once it has cost this many US dollars, including its planning. */
   readonly budgetUsd?: number;
-  /** Whether a label may have vouched for the issues of strangers. The run then names its sandbox. Default: `false`. */
+  /** Whether a label may have vouched for the issues of strangers. The run then warns unless it is strict. Default: `false`. */
   readonly trustLabel?: boolean;
   /** The run stops once it has used this many tokens, including cached ones and those of its planning. */
   readonly budgetTokens?: number;
