@@ -1,5 +1,8 @@
 /** Recognizes in the output of a confined command that the sandbox made it fail. */
 
+import { existsSync } from 'node:fs';
+import type { SandboxPolicy } from './policy.ts';
+
 /** The line that follows the output of a failed command whose connections to `hosts` were refused. */
 export function refusedHostsNote(hosts: readonly string[]): string {
   return `\nthe sandbox refused connections to ${hosts.join(', ')}; the user can allow hosts with sandboxHosts or --sandbox-host\n`;
@@ -8,6 +11,13 @@ export function refusedHostsNote(hosts: readonly string[]): string {
 const REFUSED_HOSTS = /^the sandbox refused connections to ([\w.:[\], -]{1,200});/m;
 
 const WRITE_RULE = 'the sandbox allows writes only to the working tree (not to git), $TMPDIR and package caches';
+
+/** Matches the error for a write to a protected path. macOS reports it as EPERM. */
+const WRITE_REFUSED =
+  process.platform === 'darwin' ? /operation not permitted|\bEPERM\b/i : /read-only file system|\bEROFS\b/i;
+
+/** Matches the errors of `sudo` in a sandbox, where no program can gain privileges. */
+export const SUDO_REFUSED: RegExp = /\bsudo: .*(?:"no new privileges"|owned by uid)/;
 
 type Symptom = readonly [output: RegExp, cause: string];
 
@@ -44,4 +54,25 @@ export function withSandboxCause(reason: string, output: string, platform: NodeJ
   const symptoms = platform === 'darwin' ? [...MACOS_SYMPTOMS, ...SYMPTOMS] : SYMPTOMS;
   const cause = symptoms.find(([symptom]) => symptom.test(output))?.[1];
   return cause === undefined ? reason : `${reason}; ${cause}`;
+}
+
+/** Returns `reason`, followed by the likely cause if `output`, which comes from the file sandbox of `policy`, suggests one. */
+export function withFileSandboxCause(reason: string, output: string, policy: SandboxPolicy): string {
+  const remedy = 'the user can set `sandboxPaths`';
+  if (WRITE_REFUSED.test(output))
+    return `${reason}; the sandbox refuses writes to the home directory and the user's checkout, so use the working tree or a temporary directory (${remedy})`;
+  const hidden = hiddenPathsOf(policy).find((path) => output.includes(path));
+  if (hidden !== undefined) return `${reason}; the sandbox hides ${hidden} (${remedy})`;
+  return SUDO_REFUSED.test(output) ? `${reason}; sudo does not work in the sandbox` : reason;
+}
+
+/** The existing paths that the file sandbox hides. */
+export function hiddenPathsOf({ steps, unreadable }: SandboxPolicy): readonly string[] {
+  return unreadable.filter((path) => existsSync(path) && !steps?.writable.includes(path));
+}
+
+/** The absolute paths in the lines of `output` that report a refused write. */
+export function refusedPaths(output: string): readonly string[] {
+  const lines = output.split('\n').filter((line) => WRITE_REFUSED.test(line));
+  return lines.flatMap((line) => line.match(/(?<=['"‘])\/[^'"’]+|(?<!\S)\/[^\s:,]+/g) ?? []);
 }

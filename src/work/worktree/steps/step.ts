@@ -6,7 +6,7 @@ import { type Timeline, timed } from '#base/state/timeline.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { Worktree } from '../../git/place.ts';
-import { withSandboxCause } from '../../sandbox/blocked.ts';
+import { withFileSandboxCause, withSandboxCause } from '../../sandbox/blocked.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { widenCheckout } from '../checkout/sparse-checkout.ts';
 import { attributeRepositories } from '../files/nested-repositories.ts';
@@ -128,10 +128,14 @@ export async function runStep(worktree: Worktree, step: Step, kind: 'setup' | 'v
     cwd: join(worktree.path, step.directory ?? ''),
     launch: (run) => runIsolated(worktree, step.confinement, run),
   });
-  return resultOf(result, step);
+  return resultOf(result, step, worktree);
 }
 
-function resultOf({ durationMs, end, output }: ProgramResult, { confinement, timeoutMs }: Step): StepResult {
+function resultOf(
+  { durationMs, end, output }: ProgramResult,
+  { confinement, timeoutMs }: Step,
+  { path }: Worktree,
+): StepResult {
   const failure = failureOf(end, timeoutMs);
   const common = { exitCode: failure === undefined ? 0 : failure.exitCode, output, durationMs };
   if (failure === undefined) return { kind: 'passed', reason: undefined, ...common };
@@ -141,5 +145,7 @@ function resultOf({ durationMs, end, output }: ProgramResult, { confinement, tim
   // Bash defines these exit codes.
   if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
   if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };
-  return { kind: outcome, reason: isStrict(confinement) ? withSandboxCause(reason, output) : reason, ...common };
+  if (confinement?.mode === 'auto')
+    return { kind: outcome, reason: withFileSandboxCause(reason, output, confinement.policyIn(path)), ...common };
+  return { kind: outcome, reason: confinement ? withSandboxCause(reason, output) : reason, ...common };
 }
