@@ -21,9 +21,10 @@ import { retryDelayMs } from './retry.ts';
 export interface Outage {
   /**
    * `network`: a registry or a git remote. `setup`: it fails on inputs with which it has passed. `machine`: the base fails
-   * here, and the machine that can tell why is not available.
+   * here, and the machine that can tell why is not available. `sandbox`: the base fails only because of the file
+   * sandbox; only the user can end that, so the host stops the run at once.
    */
-  readonly cause: 'model API' | 'network' | 'setup' | 'disk' | 'lock' | 'port' | 'git' | 'machine';
+  readonly cause: 'model API' | 'network' | 'setup' | 'disk' | 'lock' | 'port' | 'git' | 'machine' | 'sandbox';
   /** The error, for the user. It must never reach an agent. */
   readonly detail: string;
 }
@@ -50,6 +51,6 @@ export function outageOfError(error: unknown): Outage | undefined {
   const detail = messageOf(error);
   if (isCode(error, 'ENOSPC', 'EDQUOT') || hasKind(error, 'disk-full')) return { cause: 'disk', detail };
   const named = hasKind(error, 'unavailable') ? error.details.outage : undefined;
-  if (named === 'setup' || named === 'machine') return { cause: named, detail };
+  if (named === 'setup' || named === 'machine' || named === 'sandbox') return { cause: named, detail };
   return { cause: hasKind(error, 'contention') ? 'lock' : 'network', detail };
 }

@@ -75,6 +75,12 @@ export function isOutageReason(reason: string | null | undefined): boolean {
   return reason?.startsWith(OUTAGE_START) === true;
 }
 
+/** The detail of an `outageReason` with the cause `sandbox`; undefined for other reasons. */
+export function sandboxObstacleIn(reason: string | undefined): string | undefined {
+  const start = `${OUTAGE_START}sandbox): `;
+  return reason?.startsWith(start) ? reason.slice(start.length) : undefined;
+}
+
 /** The reason shown for a task that has released its agent for checks, and needs one again. */
 export const WAITING_FOR_AGENT = 'waiting for a free agent';
 

@@ -1,11 +1,11 @@
 /** Decides when an outage has lasted too long for a run to keep waiting. */
 
-import { isOutageReason, WAITING_FOR_AGENT, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
+import { isOutageReason, sandboxObstacleIn, WAITING_FOR_AGENT, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { isActive } from '#consensus/tasks/run/completion.ts';
-import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { isMerging, isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { RunEvent } from '../record/events.ts';
 
 interface OutageWatchOptions {
@@ -28,7 +28,7 @@ const CHECK_INTERVAL_MS: Millis = 1_000;
 
 /**
  * Times the outage waits of a run's host and tasks. The limit is reached when one wait has lasted `limitMs`, and no
- * task is at work besides those that wait.
+ * task is at work besides those that wait. An outage of the sandbox has no time, because waiting does not end it.
  */
 export class OutageWatch {
   readonly #options: OutageWatchOptions;
@@ -45,6 +45,11 @@ export class OutageWatch {
   }
 
   onEvent(event: RunEvent): void {
+    const obstacle = obstacleIn(event);
+    if (obstacle !== undefined && !this.#isClosed) {
+      this.close();
+      this.#options.onLimit(obstacle);
+    }
     if (event.type === 'outage') this.#setWait(HOST, event.reason);
     if (event.type === 'tasks') this.#onTasks(event.tasks);
     if (event.type === 'notice' && event.notice.type === 'applied') this.#onTasks(event.notice.tasks);
@@ -98,4 +103,15 @@ export class OutageWatch {
     const [oldest] = this.#waits.values();
     return oldest !== undefined && clock.now() - oldest.since >= limitMs ? oldest.reason : undefined;
   }
+}
+
+/** How the sandbox keeps the base from passing, if the host, the merge queue or an attempt reports that in `event`. */
+function obstacleIn(event: RunEvent): string | undefined {
+  if (event.type === 'outage') return sandboxObstacleIn(event.reason);
+  if (event.type !== 'notice' || event.notice.type !== 'applied') return undefined;
+  const { events, tasks } = event.notice;
+  // A task in the merge queue shows the queue's reason, which may be from before the run was resumed.
+  const attempts = tasks.filter((task) => isActive(task.state) && !isMerging(task));
+  const ofQueue = events.flatMap((one) => (one.type === 'queue' && one.obstacle) || []);
+  return [...ofQueue, ...attempts.flatMap(({ reason }) => sandboxObstacleIn(reason) ?? [])][0];
 }

@@ -1,7 +1,7 @@
 /** Tries the checks of a plan on its base before the run starts: other detected commands if they fail, and then the checks of CI. */
 
 import { join } from 'node:path';
-import { ifSwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { sleep, whenAborted } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -34,6 +34,8 @@ export type BaseVerdict =
 
 /** A trial that has started. */
 export interface BaseTrial {
+  /** Aborted with a SwarmError BAD_INPUT as soon as the base is known to fail only because of the sandbox. */
+  readonly blocked: AbortSignal;
   /** Waits for the verdict, and ends the trial after `limitMs` or when `signal` is aborted. */
   finish(options: { readonly signal?: AbortSignal; readonly limitMs?: Millis }): Promise<BaseVerdict>;
 }
@@ -56,20 +58,24 @@ export function startBaseTrial(
   context: Context,
 ): BaseTrial {
   const task = tasks.find((one): one is Subject['task'] => (one.worktree?.verify ?? one.worktree?.setup) !== undefined);
+  const blocked = new AbortController();
   // The queue does not run the checks of a single task on the base either.
   if (base === undefined || worktrees === undefined || task === undefined || isPerTask(task))
-    return { finish: async () => ({ kind: 'usable' }) };
+    return { blocked: blocked.signal, finish: async () => ({ kind: 'usable' }) };
   const stop = new AbortController();
   let verdict: BaseVerdict = { kind: 'unfinished' };
   const search = async (): Promise<void> => {
     const subject = { ...worktrees, base, choices, task };
     const options = { onPhase, signal: stop.signal };
     for await (verdict of verdictsOn(subject, options, context));
+    if (verdict.kind === 'failed' && verdict.failure.isBlocked)
+      blocked.abort(new SwarmError('BAD_INPUT', verdict.failure.reason));
     verdict = await withCiChecks(verdict, { ...subject, ...options }, context);
   };
   // A bug is thrown by `finish`, so that it cannot end a planner that has been paid for.
   const ended = Promise.allSettled([search().catch((error: unknown) => stop.signal.aborted || ifSwarmError(error))]);
   return {
+    blocked: blocked.signal,
     async finish({ limitMs = MAX_TRIAL_WAIT_MS, signal = stop.signal }) {
       await Promise.race([ended, sleep(limitMs, stop.signal), whenAborted(signal, stop.signal)]);
       stop.abort();

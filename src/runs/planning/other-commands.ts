@@ -21,6 +21,7 @@ interface Search {
 
 /** Yields each candidate before its trial, and the one that passes again. Each variant that is tried keeps those before it. */
 export async function* searchOtherCommands(failure: TrialFailure, search: Search): AsyncGenerator<OtherCommands> {
+  if (failure.isBlocked) return;
   const usual = await search.detect([]);
   const seen = new Set<Variant>();
   let latest = { failure, variants: [] as readonly Variant[], choices: [] as readonly DetectedSetting[] };

@@ -1,8 +1,10 @@
 /** Tries the `setup` and `verify` of a task outside a run, as a run checks its base. */
 
 import { ifSwarmError, invariant, SwarmError } from '#base/errors/errors.ts';
+import { outageOfError } from '#base/errors/outage.ts';
 import { networkErrorIn } from '#base/shell/network-errors.ts';
 import { OutputTail } from '#base/shell/output.ts';
+import { present } from '#base/values/present.ts';
 import { asPath, listText } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -21,6 +23,8 @@ export interface TrialFailure {
   readonly reason: string;
   /** The end of what the failed command printed. */
   readonly output?: string;
+  /** Set if only the sandbox makes the command fail. `reason` then has the remedy. */
+  readonly isBlocked?: true;
 }
 
 export interface CheckTrialOptions {
@@ -80,13 +84,20 @@ export async function tryChecks(
     return checked;
   }).catch((error: unknown) => {
     if (!(error instanceof SwarmError)) throw error;
+    if (outageOfError(error)?.cause === 'sandbox')
+      return { kind: 'failed', failure: { reason: error.message, output: '', isBlocked: true } } as const;
     const advice =
       networkErrorIn(setupOutput.text) === undefined ? '' : '; check the network, and your proxy and registry settings';
     return { kind: 'failed', failure: { reason: `${error.message}${advice}`, output: setupOutput.text } } as const;
   });
   signal.throwIfAborted();
   if (outcome.kind === 'passed') return outcome;
-  return { kind: 'failed', failure: { phase, reason: outcome.failure.reason, output: outcome.failure.output } };
+  const { failure } = outcome;
+  const isBlocked = 'isBlocked' in failure || undefined;
+  return {
+    kind: 'failed',
+    failure: { phase, reason: failure.reason, output: failure.output, ...present({ isBlocked }) },
+  };
 }
 
 /** Names the files that `verify` has left in the checkout of `place`, and that a task would commit as its agent's. */

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { type Timeline, timed, timelineIn } from '#base/state/timeline.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -11,6 +12,7 @@ import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { type RunPlace, taskBranch, type Worktree } from '../git/place.ts';
+import { ruleOutSandbox } from '../merge-queue/blocked-base.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import { type Measure, unmeasured, withTimeline } from '../merge-queue/measure.ts';
@@ -71,6 +73,8 @@ export interface ActiveAttempt
   readonly environment: Readonly<Record<string, string>>;
   /** The merge queue's runs of the task's checks on a commit or tree, as far as this machine has kept them. */
   knownRuns(commit: string): Promise<readonly VerifyRun[]>;
+  /** Calls `ruleOutSandbox` after the task's checks have failed on `commit`, except on a helper. */
+  ruleOutSandbox(failure: Failure, commit: string | undefined): Promise<void>;
   /** Whether the user asked for exactly this change, so that it needs neither an approval nor a review. */
   isRequested?(commit: string): Promise<boolean>;
   /** Writes to the progress output and the transcript. */
@@ -110,6 +114,8 @@ export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
   const { host, lease, task, worktree } = opened;
   const { confinement, transcript } = host;
   const history = new StoredTestHistory(async () => worktree.place, host.environment);
+  const environment = attemptEnvironment(lease, host, task, worktree);
+  const check = { confinement, environment, jobs: host.verifyJobs, signal: lease.signal, task: checkedTaskOf(task) };
   const attempt = {
     ...opened,
     capacity: new AttemptCapacity({
@@ -132,7 +138,9 @@ export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
       prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
       source: task.source ?? undefined,
     },
-    environment: attemptEnvironment(lease, host, task, worktree),
+    environment,
+    ruleOutSandbox: async (failure: Failure, commit: string | undefined) =>
+      host.isHelper?.() ? undefined : ruleOutSandbox(worktree.place, { ...check, commit, failure }),
     report(text: string, source?: OutputSource): void {
       if (source !== 'failure') transcript?.record({ type: 'check', text });
       lease.showProgress(text, source);

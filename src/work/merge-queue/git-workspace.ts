@@ -27,6 +27,7 @@ import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import { judgedWork, passesEarlierTests } from './added-tests.ts';
 import { explainBaseFailure } from './base-failure.ts';
+import { recordBaseVerdict, ruleOutSandbox } from './blocked-base.ts';
 import { earlyLockOf, leaveOutcome, recordPassedChecks, takeOutcome } from './passes.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
@@ -45,6 +46,8 @@ export interface GitWorkspaceOptions {
   variables(task: CheckedTask): Readonly<Record<string, string>>;
   /** Maximum concurrent runs of `verify` on this machine. Default: 1. */
   readonly verifyJobs?: number | undefined;
+  /** Whether this machine helps in a run that another one hosts. Default: false. */
+  isHelper?(): boolean;
   /** The remote for decisions without tasks. Default: the remote of the tasks in the queue. */
   readonly remote?: string | undefined;
 }
@@ -122,6 +125,7 @@ export class GitWorkspace implements MergeWorkspace {
     const pass = isBase ? await takeOutcome(place, { commit: parent, task }) : undefined;
     if (pass !== undefined) {
       options.onOutput(`${parent.slice(0, 12)} has passed verify just before the run\n`);
+      await recordBaseVerdict(place, task);
       return pass;
     }
     const takesEarly = turn === 'queue' && requests.length > 0 && !isFresh && existsSync(earlyLockOf(place, task));
@@ -178,6 +182,10 @@ export class GitWorkspace implements MergeWorkspace {
       verify,
     });
     if (outcome.kind === 'passed') await recordPassedChecks(checkout.place, task);
+    if (outcome.kind === 'passed' && confinement?.mode === 'auto') await recordBaseVerdict(checkout.place, task);
+    // The queue leaves out a helper on which the base fails, so that it does not stop the run.
+    if (outcome.kind === 'failed' && !this.#options.isHelper?.())
+      await ruleOutSandbox(checkout.place, { ...step, commit, failure: outcome.failure, jobs, task });
     if (outcome.kind === 'passed' && stacked.length === 0) await recordVerifyOutput(checkout).catch(ifUnusable);
     if (stacked.length === 0 && outcome.kind === 'failed') {
       return { ...outcome, failure: await explainBaseFailure(checkout, outcome, { user: own, check: environment }) };

@@ -17,6 +17,7 @@ interface Rule {
   readonly path: string;
   readonly access: 'read' | 'write' | 'none';
   readonly isDirectory: boolean;
+  readonly copy?: string | undefined;
 }
 
 /**
@@ -45,11 +46,20 @@ export function hasFileSandbox(environment: Environment): boolean {
   return findEnforcer(environment) !== undefined;
 }
 
-/** The program and arguments that run the command after them in the file sandbox. Empty if the machine has none. */
-export function fileSandboxPrefix(policy: SandboxPolicy, environment: Environment): readonly string[] {
+/**
+ * The program and arguments that run the command after them in the file sandbox. Empty if the machine has none.
+ *
+ * @param copies - writable directories that take the place of read-only ones. Linux only.
+ */
+export function fileSandboxPrefix(
+  policy: SandboxPolicy,
+  environment: Environment,
+  copies?: ReadonlyMap<string, string>,
+): readonly string[] {
   const program = findEnforcer(environment);
   if (program === undefined) return [];
-  return [program, ...argumentsFor(rulesOf(policy)), '/bin/sh', '-c', WITHOUT_SHARED_DAEMONS, 'sh'];
+  const rules = rulesOf(policy).map((rule) => ({ ...rule, copy: copies?.get(rule.path) }));
+  return [program, ...argumentsFor(rules), '/bin/sh', '-c', WITHOUT_SHARED_DAEMONS, 'sh'];
 }
 
 /**
@@ -85,7 +95,8 @@ function argumentsFor(rules: readonly Rule[]): readonly string[] {
 }
 
 /** The options of bubblewrap for a rule. A hidden directory or file is empty, and what is written to it is discarded. */
-function mountOf({ access, isDirectory, path }: Rule): readonly string[] {
+function mountOf({ access, copy, isDirectory, path }: Rule): readonly string[] {
+  if (access === 'read' && copy !== undefined) return ['--bind', copy, path];
   if (access === 'none') return isDirectory ? ['--tmpfs', path] : ['--dev-bind', '/dev/null', path];
   // With `-try`, another worktree may be removed before the command starts.
   return [access === 'read' ? '--ro-bind-try' : '--bind-try', path, path];

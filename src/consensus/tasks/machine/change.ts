@@ -40,8 +40,17 @@ export type TaskEvent<Id extends TaskId = TaskId> =
   | { readonly type: 'note'; readonly taskId: Id; readonly agent: string; readonly text: string }
   /** Its phase, the reason why it waits, or its request to be merged has changed, and its state has not. */
   | { readonly type: 'phase'; readonly taskId: Id; readonly phase: WorkPhase | null }
-  /** A merge queue has changed. `notice`: a message to show the user now. `baseFailure`: a new failure of its head. */
-  | { readonly type: 'queue'; readonly queue: string; readonly notice?: string; readonly baseFailure?: string }
+  /**
+   * A merge queue has changed. `notice`: a message to show the user now. `baseFailure`: a new failure of its head.
+   * `obstacle`: why its holder cannot continue without the user.
+   */
+  | {
+      readonly type: 'queue';
+      readonly queue: string;
+      readonly notice?: string;
+      readonly baseFailure?: string;
+      readonly obstacle?: string;
+    }
   /** Its agent has received messages of users. */
   | { readonly type: 'delivered'; readonly taskId: Id }
   /** Its priority was changed. */

@@ -1,5 +1,5 @@
 /** The commands that create a merge queue and give it a holder. */
-import { isOutageReason } from '#base/errors/reasons.ts';
+import { isOutageReason, sandboxObstacleIn } from '#base/errors/reasons.ts';
 import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -68,6 +68,8 @@ export function reportQueue(change: Change, command: CommandOf<'report-queue'>):
   if (verifying !== undefined) markVerifying(change, held.name, verifying);
   if (output !== undefined) emitOutput(change, held, output);
   if (splitReason !== undefined) change.events.push({ type: 'queue', queue: held.name, notice: splitReason });
+  const obstacle = sandboxObstacleIn(command.waitsFor);
+  if (obstacle !== undefined) change.events.push({ type: 'queue', queue: held.name, obstacle });
   const isDelayNew = waitsFor !== (held.waitsFor ?? '');
   if (isDelayNew) explainDelay(change, held.name, waitsFor);
   const { waitsFor: _replaced, ...rest } = held;

@@ -38,7 +38,7 @@ export async function draft(
           worker,
         }),
         stdin: process.stdin,
-        signal: interrupts.signal,
+        signal: AbortSignal.any([interrupts.signal, ...(request.signal ? [request.signal] : [])]),
         onReading: (text) => process.stderr.write(`${plain(text)}\n`),
         onEvent: (event) => (event.type === 'warning' && deferred.includes(event.text) ? undefined : show(event)),
       },
@@ -46,6 +46,7 @@ export async function draft(
     );
   } catch (error) {
     if (!hasCode(error, 'STOPPED')) throw error;
+    request.signal?.throwIfAborted();
     throw new SwarmError('STOPPED', 'planning was interrupted; nothing was written');
   } finally {
     interrupts.close();

@@ -40,16 +40,20 @@ interface RunnablePlan extends CheckedPlan, Pick<GoalPlan, 'choices'> {
 export async function planAndRun(request: GoalRequest, file: PlanOutput): Promise<void> {
   const deferred: string[] = [];
   let trial: BaseTrial | undefined;
+  const planning = new AbortController();
   const onSettings = async (settings: PlanDraft): Promise<void> => {
     const run = await rehearse(settings, file.invocation, (warning) => deferred.push(warning));
     // Without --yes, nothing of the repository runs before the user has confirmed the plan.
     if (file.invocation.flags.yes) trial = tryBase({ run, choices: settings.choices ?? [] }, settings, file.invocation);
+    trial?.blocked.addEventListener('abort', () => planning.abort(trial?.blocked.reason));
   };
   let run: PlannedRun | undefined;
   try {
-    const plan = await draft({ ...request, onSettings, willRun: true }, file.invocation, deferred).catch(
-      reportInterrupt,
-    );
+    const plan = await draft(
+      { ...request, onSettings, signal: planning.signal, willRun: true },
+      file.invocation,
+      deferred,
+    ).catch(reportInterrupt);
     if (plan === undefined) return;
     const { text } = await file.create(plan.text);
     const prepared = trial === undefined ? askToRun(plan, file) : showAndRun({ ...plan, text }, file, trial);
@@ -149,7 +153,7 @@ function tryBase(
   return startBaseTrial(run, { choices, onPhase }, context);
 }
 
-/** @throws SwarmError STOPPED after an interrupt. */
+/** @throws SwarmError STOPPED after an interrupt; BAD_INPUT if the base fails only because of the sandbox. */
 async function awaitVerdict(trial: BaseTrial, plan: PlanDraft): Promise<BaseVerdict> {
   const interrupts = new Interrupts();
   const timer = setTimeout(() => process.stderr.write(`${waitingLine(plan)}\n`), SILENT_WAIT_MS);
@@ -158,6 +162,7 @@ async function awaitVerdict(trial: BaseTrial, plan: PlanDraft): Promise<BaseVerd
     interrupts.close();
   });
   if (interrupts.signal.aborted) throw new SwarmError('STOPPED', 'interrupted; nothing was started');
+  trial.blocked.throwIfAborted();
   return verdict;
 }
 

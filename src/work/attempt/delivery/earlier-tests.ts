@@ -57,7 +57,16 @@ export type EarlierTestsCheck =
 
 type Options = Pick<
   ActiveAttempt,
-  'confinement' | 'environment' | 'knownRuns' | 'report' | 'setupKey' | 'signal' | 'spec' | 'timeline' | 'worktree'
+  | 'confinement'
+  | 'environment'
+  | 'knownRuns'
+  | 'report'
+  | 'ruleOutSandbox'
+  | 'setupKey'
+  | 'signal'
+  | 'spec'
+  | 'timeline'
+  | 'worktree'
 > & {
   readonly host: Pick<ActiveAttempt['host'], 'machines' | 'verifyJobs'>;
   readonly lease: Pick<ActiveAttempt['lease'], 'level'>;
@@ -260,6 +269,7 @@ async function runChecks(
     ...present({ directory, report, timeline }),
   };
   const outcome = await checkCleanUnlessOutage(checkout, { ...step, setupKey, ...check, jobs: host.verifyJobs, setup });
+  if (outcome.kind === 'failed') await options.ruleOutSandbox(outcome.failure, check.commit);
   const { isSetupReused, tests } = outcome;
   return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, isSetupReused, tests };
 }

@@ -60,9 +60,14 @@ export async function setUpWorktree(attempt: ActiveAttempt, state: WorktreeState
     }
     return failure === undefined ? { kind: 'passed', output: '' } : { kind: 'failed', failure };
   };
+  const runAndDiagnose = async (): Promise<CheckOutcome> => {
+    const outcome = await ruleOutOutage(worktree, check, run);
+    if (outcome.kind === 'failed') await attempt.ruleOutSandbox(outcome.failure, check.commit);
+    return outcome;
+  };
   const untilDecided = async (): Promise<Failure | undefined> => {
     const outageOf = state === 'fresh' ? untilOthersMayTry(host) : undefined;
-    const outcome = await despiteOutages(attempt, () => ruleOutOutage(worktree, check, run), outageOf);
+    const outcome = await despiteOutages(attempt, runAndDiagnose, outageOf);
     if (outcome.kind !== 'failed') return undefined;
     const output = outcome.failure.output.trimEnd();
     if (output !== '') for (const source of ['check', 'failure'] as const) lease.showProgress(`${output}\n`, source);

@@ -20,6 +20,8 @@ export interface Confinement {
   readonly environment: Environment;
   /** The policy for commands that work in `root`. */
   policyIn(root: string): SandboxPolicy;
+  /** Under `auto`, the program and arguments that come before a command. Default: `fileSandboxPrefix`. */
+  readonly prefixOf?: ((policy: SandboxPolicy) => readonly string[]) | undefined;
 }
 
 export function isStrict(confinement: Confinement | undefined): confinement is Confinement & { mode: 'strict' } {
@@ -50,7 +52,8 @@ export async function runIn(
   const policy = confinement.policyIn(worktree.path);
   const writable = [...policy.writable, ...(policy.steps?.writable ?? [])];
   if (mode === 'auto') {
-    const [program = run.program, ...args] = [...fileSandboxPrefix(policy, environment), run.program, ...run.args];
+    const prefix = confinement.prefixOf?.(policy) ?? fileSandboxPrefix(policy, environment);
+    const [program = run.program, ...args] = [...prefix, run.program, ...run.args];
     const defaults = pnpmVariables({ ...environment, ...run.environment }, writable, [run.cwd, worktree.path]);
     return runProgram({ ...run, program, args, environment: { ...defaults, ...run.environment } });
   }

@@ -45,3 +45,18 @@ test('a wait of the host counts', async () => {
   watch.onEvent({ type: 'outage', reason: REASON });
   expect(await stopsAfter(10_000)).toEqual([STOP]);
 });
+
+const BLOCKED = outageReason({ cause: 'sandbox', detail: 'add the path' });
+
+test.each([
+  { why: 'the queue reports it', events: [{ type: 'queue', queue: 'r1', obstacle: 'add the path' }], stops: true },
+  { why: 'an attempt reports it', task: { state: 'running', phase: 'setup' }, stops: true },
+  { why: 'a queued request has it from before a resume', task: { state: 'running', phase: 'verifying' }, stops: false },
+] as const)('an outage of the sandbox stops the run at once, if $why: $stops', async ({ stops, ...news }) => {
+  const { set, stopsAfter, watch } = openWatch();
+  set('other', '');
+  const tasks = 'task' in news ? [{ id: 'a', reason: BLOCKED, ...news.task } as TaskJson] : [];
+  const notice = { type: 'applied', index: 1, events: 'events' in news ? news.events : [], tasks } as const;
+  for (const _ of ['first', 'repeated']) watch.onEvent({ type: 'notice', notice });
+  expect(await stopsAfter(0)).toEqual(stops ? ['add the path'] : []);
+});
