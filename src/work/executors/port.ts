@@ -13,6 +13,7 @@ import type { TaskFacts } from '#prompts/coder.ts';
 import type { Worktree } from '../git/place.ts';
 import type { SandboxPolicy } from '../sandbox/policy.ts';
 import type { HookWatch } from '../worktree/commit/hook-files.ts';
+import type { Confinement } from '../worktree/isolation/confinement.ts';
 import type { TaskHistory } from './history.ts';
 import type { Inbox } from './inbox.ts';
 
@@ -155,6 +156,8 @@ export interface Execution extends TaskFacts {
    * a sandbox or for work that `auto` does not confine.
    */
   readonly sandbox?: SandboxPolicy;
+  /** The sandbox of `setup` and `verify`. Under `auto` it also confines the commands that `sandbox` does not. */
+  readonly confinement?: Confinement | undefined;
   /**
    * Makes this a question to an agent instead of a task. The agent receives only these rules, its own instructions and
    * the message, and reports no task result.

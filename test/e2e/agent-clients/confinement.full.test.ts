@@ -146,6 +146,7 @@ async function setUp({ client, denies, linked, ...one }: Scripted, mode: 'auto' 
     tree,
     requests,
     sandbox: base.sandbox,
+    confinement: { mode, environment: user, policyIn: () => base.sandbox },
     read: (name: string) => (existsSync(join(tree, name)) ? readFileSync(join(tree, name), 'utf8').trim() : undefined),
     execute(script: readonly string[], changed: Partial<Execution> = {}) {
       commands.push(...script);
@@ -184,6 +185,30 @@ describe.each([CLIENTS.gemini, CLIENTS.openCode])('$client.title under auto', (o
     expect(existsSync(join(home, 'served'))).toBe(true);
     expect(read('status')).toContain('sub/file');
     expect(readdirSync(tree).filter((name) => name.startsWith('.'))).toEqual(['.git']);
+  });
+});
+
+describe.each([CLIENTS.claude, CLIENTS.gemini, CLIENTS.openCode])('$client.title in the file sandbox', (one) => {
+  test.each([
+    { why: 'under auto', hasSandbox: true, listed: 'yes no no' },
+    { why: 'for an agent file without a sandbox', hasSandbox: false, listed: 'yes yes yes' },
+  ])('verify keeps its network, but not the home directory, $why', async ({ hasSandbox, listed }) => {
+    const { checkout, confinement, execute, home, read, sandbox, tree } = await setUp(one, 'auto');
+    const write = (name: string) => probe(name, 'write', 'new', `${home}/new`, `${checkout}/new`);
+    const checks = [write('$1-written'), probe('$1-secret', 'read', `${home}/.ssh/id`)];
+    writeFiles(tree, { 'check.sh': [...checks, probe('$1-fetched', 'fetch', await startServer())].join('\n') });
+    const [verify, granted] = ['sh check.sh verify', `${write('granted')} 'a b'`];
+    const result = await execute([verify, write('listed'), granted, 'git branch made'], {
+      agent: agentWith('tools: Read, Edit, Bash(node probe.cjs listed *), Bash(git branch *)'),
+      worktree: { verify },
+      granted: [granted],
+      confinement,
+      sandbox: hasSandbox ? sandbox : (undefined as never),
+    });
+    expect(result).toMatchObject({ outcome: 'completed' });
+    expect(['verify-written', 'verify-secret', 'verify-fetched'].map(read)).toEqual(['yes no no', 'no', 'yes']);
+    expect(['listed', 'granted'].map(read)).toEqual([listed, 'yes yes yes yes']);
+    expect(existsSync(join(checkout, '.git/refs/heads/made'))).toBe(true);
   });
 });
 

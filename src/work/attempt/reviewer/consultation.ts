@@ -60,6 +60,7 @@ export function consult(call: RoleCall): {
     maxTurns: undefined,
     checkpoint: { load: async () => undefined, save: async ({ usage }: SavedTurn) => caller.onUsage?.(usage) },
     ...caller,
+    confinement,
     run: undefined,
     prompt: message,
     consultation: { rules, message, ...present({ textFormat }) },

@@ -57,6 +57,7 @@ export function createExecution(facts: ExecutionFacts, hints?: CoderHints): Exec
       : { worktree: { verify: spec.worktree.verify, ...hints, ...present({ root }) } }),
     ...present({
       sandbox: sandbox?.policy,
+      confinement: host.confinement,
       checkout: worktree && spec.worktree && { worktree, base: spec.worktree.base },
     }),
     ...untrackedFollowUpOf(record),

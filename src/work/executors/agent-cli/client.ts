@@ -91,7 +91,7 @@ export interface ClientCall {
   ): Promise<string>;
   /**
    * Writes a script that has the name of the shell and runs its commands in the execution's sandbox, and returns its
-   * path. Undefined if there is no sandbox or the script could not be started. Call it at most once.
+   * path. Undefined if the script could not be started. Call it at most once.
    */
   confineShell?(rules: ShellRules): Promise<string | undefined>;
 }
@@ -99,7 +99,7 @@ export interface ClientCall {
 /** Access to the standard streams of a `query` while it runs. */
 export type QueryStreams = Pick<ProgramRun, 'input' | 'onInput' | 'onStderr' | 'onStdout'>;
 
-/** How a client starts its shell, and which commands are not confined. */
+/** How a client starts its shell, and which commands skip the sandbox. Those pass the `commandGuard`. */
 export interface ShellRules {
   /** The shell that the client would use: a path, or a name in `PATH`. */
   readonly shell: string;

@@ -7,7 +7,7 @@ import { shellGrant, shellNote } from '../../permissions/shell-grant.ts';
 import { Permissions, rulesFor } from '../../permissions/tool-access.ts';
 import type { Execution } from '../../port.ts';
 import { type AgentClient, type ClientCall, modelOf } from '../client.ts';
-import { unaskedShell } from '../confinement/unasked.ts';
+import { runsUnasked, unaskedShell } from '../confinement/unasked.ts';
 import { CommandLine } from '../custom/command-line.ts';
 import { promptWithRules, readerOf } from '../prompt.ts';
 import { ACP_AGENT } from './descriptor.ts';
@@ -51,7 +51,8 @@ export function acpClient(name: ExecutorName, { lateMs = LATE_MS, startMs = STAR
     strictRemedy: STRICT_REMEDY,
     validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(ownRules(execution), program),
     command: async (call) => ({
-      ...(await unaskedShell(call, { shell: 'bash' }, async (script) => ({ [SHELL_VARIABLE]: script }))),
+      ...(runsUnasked(call.execution) &&
+        (await unaskedShell(call, { shell: 'bash' }, async (script) => ({ [SHELL_VARIABLE]: script })))),
       args: line.args({ folder: call.execution.cwd, model: modelOf(call.execution) ?? '' }),
       input: '',
     }),

@@ -5,6 +5,7 @@ import { dirname, isAbsolute, join } from 'node:path';
 import { isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { matchesWildcard } from '#base/values/wildcard.ts';
+import { needsGuard } from '../../permissions/command-guard.ts';
 import { Denials, exactCommands, hasShell } from '../../permissions/denials.ts';
 import {
   authorizeRead,
@@ -135,8 +136,16 @@ export class RequestPolicy {
         sandbox: isConfined || inner !== undefined ? sandbox : undefined,
         checkNewNames: (words) => checkNewNames(access, words),
       });
+      this.#requireGuard(command);
     }
     return { ...wanted, isConfined };
+  }
+
+  /** Refuses an allowed command that the agent would start by itself, and so without the guard in `sandboxShell`. */
+  #requireGuard(command: string): void {
+    const [execution, shell] = [this.#execution, this.#sandboxShell];
+    if (shell === undefined || !needsGuard(execution) || execution.granted?.includes(command)) return;
+    if (commandPassedTo(shell, command) === undefined) throw denial(`run it as ${shellWord(shell)} -c 'COMMAND'`);
   }
 }
 

@@ -2,7 +2,6 @@
 import { dirname, join } from 'node:path';
 import { shellWord } from '#base/values/shell-word.ts';
 import { HOOK_GROUPS } from '#definitions/agents/client-keys.ts';
-import { installedPath } from '../../../sandbox/paths.ts';
 import { settingsError } from '../../results/causes.ts';
 import { listCommandHooks } from '../checkout-scripts.ts';
 import type { Environment } from '../client.ts';
@@ -10,12 +9,7 @@ import { mergeSettings, realPathOf, type Settings, table } from '../settings-fil
 import type { HookPlace } from './agent-hooks.ts';
 import { denyEdits } from './checkout-settings.ts';
 import { hooklessMode, readSettingsLayers, type SettingsLayer, whyNoHooks } from './settings.ts';
-
-/**
- * The variable that names a program through which the client starts every shell command, hook and stdio MCP server.
- * Source: https://code.claude.com/docs/en/env-vars
- */
-const PREFIX_VARIABLE = 'CLAUDE_CODE_SHELL_PREFIX';
+import { addPrefix, PREFIX_VARIABLE, prefixScript } from './shell-prefix.ts';
 
 /**
  * The settings with which the user's hooks run in a worktree, whatever the task does to its own settings. `layers` are
@@ -81,7 +75,9 @@ function protectHooks(
   const own = [...ofUser.map(({ content }) => table.parse(content.env)), environment].find(
     (one) => one[PREFIX_VARIABLE],
   );
-  const prefix = replaced.length > 0 && addPrefix(prefixScript(replaced, own?.[PREFIX_VARIABLE]), place);
+  const cases = replaced.map(([written, command]) => `${shellWord(written)}) set -- ${shellWord(command)} ;;`);
+  const script = prefixScript(['case $1 in', ...cases, 'esac'].join('\n'), own?.[PREFIX_VARIABLE]);
+  const prefix = replaced.length > 0 && addPrefix(script, (name, text) => place.hooks.addScript(name, text));
   // After a command that no deny rule has stopped, an empty hook sets its edits aside.
   const afterCommand = [{ matcher: 'Bash', hooks: [{ type: 'command', command: place.hooks.guard('true') }] }];
   return {
@@ -91,37 +87,4 @@ function protectHooks(
       hooks: { PostToolUse: afterCommand, PostToolUseFailure: afterCommand },
     }),
   };
-}
-
-/**
- * Adds `script`, and returns the value of `PREFIX_VARIABLE`. For a command or hook, the client takes what follows the
- * last " -" for options, even within a path. For a server, the whole value is the program. So both readings name a script.
- */
-function addPrefix(script: string, { hooks }: HookPlace): string {
-  const path = hooks.addScript('prefix', script);
-  return path.includes(' -') ? hooks.addScript('prefix -', script) : path;
-}
-
-/**
- * The script for `PREFIX_VARIABLE`. It runs a command as the client would: through the user's `own` prefix, or else in
- * `/bin/sh` for a hook, and in the shell of the Bash tool for that tool.
- *
- * A server, which alone lacks CLAUDE_CODE_CHILD_SESSION, passes only through bash, because dash drops variables with names
- * such as `api-key`. With `-p`, bash reads no startup file and no functions from the environment.
- */
-function prefixScript(replaced: readonly (readonly [string, string])[], own: unknown): string {
-  const [, program = own, options = ''] = /^(.+)( -.*)$/s.exec(String(own)) ?? [];
-  const bash = installedPath('bash', { PATH: `/bin:/usr/bin:${process.env.PATH}` }) ?? '/bin/bash';
-  return `#!${bash} -p
-shift $(($# - 1))
-case $1 in
-${replaced.map(([written, command]) => `${shellWord(written)}) set -- ${shellWord(command)} ;;`).join('\n')}
-esac
-${typeof program === 'string' ? `exec ${shellWord(program)}${options} "$1"` : ''}
-if [[ $1 != */shell-snapshots/* && -n $CLAUDE_PROJECT_DIR ]]; then
-  [ -z "$CLAUDE_CODE_CHILD_SESSION" ] || exec /bin/sh -c "$1"
-  exec -a sh "$BASH" -pc "$1"
-fi
-exec "\${SHELL:-bash}" -c "$1"
-`;
 }

@@ -26,7 +26,7 @@ const READING_GIT = /^git (?:diff|log|show)\b.*\*/;
 
 /**
  * The settings that run every command without approval in the client's sandbox. Commands that were allowed without the
- * sandbox run outside it.
+ * sandbox run outside it, where `guardPrefix` protects the user's files.
  *
  * With `allowUnsandboxedCommands: false` in `--settings`, the client ignores whatever the project's files add to the
  * sandbox. Then only `excludedCommands` leave it, which cannot express every command. For the others the hook sets

@@ -16,6 +16,7 @@ import { missingPaths, PLACEHOLDERS } from './placeholders.ts';
 import { commandScript, readRules, sandboxOf } from './sandbox.ts';
 import { readSandboxSettings, type SandboxSettings } from './sandbox-settings.ts';
 import { allowsOnlyManagedRules, isRestrictive, readSettingsLayers } from './settings.ts';
+import { guardPrefix } from './shell-prefix.ts';
 
 type Call = Pick<ClientCall, 'environment' | 'execution' | 'processEnv' | 'tempDir'>;
 
@@ -44,7 +45,8 @@ export async function sessionSettings(
   const { environment, execution } = call;
   const inherited = await withParentSettings(await checkoutSettings(execution.cwd), execution, environment);
   const { settings, ...extras } = await additionsOf(call, mode);
-  const all = mergeSettings(table.parse(JSON.parse(inherited ?? '{}')), mergeSettings(ofAgent, settings));
+  const given = mergeSettings(table.parse(JSON.parse(inherited ?? '{}')), mergeSettings(ofAgent, settings));
+  const all = mergeSettings(given, await guardPrefix(call, given));
   return { ...extras, args: Object.keys(all).length === 0 ? [] : [`--settings=${JSON.stringify(all)}`] };
 }
 

@@ -5,6 +5,7 @@ import { mkdir, writeFile } from '#base/shell/files.ts';
 import { clip } from '#base/values/text.ts';
 import { type Confined, confine } from '../../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
+import { commandGuard } from '../../permissions/command-guard.ts';
 import { covers, deniedRulesOf, editsOf } from '../../permissions/restrictions.ts';
 import type { AgentClient, ClientCall, ClientCommand, Launch, ShellRules } from '../client.ts';
 import { isExecutable } from '../find-client.ts';
@@ -67,19 +68,13 @@ export class CallSandbox {
 
   /** Implements `ClientCall.confineShell`. */
   async shell(rules: ShellRules): Promise<string | undefined> {
-    const { environment, execution, tempDir } = this.#call;
+    const { execution, tempDir } = this.#call;
     const directory = join(tempDir, 'shell');
     const path = join(directory, basename(rules.shell));
-    if (execution.sandbox === undefined || directory.includes(':')) return undefined;
-    const policy = this.#editsNothing() ? withoutWorktree(execution.sandbox) : execution.sandbox;
-    // The client may hide the other variables from commands.
-    const given = Object.entries(environment).filter(([name]) => FIXED_VARIABLES.includes(name));
-    const confined = await this.#confine(
-      { ...policy, readOnly: [...policy.readOnly, tempDir] },
-      { program: '/bin/sh', args: ['-c', receiverOf(rules)], environment: Object.fromEntries(given) },
-    );
+    if (directory.includes(':')) return undefined;
+    const confined = execution.sandbox?.unasked ? await this.#receiver(execution.sandbox, rules) : undefined;
     await mkdir(directory);
-    await writeFile(path, shellScript(rules, confined, directory), { mode: 0o700 });
+    await writeFile(path, shellScript(rules, confined, directory, commandGuard(execution)), { mode: 0o700 });
     // A client silently falls back to another shell if the file system is mounted `noexec`.
     return isExecutable(path) ? path : undefined;
   }
@@ -107,6 +102,18 @@ export class CallSandbox {
     const { allowed } = agent.tools;
     const hasEdits = editsOf({ allowed, denied: deniedRulesOf(agent) }) === 'some' || covers(allowed ?? [], 'Bash');
     return sandbox?.unasked === true && !hasEdits;
+  }
+
+  /** How to start the shell that receives a command in `sandbox`. */
+  #receiver(sandbox: SandboxPolicy, rules: ShellRules): Promise<Launch> {
+    const { environment, tempDir } = this.#call;
+    const policy = this.#editsNothing() ? withoutWorktree(sandbox) : sandbox;
+    // The client may hide the other variables from commands.
+    const given = Object.entries(environment).filter(([name]) => FIXED_VARIABLES.includes(name));
+    return this.#confine(
+      { ...policy, readOnly: [...policy.readOnly, tempDir] },
+      { program: '/bin/sh', args: ['-c', receiverOf(rules)], environment: Object.fromEntries(given) },
+    );
   }
 
   async #confine(policy: SandboxPolicy, launch: Launch): Promise<Launch> {

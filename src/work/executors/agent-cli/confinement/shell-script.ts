@@ -32,25 +32,34 @@ const literal = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
  * The text of the script. It removes `directory`, its own, from the start of `PATH`. Only bash has read-only
  * variables, and `export -n` to leave them out.
  *
- * @param confined starts `receiverOf(rules)` in the sandbox.
+ * @param confined starts `receiverOf(rules)` in the sandbox. Undefined if the client runs only allowed commands.
+ * @param guard the `commandGuard`, which starts the allowed commands.
  */
-export function shellScript(rules: ShellRules, confined: Launch, directory: string): string {
+export function shellScript(
+  rules: ShellRules,
+  confined: Launch | undefined,
+  directory: string,
+  guard?: readonly string[],
+): string {
   const { exact, prefixes, shell, unwrap = '' } = rules;
-  const outside = (patterns: readonly string[]): string =>
-    patterns.length === 0 ? '' : `${patterns.join(' | ')}) outside "$@" ;;`;
-  const variables = Object.entries(confined.environment).map(([name, value]) => `${name}=${value}`);
-  return `#!/bin/sh
+  const allowed = (patterns: readonly string[]): string =>
+    patterns.length === 0 ? '' : `${patterns.join(' | ')}) allowed "$@" ;;`;
+  const start = `#!/bin/sh
 PATH=\${PATH#${literal(`${directory}:`)}}
 [ "$SHELL" = "$0" ] && SHELL=${shellWord(shell)}
 outside() { exec ${shellWord(shell)} "$@"; }
+allowed() { exec ${guard ? `${guard.map(literal).join(' ')} "$command" ` : ''}${shellWord(shell)} "$@"; }
 [ "$1" = -c ] || outside "$@"
 command=$2
-${unwrap}
+${unwrap}`;
+  if (confined === undefined) return `${start}\nallowed "$@"\n`;
+  const variables = Object.entries(confined.environment).map(([name, value]) => `${name}=${value}`);
+  return `${start}
 case $command in
-${outside([...exact, ...prefixes].map((one) => literal(one.trim())))}
+${allowed([...exact, ...prefixes].map((one) => literal(one.trim())))}
 *[\\;\\&\\|\\<\\>\\(\\)\\\`\\$]* | *'
 '*) ;;
-${outside(prefixes.map((one) => `${literal(`${one.trim()} `)}*`))}
+${allowed(prefixes.map((one) => `${literal(`${one.trim()} `)}*`))}
 esac
 unset ${SANDBOX_VARIABLES.join(' ')}
 export PWD ${COMMAND}="$command"

@@ -1,5 +1,6 @@
 /** Lets a client that has no sandbox run any command in ours. */
 
+import { needsGuard } from '../../permissions/command-guard.ts';
 import { exactCommands, hasShell } from '../../permissions/denials.ts';
 import { grantsOf } from '../../permissions/grants.ts';
 import type { ClientCall, ClientCommand, ShellRules } from '../client.ts';
@@ -21,7 +22,8 @@ export function allowListBecause(cause: string): ShellSetup {
 
 /**
  * Sets up the client's shell so that any command may run in the sandbox. Under `auto`, this replaces the shell with a
- * script that confines every command but those that are allowed anyway. Under `strict` the client itself is confined.
+ * script that confines every command but those that are allowed anyway, which pass the `commandGuard`. An agent that
+ * keeps its allow-list gets the script for that guard. Under `strict` the client itself is confined.
  *
  * @param select returns the variables that make the client use the script, or the reason why it cannot.
  */
@@ -30,7 +32,8 @@ export async function unaskedShell(
   rules: Omit<ShellRules, 'exact' | 'prefixes'> & Partial<Pick<ShellRules, 'prefixes'>>,
   select: (script: string) => Promise<ShellSetup['environment'] | string>,
 ): Promise<ShellSetup> {
-  if (!runsUnasked(execution)) return ALLOW_LIST;
+  const isUnasked = runsUnasked(execution);
+  if (!isUnasked && !needsGuard(execution)) return ALLOW_LIST;
   if (execution.sandbox?.mode === 'strict') return { ...ALLOW_LIST, isUnasked: true };
   const { commands } = grantsOf(execution);
   // An agent file that allows all commands and asks for a sandbox wants them confined.
@@ -45,7 +48,5 @@ export async function unaskedShell(
     return allowListBecause('programs in the temporary directory cannot be started; set TMPDIR and restart the swarm');
   }
   const environment = await select(script);
-  return typeof environment === 'string'
-    ? allowListBecause(environment)
-    : { isUnasked: true, environment, notices: [] };
+  return typeof environment === 'string' ? allowListBecause(environment) : { isUnasked, environment, notices: [] };
 }

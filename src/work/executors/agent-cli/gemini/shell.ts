@@ -32,7 +32,7 @@ esac`;
 export async function geminiShell(call: ClientCall, settings: GeminiSettings): Promise<ShellSetup> {
   const { environment, execution } = call;
   if (execution.sandbox?.mode === 'strict') checkNoOwnSandbox(settings);
-  if (settings.isPlanning || !runsUnasked(execution)) return ALLOW_LIST;
+  if (settings.isPlanning || (settings.hasOwnSandbox && !runsUnasked(execution))) return ALLOW_LIST;
   if (settings.hasOwnSandbox) return allowListBecause('your Gemini CLI settings start its own sandbox');
   return unaskedShell(call, { shell: 'bash', unwrap: UNWRAP, prefixes: settings.allowedPrefixes }, async (script) => ({
     PATH: `${dirname(script)}:${environment.PATH ?? '/usr/local/bin:/usr/bin:/bin'}`,

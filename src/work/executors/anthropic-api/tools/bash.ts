@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
 import { runBash } from '#base/shell/bash.ts';
-import { failureOf, type ProgramRun } from '#base/shell/program.ts';
+import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
 import { runConfined } from '../../../sandbox/confine.ts';
 import { authorizeCommand, type CommandAccess, type ShellGrant, shellNote } from '../../permissions/shell-grant.ts';
 import { type AgentTool, defineTool } from './tool.ts';
@@ -14,6 +14,8 @@ export interface ShellOptions extends CommandAccess {
   readonly cwd: string;
   /** The complete environment of a command. It has no API keys. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Returns the `commandGuard` for a command that `sandbox` does not confine. */
+  guard?(): readonly string[] | undefined;
 }
 
 export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | undefined {
@@ -28,7 +30,11 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
     }),
     async run({ command, timeout = DEFAULT_TIMEOUT_MS }, { signal }) {
       const policy = await authorizeCommand(grant, command, options);
-      const launch = policy && ((run: ProgramRun) => runConfined(policy, run));
+      const launch = (run: ProgramRun): Promise<ProgramResult> => {
+        if (policy !== undefined) return runConfined(policy, run);
+        const [program, ...args] = options.guard?.() ?? [];
+        return runProgram(program ? { ...run, program, args: [...args, command, run.program, ...run.args] } : run);
+      };
       // Models write commands for a terminal, where a failure does not end the script.
       const script = `set +e +u +o pipefail\n${command}\n`;
       const { cwd, environment } = options;

@@ -1,4 +1,5 @@
 import { packagedName } from '#definitions/agents/places.ts';
+import { commandGuard } from '../../permissions/command-guard.ts';
 import { Denials, exactCommands } from '../../permissions/denials.ts';
 import { checkNewNames, openFileAccess, type SeenFiles } from '../../permissions/file-access.ts';
 import { shellGrant } from '../../permissions/shell-grant.ts';
@@ -45,6 +46,7 @@ export async function openToolbox(execution: Execution, seen: SeenFiles): Promis
     granted: exactCommands(execution),
     denials,
     sandbox,
+    guard: () => commandGuard(execution),
     checkNewNames: (words) => checkNewNames(access, words),
   });
   const fileTools = FILE_TOOLS.filter(([name]) => permissions.grantOf(name).kind !== 'none').map(([, open]) =>
