@@ -1,16 +1,19 @@
 /** The sandbox policy of a task, and the confinement of `setup`, `verify` and the other commands that run its files. */
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { ifSwarmError, isSystemError, orElse } from '#base/errors/errors.ts';
+import { mkdirSync } from '#base/shell/files.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { locateProject } from '#base/state/state-layout.ts';
 import { hasFileSandbox } from '../../sandbox/file-sandbox.ts';
-import { canonical } from '../../sandbox/paths.ts';
+import { canonical, UserDirectories } from '../../sandbox/paths.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
 import { checkoutSecrets } from '../../worktree/files/checkout-secrets.ts';
+import { isSecretPath } from '../../worktree/files/secret-files.ts';
 import type { Confinement } from '../../worktree/isolation/confinement.ts';
 import { checkoutsOf } from '../../worktree/isolation/other-checkouts.ts';
 import { checkoutOf, type HostSpec, taskHosts } from './sandbox-trust.ts';
 
-interface TaskPolicyRequest extends Omit<PolicyRequest, 'checkouts' | 'hosts' | 'secretFiles' | 'stateDirs'> {
+interface TaskPolicyRequest extends Omit<PolicyRequest, 'checkouts' | 'hosts' | 'paths' | 'secretFiles' | 'stateDirs'> {
   readonly spec: HostSpec;
   /** A directory in the user's checkout. */
   readonly workspace: string;
@@ -19,7 +22,8 @@ interface TaskPolicyRequest extends Omit<PolicyRequest, 'checkouts' | 'hosts' | 
 }
 
 /**
- * The policy for a task's commands in `root`.
+ * The policy for a task's commands in `root`. Creates the missing directories of `sandboxPaths`, because a confined
+ * process could not.
  *
  * @throws SwarmError DATA_DAMAGED if the trust store cannot be read.
  */
@@ -31,7 +35,19 @@ export function taskPolicy({ spec, swarmRoot, workspace, ...request }: TaskPolic
   const { hosts } = taskHosts(spec, workspace, request.environment);
   const others = checkouts.filter((path) => path === top || path !== canonical(request.root));
   const secretFiles = checkoutSecrets(top, others);
-  return sandboxPolicy({ ...request, checkouts, hosts, secretFiles, stateDirs });
+  const { home } = new UserDirectories(request.environment);
+  const paths = (spec.sandboxPaths ?? []).map((path) =>
+    canonical(path.startsWith('~/') ? join(home, path.slice(2)) : resolve(top, path)),
+  );
+  const policy = sandboxPolicy({ ...request, checkouts, hosts, paths, secretFiles, stateDirs });
+  // A missing secret such as `.env` is a file that this machine lacks. A command that needs a path reports its absence.
+  for (const path of paths.filter((one) => policy.writable.includes(one) && !isSecretPath(one))) {
+    orElse(
+      () => mkdirSync(path, { recursive: true }),
+      (error) => (isSystemError(error) ? undefined : ifSwarmError(error)),
+    );
+  }
+  return policy;
 }
 
 type CommandHost = Pick<TaskPolicyRequest, 'environment' | 'protectedFiles' | 'swarmRoot' | 'workspace'>;
