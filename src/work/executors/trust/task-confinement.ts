@@ -61,5 +61,5 @@ type CommandHost = Pick<TaskPolicyRequest, 'environment' | 'protectedFiles' | 's
 export function confinementOf(spec: HostSpec, host: CommandHost): Confinement | undefined {
   const [{ sandbox: mode = 'auto' }, { environment }] = [spec, host];
   if (mode === 'off' || (mode === 'auto' && !hasFileSandbox(environment))) return undefined;
-  return { mode, environment, policyIn: (root) => taskPolicy({ ...host, mode, root, spec }) };
+  return { mode, environment, paths: spec.sandboxPaths, policyIn: (root) => taskPolicy({ ...host, mode, root, spec }) };
 }

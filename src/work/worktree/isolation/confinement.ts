@@ -18,6 +18,8 @@ export interface Confinement {
   readonly mode: SandboxPolicy['mode'];
   /** The user's environment, in which the programs of the sandbox are found. */
   readonly environment: Environment;
+  /** The entries of `sandboxPaths`, as the user has written them. */
+  readonly paths?: readonly string[] | undefined;
   /** The policy for commands that work in `root`. */
   policyIn(root: string): SandboxPolicy;
   /** Under `auto`, the program and arguments that come before a command. Default: `fileSandboxPrefix`. */

@@ -35,7 +35,8 @@ export function outputKey(worktree: Worktree, step: SetupStep, inputs: string): 
     .flatMap((name) => installedPath(name, environment) ?? [])
     .map((path) => stampOf(canonical(path)));
   const hosts = isStrict(confinement) ? confinement.policyIn(worktree.path).hosts : undefined;
-  return sha256Of(JSON.stringify([inputs, command, directory, variables.sort(), programs, hosts]));
+  const paths = confinement?.paths?.toSorted() ?? [];
+  return sha256Of(JSON.stringify([inputs, command, directory, variables.sort(), programs, hosts, ...paths]));
 }
 
 /** Whether a command that has no key would get one if the task listed its `setupInputs`. */
