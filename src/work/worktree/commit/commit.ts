@@ -7,6 +7,7 @@ import { COMMIT_HOOKS, gitWithHooks, hasGitHook, readIfPresent } from '../../git
 import { Objects } from '../../git/objects.ts';
 import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.ts';
 import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
+import { withFileSandboxCause } from '../../sandbox/blocked.ts';
 import { writeConflicts } from '../conflicts/conflict-record.ts';
 import { leftMarkers } from '../conflicts/resolution.ts';
 import { grantWorktreeAccess } from '../files/access.ts';
@@ -357,7 +358,9 @@ async function runGitCommit(worktree: Worktree, run: CommitRun): Promise<HookRej
     const printed = reader?.report().output ?? output;
     const reason =
       withHeadline(printed.trim(), { uncut: output }) || 'A git hook rejected the commit without printing a reason.';
-    return { output: reason, cause: existsSync(draft) ? 'message' : 'files' };
+    const policy = launch && confinement?.policyIn(worktree.path);
+    const explained = policy ? withFileSandboxCause(reason, output, policy) : reason;
+    return { output: explained, cause: existsSync(draft) ? 'message' : 'files' };
   } catch (error) {
     if (!hasCode(error, 'TIMEOUT')) throw error;
     const printed = reader?.report().output ?? error.details.output;
