@@ -196,9 +196,11 @@ describe.each([CLIENTS.claude, CLIENTS.gemini, CLIENTS.openCode])('$client.title
     const { checkout, confinement, execute, home, read, sandbox, tree } = await setUp(one, 'auto');
     const write = (name: string) => probe(name, 'write', 'new', `${home}/new`, `${checkout}/new`);
     const checks = [write('$1-written'), probe('$1-secret', 'read', `${home}/.ssh/id`)];
-    writeFiles(tree, { 'check.sh': [...checks, probe('$1-fetched', 'fetch', await startServer())].join('\n') });
+    writeFiles(tree, {
+      'check.sh': ['env >variables', ...checks, probe('$1-fetched', 'fetch', await startServer())].join('\n'),
+    });
     const [verify, granted] = ['sh check.sh verify', `${write('granted')} 'a b'`];
-    const result = await execute([verify, write('listed'), granted, 'git branch made'], {
+    const result = await execute([verify, write('listed'), granted, 'git branch made', 'env | cat >others'], {
       agent: agentWith('tools: Read, Edit, Bash(node probe.cjs listed *), Bash(git branch *)'),
       worktree: { verify },
       granted: [granted],
@@ -209,6 +211,7 @@ describe.each([CLIENTS.claude, CLIENTS.gemini, CLIENTS.openCode])('$client.title
     expect(['verify-written', 'verify-secret', 'verify-fetched'].map(read)).toEqual(['yes no no', 'no', 'yes']);
     expect(['listed', 'granted'].map(read)).toEqual([listed, 'yes yes yes yes']);
     expect(existsSync(join(checkout, '.git/refs/heads/made'))).toBe(true);
+    expect(`${read('variables')}\n${read('others')}`).not.toMatch(/^(ANTHROPIC|GEMINI|OPENAI)_API_KEY=/m);
   });
 });
 

@@ -5,6 +5,7 @@ import { writeFileSync } from '#base/shell/files.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { commandGuard, systemBash } from '../../permissions/command-guard.ts';
 import type { ClientCall } from '../client.ts';
+import { unsetClientKeys } from '../confinement/client-keys.ts';
 import { isExecutable } from '../find-client.ts';
 import { type Settings, table } from '../settings-files.ts';
 import { readSettingsLayers } from './settings.ts';
@@ -65,7 +66,8 @@ export async function guardPrefix(
     .map(({ env }) => table.parse(env)[PREFIX_VARIABLE])
     .find(Boolean);
   // The client runs `... && eval COMMAND < /dev/null && pwd -P >| FILE`, and writes a single quote as '"'"'.
-  const lines = `if ! ${IS_HOOK} && [[ -z $SANDBOX_RUNTIME ]]; then
+  const lines = `${IS_HOOK} || ${unsetClientKeys({ environment, execution })}
+if ! ${IS_HOOK} && [[ -z $SANDBOX_RUNTIME ]]; then
   text=\${1#* && eval }; text=\${text% && pwd -P *}; text=\${text% < /dev/null}; text=\${text#\\'}; text=\${text%\\'}
   quote=\\'; guard=(${guard.map(shellWord).join(' ')} "\${text//$quote\\"$quote\\"$quote/$quote}")
 fi`;

@@ -11,6 +11,7 @@ import type { AgentClient, ClientCall, ClientCommand, Launch, ShellRules } from 
 import { isExecutable } from '../find-client.ts';
 import { realPathOf } from '../settings-files.ts';
 import { loginsDirectory } from './access.ts';
+import { unsetClientKeys } from './client-keys.ts';
 import { clientPolicy, strictClientProblem, withoutWorktree } from './client-policy.ts';
 import { LoginCopy } from './login-copy.ts';
 import { FIXED_VARIABLES, receiverOf, shellScript } from './shell-script.ts';
@@ -74,7 +75,10 @@ export class CallSandbox {
     if (directory.includes(':')) return undefined;
     const confined = execution.sandbox?.unasked ? await this.#receiver(execution.sandbox, rules) : undefined;
     await mkdir(directory);
-    await writeFile(path, shellScript(rules, confined, directory, commandGuard(execution)), { mode: 0o700 });
+    const unwrap = `${rules.unwrap ?? ''}\n${unsetClientKeys(this.#call)}`;
+    await writeFile(path, shellScript({ ...rules, unwrap }, confined, directory, commandGuard(execution)), {
+      mode: 0o700,
+    });
     // A client silently falls back to another shell if the file system is mounted `noexec`.
     return isExecutable(path) ? path : undefined;
   }
