@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { edit, scriptedAgent } from '../../support/executors/acp.ts';
+import { edit, execute, scriptedAgent } from '../../support/executors/acp.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 
@@ -16,17 +16,20 @@ test('under auto the packaged tester of an `acp:` agent runs any command in the 
   const { top } = TestRepository.withFiles({ 'README.md': 'hello\n' });
   const project = openProject();
   const outside = join(top, 'outside');
+  const verify = `touch ${outside} 2>/dev/null || true`;
   const agent = scriptedAgent(project.folder, {
     roles: {
       'You are the planner': [{ say: JSON.stringify(PLAN) }],
       'You check whether': [
         { confined: `touch ${outside}; sh cli.sh | tr a-z A-Z` },
+        { confined: verify },
+        execute(verify),
         { say: `VERDICT {id}: ${JSON.stringify(MET)}` },
       ],
     },
     turns: [[edit('cli.sh', 'echo hello\n'), { say: 'DONE' }]],
   });
-  const options = ['--executor', agent.executor, '--agents', '1', '--verify', 'true', '--no-review'];
+  const options = ['--executor', agent.executor, '--agents', '1', '--verify', verify, '--no-review'];
 
   const planning = project.start(['plan', 'Greet the user', ...options, '--run', '--yes', '--json'], { cwd: top });
   const { exitCode, stderr, stdout } = await planning.ended;
@@ -37,4 +40,6 @@ test('under auto the packaged tester of an `acp:` agent runs any command in the 
   expect(stdout).not.toContain('secondPass');
   expect(agent.printed()).toBe('HELLO\n');
   expect(existsSync(outside)).toBe(false);
+  // The agent would start its last command without the sandbox.
+  expect(agent.received().findLast(({ result }) => result?.outcome)?.result?.outcome.optionId).toBe('reject_once');
 });

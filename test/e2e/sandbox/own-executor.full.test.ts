@@ -86,6 +86,17 @@ describe('a run with the packaged coder', () => {
     expect(await ok(project, ['doctor', '--sandbox'])).toContain('the sandbox works');
   });
 
+  test("runs the agent's own call of verify without access to the home directory", async () => {
+    const verify = 'touch verified ~/stray || test -e verified';
+    const api = await startClaudeApi([wants(use('Bash', { command: verify })), says('Done.')]);
+    const project = openRepositoryProject({ ANTHROPIC_API_KEY: 'made-up', ANTHROPIC_BASE_URL: api.url });
+    const { home } = makeMachine();
+    project.env.HOME = home;
+    await project.run(['run', project.plan({ verify, tasks }), ...flags]);
+    expect(JSON.stringify(api.requests[1]?.body.messages)).toContain('Read-only file system');
+    expect(existsSync(join(home, 'stray'))).toBe(false);
+  });
+
   test('keeps the allow-list where no sandbox can start, and says so once', async () => {
     const api = await startClaudeApi([wants(use('Bash', { command: 'touch a.txt' })), says('Denied.')]);
     const project = openRepositoryProject({ ANTHROPIC_API_KEY: 'made-up', ANTHROPIC_BASE_URL: api.url });
