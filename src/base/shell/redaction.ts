@@ -31,8 +31,14 @@ function replacementsOf([, user = '', password = '']: RegExpMatchArray): readonl
   return [...inUrls, [`Basic ${Buffer.from(percentDecode(`${user}:${password}`)).toString('base64')}`, 'Basic ***']];
 }
 
-function spellingsOf(text: string): readonly string[] {
-  return [text, percentDecode(text), encodeURIComponent(percentDecode(text)), JSON.stringify(text).slice(1, -1)];
+/** `text` as it is, and as a URL or JSON may have it. */
+export function spellingsOf(text: string): readonly string[] {
+  return [
+    text,
+    percentDecode(text),
+    encodeURIComponent(percentDecode(text).toWellFormed()),
+    JSON.stringify(text).slice(1, -1),
+  ];
 }
 
 /** Redacts one stream, in which a password can be split between chunks. */

@@ -9,8 +9,8 @@ import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
 import { decode } from '#integrations/import/source.ts';
 import { asBlock, BLOCK_NOTICE } from '#prompts/blocks.ts';
 import { type ReadRuleSources, readRestrictions } from '#work/attempt/read-restrictions.ts';
+import { readKnownSecrets } from '#work/checks/held/known-secrets.ts';
 import { tokensIn } from '#work/checks/held/tokens.ts';
-import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
 import { Workspace } from '#work/executors/permissions/workspace.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';
@@ -48,7 +48,10 @@ export async function readAttachments(
   if (paths.length === 0) return undefined;
   const workspace = await Workspace.open({ cwd: context.cwd, secrets: [context.project.state], protectedFiles: [] });
   const top = (await findRepository(workspace.root).catch(ifBadInput)) ?? workspace.root;
-  const [whyDenied, secrets] = await Promise.all([readRestrictions(top, context), readUserSecrets(top, undefined)]);
+  const [whyDenied, secrets] = await Promise.all([
+    readRestrictions(top, context),
+    readKnownSecrets(top, { environment: context.environment, tasks: [] }),
+  ]);
   const read = async (path: string): Promise<string> => {
     const { real, relativePath } = await workspace.resolveForRead(path);
     const invalid = (reason: string) => new SwarmError('BAD_INPUT', `${path} ${reason}`);

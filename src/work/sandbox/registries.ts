@@ -35,12 +35,8 @@ export const REPOSITORY_SETTINGS: readonly string[] = [
   ...['.cargo/config.toml', 'pom.xml'],
 ];
 
-/** The registries in the user's and the system's settings, and in the environment. */
-export function userRegistries(
-  environment: Environment,
-  platform: NodeJS.Platform = process.platform,
-): readonly string[] {
-  const user = new UserDirectories(environment, platform);
+/** The user's and the system's settings of package managers, each with the file name that determines its format. */
+function settingsFiles(user: UserDirectories): readonly (readonly [path: string, name: string])[] {
   const files = [
     ...user.inHome('.npmrc', '.yarnrc', '.yarnrc.yml', '.pip/pip.conf', '.m2/settings.xml'),
     ...user.preferences('pnpm/rc', 'pnpm/auth.ini', 'pnpm/config.yaml'),
@@ -55,7 +51,28 @@ export function userRegistries(
     ...user.named('PIP_CONFIG_FILE').map((file) => [file, 'pip.conf'] as const),
     ...user.named('UV_CONFIG_FILE').map((file) => [file, 'uv.toml'] as const),
   ];
-  const inFiles = [...files.map((file) => [file, basename(file)] as const), ...named].flatMap(([file, name]) =>
+  return [...files.map((file) => [file, basename(file)] as const), ...named];
+}
+
+/** The files in which package managers may find the login of a registry. */
+export function userRegistryFiles(environment: Environment): readonly string[] {
+  const user = new UserDirectories(environment);
+  return [
+    ...settingsFiles(user).map(([path]) => path),
+    ...user.named('NETRC'),
+    ...user.inHome('.netrc', '.pypirc', '.bunfig.toml', '.bundle/config', '.composer/auth.json', '.docker/config.json'),
+    ...user.config('composer/auth.json', 'pypoetry/auth.toml'),
+    ...user.under('CARGO_HOME', '.cargo', 'credentials', 'credentials.toml'),
+    ...user.under('GRADLE_USER_HOME', '.gradle', 'gradle.properties'),
+  ];
+}
+
+/** The registries in the user's and the system's settings, and in the environment. */
+export function userRegistries(
+  environment: Environment,
+  platform: NodeJS.Platform = process.platform,
+): readonly string[] {
+  const inFiles = settingsFiles(new UserDirectories(environment, platform)).flatMap(([file, name]) =>
     registriesIn(name, readSettings(file)?.toString() ?? ''),
   );
   // npm exports the settings of the project in which it runs a program, and those come from the repository.

@@ -33,11 +33,20 @@ export async function holdBack(
   attempt: ActiveAttempt,
   { isBeforePass, ...work }: BeforePass & Record<'commit' | 'start', string>,
 ): Promise<Screening> {
-  const { lease, report, signal, spec, task, worktree } = attempt;
+  const { host, lease, report, signal, spec, task, worktree } = attempt;
   const { base, maxFileBytes, remote } = spec;
   const { approvedCommit } = task;
   const taskList = protectedListOf(task);
-  const screened = await screenCommit(worktree, { ...work, approvedCommit, base, maxFileBytes, signal, taskList });
+  const handover = { environment: host.environment, tasks: [task] };
+  const screened = await screenCommit(worktree, {
+    ...work,
+    approvedCommit,
+    base,
+    handover,
+    maxFileBytes,
+    signal,
+    taskList,
+  });
   const { approved = [], commit, findings, removed } = screened;
   const screening = { commit, ...(approved.length > 0 && { approvedContent: summary(approved) }) };
   if (removed.length > 0) report(`squashed earlier commits of the task, which contained ${summary(removed)}\n`);

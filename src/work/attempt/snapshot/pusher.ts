@@ -31,7 +31,7 @@ export function withSnapshots(
   attempt: ActiveAttempt,
   clock: Clock = systemClock,
 ): Pick<Executor, 'execute'> {
-  const { lease, report, spec, task, worktree } = attempt;
+  const { host, lease, report, spec, task, worktree } = attempt;
   const remote = snapshotRemoteOf(attempt);
   if (remote === undefined) return executor;
   let latest: WorkSnapshot | undefined;
@@ -44,7 +44,8 @@ export function withSnapshots(
     const writer = pass?.state === 'due' ? 'second-pass' : 'author';
     const previous = latest?.writer === writer ? latest : undefined;
     const listHookFiles = async (): Promise<readonly string[]> => (await hookWatch?.listHookFiles()) ?? [];
-    const options = { ...spec, listHookFiles, previous, pushed, signal, taskList: protectedListOf(task) };
+    const handover = { environment: host.environment, tasks: [task] };
+    const options = { ...spec, handover, listHookFiles, previous, pushed, signal, taskList: protectedListOf(task) };
     const files = await captureFiles(worktree, options);
     if (files === undefined) return warn("the agent's git commands have mixed it with other commits");
     const snapshot = { ...files, fence: lease.claim.fence, pushed, writer } as const;

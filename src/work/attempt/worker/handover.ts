@@ -64,6 +64,7 @@ async function push({ host, lease, task, worktree }: OpenedAttempt, remote: stri
   const { base, maxFileBytes } = task.worktree;
   const { commit, findings } = await screenCommit(worktree, {
     ...{ base, maxFileBytes, signal },
+    handover: { environment: host.environment, tasks: [task] },
     commit: committed.commit,
     start: await ownStart(worktree, committed.commit),
     approvedCommit: task.approvedCommit,

@@ -11,7 +11,7 @@ import { existsElsewhere } from '../../worktree/files/local-commits.ts';
 import { readAttribution } from '../../worktree/files/provenance.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { type Described, type Finding, Inspector } from './inspector.ts';
-import { readUserSecrets } from './user-secrets.ts';
+import { type Handover, readKnownSecrets } from './known-secrets.ts';
 
 export interface ScreenOptions {
   /** The tip of the task's branch. */
@@ -25,6 +25,8 @@ export interface ScreenOptions {
   readonly taskList?: string | undefined;
   /** A commit that a user has approved. The approval covers the same content at the same path. */
   readonly approvedCommit?: string | undefined;
+  /** The task and the environment from which it has its secrets. Default: no task, and that of this process. */
+  readonly handover?: Handover;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -80,10 +82,17 @@ export async function openInspector(
   objects: Objects,
   options: Omit<ScreenOptions, 'commit'> & { readonly known: readonly string[] },
 ): Promise<Inspector> {
-  const { known, maxFileBytes = DEFAULT_MAX_FILE_BYTES, signal, start, taskList } = options;
+  const {
+    handover = { environment: process.env, tasks: [] },
+    known,
+    maxFileBytes = DEFAULT_MAX_FILE_BYTES,
+    signal,
+    start,
+    taskList,
+  } = options;
   return new Inspector({
     ...{ known, maxFileBytes, objects, taskList },
-    secrets: await readUserSecrets(worktree.place.repository, signal),
+    secrets: await readKnownSecrets(worktree.place.repository, handover, signal),
     isAvailable: ({ id, path }) => existsElsewhere(worktree, path, id),
     findUnfiltered: (versions) => findUnfiltered(worktree, versions, start),
   });

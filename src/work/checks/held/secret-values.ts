@@ -1,5 +1,7 @@
-/** Picks the secret values out of a user's configuration file, and finds them in other texts. */
+/** Picks the secret values out of a user's configuration file or variable, and finds them in other texts. */
 
+import { existsSync } from 'node:fs';
+import { spellingsOf } from '#base/shell/redaction.ts';
 import { escapeRegExp } from '#base/values/text.ts';
 import type { Match } from './tokens.ts';
 
@@ -10,7 +12,7 @@ export interface SecretValue {
    * it is assigned to this name.
    */
   readonly name?: string;
-  /** The path of the user's file that has the value. */
+  /** The path of the user's file that has the value, or the name of the variable. */
   readonly source: string;
 }
 
@@ -23,16 +25,21 @@ type Candidate = readonly [name: string, value: string];
 
 const MAX_LINE_CHARS = 8192;
 /** The most characters of a value that are kept. A longer value is recognized by its end: JWTs and keys share their beginning. */
-const MAX_VALUE_CHARS = 200;
+export const MAX_VALUE_CHARS = 200;
 
 /** An assignment: `NAME=value`, `name: value`, `"name": "value"`, and the same in source code. */
 const ASSIGNMENT =
   /(?<![\w.-])([\w.-]{1,100})["']?[ \t]{0,40}(?:=>|[=:])[ \t]{0,40}(?:"([^"]{1,4096})"|'([^']{1,4096})'|([^\s"'{[]\S{0,4096}))/g;
-const URL_PASSWORD = /:\/\/([^\s/:@]{0,100}):([^\s/@]{1,200})@/g;
+/** A secret inside another value, such as a command, a URL or a header, or in an element of XML. */
+const EMBEDDED =
+  /(?<![\w-])([\w-]{0,60}(?:token|key|secret|password)(?:=|: |>)|bearer |--[\w-]{0,60}(?:token|key|secret|password) )([^\s"'`&;,<>\\]{4,4096})/gi;
+/** The user and the password of a URL. A user without a password may be a token. */
+const URL_PASSWORD = /:\/\/([^\s/:@]{0,300})(?::([^\s/@]{0,300}))?@/g;
 const NETRC_PASSWORD = /\b(password)[ \t]{1,40}([^\s=:]\S{0,200})/g;
 const SECRET_NAME =
-  /(?:secret|passw(?:or)?d|pass(?:phrase)?|pwd|token|key|key_?base|credentials?|auth|dsn|salt)_?\d*$/i;
-const PUBLIC_NAME = /public|publishable|(?:^|[_.-])id$|version|sha\d*$|hash$|integrity/i;
+  /(?:secret|passw(?:or)?d|pass(?:phrase)?|pwd|token|key|key_?base|credentials?|auth|dsn|salt|bearer\w*)_?\d*$/i;
+const PUBLIC_NAME =
+  /public|publishable|(?:^|[_.-])id$|version|sha\d*$|hash$|integrity|commit$|^(?:OLD)?PWD$|^GIT_CONFIG_KEY/i;
 const PLACEHOLDER =
   /^(?:true|false|null|none|yes|no|\d{1,6}|admin|root|user|guest|postgres|mysql|redis|local|dev(?:elopment)?|test(?:ing)?|pass(?:word)?|secret|token)$|^[$<%]|^\{\{|^(?:\.{0,2}|~)\/[\w./-]*\.\w+$|change.?(?:me|this)|replace.?me|your[_ -]|example|placeholder|dummy|todo|xxx|\*\*\*|\.\.\./i;
 
@@ -44,7 +51,8 @@ export function secretValuesOf(text: string, file: SourceFile): readonly SecretV
   const { isSecretFile, source } = file;
   const values: SecretValue[] = [];
   let isPublicBlock = false;
-  for (const whole of text.split('\n')) {
+  // In JSON, an option and its value are two strings, and one line may have any number of fields.
+  for (const whole of text.replace(/("--[\w-]{1,60})",\s{0,40}"/g, '$1=').split(/\n|(?<="),(?=")/)) {
     const line = whole.slice(0, MAX_LINE_CHARS).trim();
     if (line.startsWith('-----')) isPublicBlock = /^-----BEGIN .{0,20}(?:CERTIFICATE|PUBLIC KEY)/.test(line);
     const candidates = isPublicBlock ? [] : [...assignedIn(line, file), ...unassignedIn(line, file)];
@@ -57,6 +65,23 @@ export function secretValuesOf(text: string, file: SourceFile): readonly SecretV
   return values;
 }
 
+/**
+ * The secrets in a variable. If a task takes it with `envFrom`, which is the way to pass secrets, a value with a random
+ * part counts under any name. Settings such as `production` or `eu-central-1` have none.
+ */
+export function variableSecrets({
+  isTaken,
+  name,
+  value,
+}: Readonly<Record<'name' | 'value', string>> & { readonly isTaken: boolean }): readonly SecretValue[] {
+  if (PUBLIC_NAME.test(name) || (value.startsWith('/') && existsSync(value))) return [];
+  const quote = value.includes("'") ? '"' : "'";
+  const isSecret = isTaken && isRandom(value.replace(/\W/g, '-'), 12);
+  // The scheme of a proxy is optional.
+  const text = `${isSecret ? 'SECRET' : name}=${quote}${value}${quote}\n${/_proxy$/i.test(name) ? '://' : ''}${value}`;
+  return secretValuesOf(text, { source: `the variable ${name}`, isSecretFile: isTaken || value.includes('@') });
+}
+
 function* assignedIn(line: string, { isSecretFile }: SourceFile): Generator<Candidate> {
   for (const [, name = '', double, single, bare = ''] of line.matchAll(ASSIGNMENT)) {
     const value = double ?? single ?? bare.replace(/[,;]$/, '');
@@ -67,7 +92,13 @@ function* assignedIn(line: string, { isSecretFile }: SourceFile): Generator<Cand
 
 function* unassignedIn(line: string, { isSecretFile, source }: SourceFile): Generator<Candidate> {
   if (isSecretFile && /^[\w+/.-]+={0,2}$/.test(line) && isRandom(line)) yield ['', line];
-  for (const [, user = '', password = ''] of line.matchAll(URL_PASSWORD)) if (password !== user) yield [user, password];
+  for (const [, user = '', password = ''] of line.matchAll(URL_PASSWORD)) {
+    if (isRandom(user)) yield ['', user];
+    if (password !== user) yield [user, password];
+  }
+  for (const [, name = '', value = ''] of line.matchAll(EMBEDDED)) {
+    if (!PUBLIC_NAME.test(name) && isDistinctive(value) && /\d/.test(value)) yield [name, value];
+  }
   if (!source.endsWith('netrc')) return;
   for (const [, name = '', password = ''] of line.matchAll(NETRC_PASSWORD)) yield [name, password];
 }
@@ -78,16 +109,19 @@ function isDistinctive(value: string): boolean {
 }
 
 /** Whether `value` has a long run of letters and digits, unlike host names, paths and model names. */
-function isRandom(value: string): boolean {
+function isRandom(value: string, minRun = 20): boolean {
   if (!/^[\w+/=.-]+$/.test(value)) return false;
-  return value.split(/[^A-Za-z0-9+]/).some((run) => run.length >= 20 && /\d/.test(run) && /[A-Za-z]/.test(run));
+  return value.split(/[^A-Za-z0-9+]/).some((run) => run.length >= minRun && /\d/.test(run) && /[A-Za-z]/.test(run));
 }
 
-/** Returns a function that finds the values in a text, in one pass. */
+/** Returns a function that finds the values in a text, in one pass, also as a URL or JSON spells them. */
 export function searchFor(values: readonly SecretValue[]): (text: string) => readonly Match[] {
   if (values.length === 0) return () => [];
   const byValue = new Map<string, SecretValue[]>();
-  for (const one of values) byValue.set(one.value, [...(byValue.get(one.value) ?? []), one]);
+  for (const one of values) {
+    for (const spelling of new Set(spellingsOf(one.value)))
+      if (spelling.length >= 4) byValue.getOrInsert(spelling, []).push(one);
+  }
   const longestFirst = [...byValue.keys()].sort((one, other) => other.length - one.length);
   const pattern = new RegExp(longestFirst.map(escapeRegExp).join('|'), 'g');
   return (text) =>

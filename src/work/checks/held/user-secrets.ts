@@ -19,6 +19,7 @@ export interface UserSecrets {
    * if there is none.
    */
   originalOf(path: string, text: string): string | undefined;
+  readonly values: readonly SecretValue[];
   valuesIn(text: string): readonly Match[];
 }
 
@@ -32,9 +33,13 @@ const unreadable = ifCode('ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP');
 
 /**
  * Reads the files of the user's checkout that may hold secrets: the untracked files with the name of a secret file,
- * those that are copied to worktrees, and those of git-crypt.
+ * those that are copied to worktrees, and those of git-crypt. The search also finds the values of `others`.
  */
-export async function readUserSecrets(checkout: string, signal: AbortSignal | undefined): Promise<UserSecrets> {
+export async function readUserSecrets(
+  checkout: string,
+  signal: AbortSignal | undefined,
+  others: readonly SecretValue[] = [],
+): Promise<UserSecrets> {
   const copies = new Map<string, string>();
   const values: SecretValue[] = [];
   const pauses = new Pauses();
@@ -51,7 +56,9 @@ export async function readUserSecrets(checkout: string, signal: AbortSignal | un
     values.push(...secretValuesOf(text, { source, isSecretFile }).slice(0, MAX_VALUES - values.length));
     await pauses.take();
   }
+  values.push(...others);
   return {
+    values,
     // A template such as `.env.example` never counts as a copy. Only secret values in it are reported.
     originalOf: (path, text) => {
       if (copies.size === 0 || TEMPLATE.test(path) || text.length > 2 * MAX_FILE_BYTES) return undefined;

@@ -44,6 +44,16 @@ test.each([
   expect(published(swarm) + JSON.stringify([a, swarm.told.get('a')])).not.toContain(TOKEN);
 });
 
+test('a value that the task has got with envFrom is held back, and a setting is not', async () => {
+  const swarm = new WorktreeSwarm({ environment: { SHOP: 'm4deUpPassw0rd7Qz', NODE_ENV: 'production' } });
+  const copies: Script = ({ cwd }) => {
+    write(cwd, { 'config.js': 'NODE_ENV=production\nm4deUpPassw0rd7Qz' });
+    return 'done';
+  };
+  const { a } = await swarm.work({ a: copies }, { a: { envFrom: ['SHOP', 'NODE_ENV'] } });
+  expect(a).toMatchObject({ reason: 'held back: config.js:2: a secret value from the variable SHOP' });
+});
+
 test('the agent is told once, also across attempts, and an approval survives a catch-up merge', async () => {
   const swarm = new WorktreeSwarm({ machines: 'several' });
   const parked = { state: 'parked', code: 'NEEDS_APPROVAL', reason: REASON };
