@@ -34,6 +34,7 @@ import { agentsOf, attemptSettings, workerSettings } from '#swarm/server/worker-
 import { NodeMetrics } from '#swarm/telemetry/node-metrics.ts';
 import type { TaskTracer, TracerOptions } from '#swarm/telemetry/task-tracer.ts';
 import type { AttemptOptions, InstanceServices } from '#work/attempt/worker/attempt-options.ts';
+import { filteredSession } from '#work/attempt/worker/filtered-session.ts';
 import { tasksOfOtherMachine } from '#work/attempt/worker/fitness.ts';
 import { mergeSettingsOf, resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
 import { SpareSupply } from '#work/attempt/worker/spare-supply.ts';
@@ -205,7 +206,8 @@ function sharedRunPlugins(attempts: AttemptOptions): readonly PluginFactory[] {
 }
 
 /** The worker of an instance, with the runner of its attempts and the holder of its merge queues. */
-function createWorker(options: AttemptOptions & InstanceServices & Omit<WorkerOptions, 'runAttempt'>): Worker {
+function createWorker(given: AttemptOptions & InstanceServices & Omit<WorkerOptions, 'runAttempt'>): Worker {
+  const options = { ...given, session: filteredSession(given) };
   const spares = new SpareSupply(options);
   const isUnfitFor = (run: string): boolean => lacksFileSandbox(tasksOfOtherMachine(options, run), options.environment);
   return new Worker({

@@ -1,9 +1,13 @@
-/** Selects the adapters for the forge of a repository. They are loaded on first use, because most runs need none. */
+/**
+ * Selects the adapters for the forge of a repository, and puts the filter before each method that publishes text. They are
+ * loaded on first use, because most runs need none.
+ */
 
 import { ifSwarmError, isBadInput, SwarmError } from '#base/errors/errors.ts';
 import type { RetryOptions } from '#base/time/service-retry.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import type { FilterSource } from '#work/checks/held/filter.ts';
 import { resultBranch } from '#work/git/place.ts';
 import type { Forge } from './forge.ts';
 import type { PullRequests } from './github/api.ts';
@@ -32,7 +36,7 @@ export async function planPullRequest(target: Target): Promise<PullRequestPlan> 
   const { into, repository, run } = target;
   const { forge, hosts, remote } = await findForge(target);
   try {
-    return await (await openerFor({ repository, pullRequest: { forge } })).plan(into);
+    return await (await loadOpener({ repository, pullRequest: { forge } })).plan(into);
   } catch (error) {
     const isUnknown = target.forge === undefined && !hosts.some((host) => hasLabel(host, 'github'));
     const cause = isUnknown && isBadInput(error) ? error.details.whyUnrecognized : undefined;
@@ -82,11 +86,28 @@ function hasLabel(host: string, label: ForgeName): boolean {
   return host.split('.').includes(label);
 }
 
-/** The adapter that opens the pull requests of `repository`. */
+type ForgePlace = { readonly repository: string; readonly pullRequest?: Pick<PullRequestPlan, 'forge'> };
+type PortOptions = RetryOptions & { readonly openFilter: FilterSource };
+
+/** The port that opens the pull requests of `repository`. */
 export async function openerFor(
-  run: { readonly repository: string; readonly pullRequest?: Pick<PullRequestPlan, 'forge'> },
-  retry?: RetryOptions,
-): Promise<Opener> {
+  run: ForgePlace,
+  { openFilter, ...retry }: PortOptions,
+): Promise<Pick<Opener, 'add' | 'open'>> {
+  const opener = await loadOpener(run, retry);
+  return {
+    open: async ({ baseTip, place, plan, recordedUrl, replaces, ...work }) =>
+      opener.open({ ...(await openFilter())(work), baseTip, place, plan, recordedUrl, replaces }),
+    add: async ({ work, ...push }) => opener.add({ ...push, work: work && (await openFilter())(work) }),
+  };
+}
+
+/** The account that would be the author of a pull request, as `USER@HOST`. @throws SwarmError */
+export async function forgeLoginIn(run: ForgePlace): Promise<string> {
+  return (await loadOpener(run)).login();
+}
+
+async function loadOpener(run: ForgePlace, retry?: RetryOptions): Promise<Opener> {
   const { pullRequest, repository } = run;
   if (pullRequest?.forge === 'gitlab') return (await import('./gitlab/merge-request.ts')).gitLabOpener(repository);
   const { gitHubOpener } = await import('./github/pull-request.ts');
@@ -111,10 +132,23 @@ export async function ownPullsIn(
 export async function forgeFor(
   repository: string,
   pullRequest: { readonly id: string | undefined; readonly url: string },
-  retry: RetryOptions,
+  { openFilter, ...retry }: PortOptions,
 ): Promise<Forge> {
   const { openGitHub } = await import('./github/forge.ts');
-  return openGitHub(toolNamed('gh', repository, retry), pullRequest);
+  const forge = await openGitHub(toolNamed('gh', repository, retry), pullRequest);
+  return {
+    host: forge.host,
+    poll: (ids) => forge.poll(ids),
+    read: () => forge.read(),
+    canWrite: (login) => forge.canWrite(login),
+    rerun: (rerunId) => forge.rerun(rerunId),
+    reportOf: (check) => forge.reportOf(check),
+    async reply(comment, reply) {
+      const filter = await openFilter();
+      // The reply may quote the comment.
+      await forge.reply({ ...comment, body: filter(comment.body) }, filter(reply));
+    },
+  };
 }
 
 /** The readers of the pull requests of earlier runs, which only GitHub has. */

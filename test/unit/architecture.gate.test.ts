@@ -22,6 +22,28 @@ describe('this repository', () => {
   test('keeps the rules of the architecture', () => {
     expect(violations(readFolder('src'))).toEqual([]);
   });
+
+  // A file that is added here must get its text through the filter of `work/checks/held/filter.ts`.
+  test('sends text away only from behind the filter', () => {
+    const sends =
+      /\bmutation\b.*\(|'(?:issue|pr)', '(?:comment|create|edit)'|merge_request\.|method: 'POST'|\/(?:senders|run-page)\.ts'/;
+    const paths = [...readFolder('src')].flatMap(([path, text]) =>
+      sends.test(text) && !path.includes('/board/') ? path : [],
+    );
+    expect(paths.sort()).toEqual([
+      // `forges.ts` wraps these adapters.
+      'src/integrations/github/api.ts',
+      'src/integrations/github/queries.ts',
+      'src/integrations/gitlab/options.ts',
+      // Its comment has only the id of a task.
+      'src/integrations/import/write-back.ts',
+      'src/integrations/notifications/notify.ts',
+      'src/integrations/notifications/senders.ts',
+      'src/surfaces/cli/run-in-terminal.ts',
+      // It sends what workers have logged to the operator's own collector.
+      'src/swarm/telemetry/otlp-exporter.ts',
+    ]);
+  });
 });
 
 /** A file without missing imports. */

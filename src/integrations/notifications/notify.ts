@@ -5,6 +5,7 @@ import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { followSummary, isFollowSettled } from '#views/follow.ts';
+import type { FilterSource } from '#work/checks/held/filter.ts';
 import { messageFor, type Notification, type RunEnd } from './message.ts';
 import { type Send, senderTo } from './senders.ts';
 
@@ -18,6 +19,7 @@ const LAST_RETRY_MS = 10_000;
 export class Notifier {
   readonly #run: string;
   readonly #send: Send;
+  readonly #openFilter: FilterSource;
   readonly #warn: (line: string) => void;
   readonly #startedAt: number;
   readonly #reported = new Set<string>();
@@ -36,11 +38,13 @@ export class Notifier {
     readonly run: string;
     readonly startedAt: number;
     readonly send: Send;
+    readonly openFilter: FilterSource;
     warn(line: string): void;
   }) {
     this.#run = options.run;
     this.#startedAt = options.startedAt;
     this.#send = options.send;
+    this.#openFilter = options.openFilter;
     this.#warn = options.warn;
   }
 
@@ -115,7 +119,8 @@ export class Notifier {
     if (events.length === 0) return;
     try {
       const retry = { deadline: this.#deadline, signal: this.#stopRetries.signal };
-      await this.#send(messageFor(this.#run, events, Date.now()), retry);
+      const filter = await this.#openFilter();
+      await this.#send(messageFor(this.#run, filter(events), Date.now()), retry);
       this.#hasFailed = false;
     } catch (error) {
       if (!this.#hasFailed) this.#warn(`failed to send a notification: ${messageOf(error)}`);
@@ -127,11 +132,11 @@ export class Notifier {
 /** `target`: `desktop` or a URL. Undefined if it is not available. `warn` is called for the first of consecutive failures. */
 export function openNotifier(
   target: string,
-  { run, warn }: { readonly run: string; warn(line: string): void },
+  options: { readonly run: string; readonly openFilter: FilterSource; warn(line: string): void },
 ): Notifier | undefined {
   const send = senderTo(target);
-  if (typeof send !== 'string') return new Notifier({ run, warn, send, startedAt: Date.now() });
-  warn(send);
+  if (typeof send !== 'string') return new Notifier({ ...options, send, startedAt: Date.now() });
+  options.warn(send);
   return undefined;
 }
 

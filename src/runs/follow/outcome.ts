@@ -4,7 +4,6 @@ import { hasEnded, type RunState } from '#consensus/tasks/run/run.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Reply } from '#integrations/forge.ts';
 import type { TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
-import { hasSecret } from '#views/secrets.ts';
 import type { RoundItem } from '../record/follow-journal.ts';
 import { type AgentAnswer, answersIn } from './prompt.ts';
 
@@ -38,14 +37,14 @@ export function outcomeOf({ number, revision }: RoundItem, repaired: RepairResul
     if (hasEnded(runState) || task?.state === 'cancelled') return undecided('The work on this comment was cancelled.');
     const isWaiting =
       task !== undefined && (task.state === 'completed' ? runState === 'needs-review' : isSettled(task.state));
-    return isWaiting ? { ...undecided(publishable(whyStopped(task))), isFinal: false } : undefined;
+    return isWaiting ? { ...undecided(whyStopped(task)), isFinal: false } : undefined;
   }
   const { kind, text } = answerTo(number, task, repaired);
   const commit = task.merged ? task.commit : null;
-  if (kind === 'decide') return undecided(publishable(text));
-  if (kind === 'answered') return { revision, outcome: 'answered', text: publishable(text), isFinal: true };
+  if (kind === 'decide') return undecided(text);
+  if (kind === 'answered') return { revision, outcome: 'answered', text, isFinal: true };
   if (commit === null) return undecided('The agent reported a change, but made none.');
-  return { revision, outcome: 'addressed', commit, text: publishable(text), isFinal: true };
+  return { revision, outcome: 'addressed', commit, text, isFinal: true };
 }
 
 /**
@@ -77,8 +76,4 @@ function whyStopped({ code, result, state }: TaskJson): string {
   if ((code === 'QUESTION' || code === 'BLOCKED') && result?.summary) return result.summary;
   if (code === 'NEEDS_APPROVAL') return 'A change is ready, but it is held for approval.';
   return 'The agent did not produce a change that passes the checks.';
-}
-
-function publishable(text: string): string {
-  return hasSecret(text) ? 'The answer was withheld, because it seems to contain a secret.' : text;
 }

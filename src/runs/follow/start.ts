@@ -26,6 +26,7 @@ import { checkNoToken, pollIntervalOf, writePauseOf } from '../prepare/follow-op
 import { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
 import { thenFollow } from '../read/following.ts';
+import { outgoingFilter } from '../read/outgoing-filter.ts';
 import { mergedSpecs } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';
 import { isCommentKey, type Journal, journalOf, NO_TRIES } from '../record/follow-journal.ts';
@@ -118,7 +119,9 @@ export async function followPullRequest(
   const stop = watchStopRequest(folder, host.signal);
   const stopNoting = noteInterrupt(folder, stop.signal);
   const notify = options.notify ?? (await projectNotifyTarget(context));
-  const notifier = notify === undefined ? undefined : openNotifier(notify, { run: record.id, warn: context.warn });
+  const openFilter = outgoingFilter(context, [], settings.worktrees?.repository);
+  const notifier =
+    notify === undefined ? undefined : openNotifier(notify, { run: record.id, openFilter, warn: context.warn });
   let poller: Poller | undefined;
   // The directory shows that a follower whose end is not in the log was here, and not on another machine.
   let keepsFolder = false;
@@ -207,15 +210,16 @@ interface PullStart
 
 /** Reads one pull request of a run, and continues its record if it was followed before. */
 async function readAtStart(
-  { context, folder, record }: NamedRun,
+  run: NamedRun,
   { host, options, remote, repository, settings, url }: PullStart,
 ): Promise<LedgerEntry & { readonly forge: Forge }> {
+  const { context, folder, record } = run;
   const stored = journalOf(record);
   const shown = stored?.pulls === undefined && record.follow?.url === url ? record.follow : undefined;
   const before = shown ? { ...shown, journal: stored } : stored?.pulls?.find((one) => one.url === url);
   const { journal: earlier, repairRuns = [], state } = before ?? {};
-  const retry = { onRetry: context.warn, signal: host.signal };
-  const forge = host.forge ?? (await forgeFor(repository, { url, id: earlier?.pullRequestId }, retry));
+  const port = { openFilter: outgoingFilter(context, run, repository), onRetry: context.warn, signal: host.signal };
+  const forge = host.forge ?? (await forgeFor(repository, { url, id: earlier?.pullRequestId }, port));
   const pull = await forge.read();
   const isMember = record.sharing !== undefined && hasLiveNode(folder);
   const journal = {

@@ -11,6 +11,7 @@ import { hostLandingRun } from '../act/landing-run.ts';
 import type { RunHost } from '../host/run-options.ts';
 import { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
+import { outgoingFilter } from '../read/outgoing-filter.ts';
 import type { RunContext } from '../record/context.ts';
 import { journalOf, NO_TRIES } from '../record/follow-journal.ts';
 import { settingsOf } from '../record/settings.ts';
@@ -50,7 +51,8 @@ async function updatePull(run: NamedRun, { host, url }: { readonly host: Host; r
   if (worktrees?.pullRequest === undefined) return;
   const { pullRequest, repository, root } = worktrees;
   const [place, { remote }] = [{ repository, root, run: record.id }, pullRequest];
-  const forge = await forgeFor(repository, { url, id: undefined }, { onRetry: context.warn, signal });
+  const openFilter = outgoingFilter(context, run, repository);
+  const forge = await forgeFor(repository, { url, id: undefined }, { openFilter, onRetry: context.warn, signal });
   const pull = await forge.read();
   const { commit: base, name } = pull.base;
   // A push would take it out of GitHub's merge queue.

@@ -15,6 +15,7 @@ import { saveRunCosts } from '#swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { replacedError, wasReplaced } from '#swarm/data-dir/running-record.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
+import { outgoingFilter } from '../read/outgoing-filter.ts';
 import type { RunContext } from '../record/context.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
 import { RealHostPort } from './adapter/host-port.ts';
@@ -50,10 +51,11 @@ export async function executeRun(
     const stored: Partial<RunOrder> = readRunOrder(folder) ?? {};
     const { notify = stored.notify ?? run.notify, reportFile = stored.reportFile } = options;
     const keep = options.keep || stored.keep === true;
+    const openFilter = outgoingFilter(context, run.tasks, run.settings.worktrees?.repository);
     notifier =
       notify === undefined
         ? undefined
-        : openNotifier(notify, { run: basename(run.file ?? run.name), warn: context.warn });
+        : openNotifier(notify, { run: basename(run.file ?? run.name), openFilter, warn: context.warn });
     const common = { ...options, onEvent: host.onEvent, signal: stop.signal };
     const halted = whenAborted(host.haltSignal, returned.signal);
     const port = new RealHostPort({ ...common, context, halted, keep, ...present({ notify, reportFile }) });
@@ -69,7 +71,7 @@ export async function executeRun(
         host.onEvent(event);
       },
     }).finally(() => host.onEvent({ type: 'stopped' }));
-    const report = { ...hosted, ...present({ reportFile }) };
+    const report = { ...hosted, ...(reportFile !== undefined && { page: { file: reportFile, openFilter } }) };
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
     // A user who interrupts a run needs no notification of its end.

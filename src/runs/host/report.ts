@@ -14,6 +14,7 @@ import { goalHeadline } from '#views/goal-report.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
 import { listResultFindings } from '#views/removed-work.ts';
 import { isWorkDone, landedPartText } from '#views/run-result.ts';
+import type { FilterSource } from '#work/checks/held/filter.ts';
 import type { Landing } from '../land/landing-outcome.ts';
 import { wholeCostOf } from '../read/whole-cost.ts';
 
@@ -32,10 +33,10 @@ export interface RunReport {
   readonly exhausted: string | null;
   /** Where the merged work is. Present for a run in worktrees. */
   readonly landing?: Landing;
-  /** The diffs of the merged tasks. Present for a run in worktrees that has a `reportFile`. */
+  /** The diffs of the merged tasks. Present for a run in worktrees that has a `page`. */
   readonly changes?: RunChanges;
-  /** The path to which the caller is to write the HTML report. */
-  readonly reportFile?: string;
+  /** The path to which the caller is to write the HTML report, and the filter for its content. */
+  readonly page?: { readonly file: string; readonly openFilter: FilterSource };
   /** The options with which the caller is to follow the pull request now. Absent if it is not to follow. */
   readonly toFollow?: { readonly isUnattended: true; readonly notify?: string };
 }
@@ -115,7 +116,7 @@ export function endOf(report: RunReport): RunEnd {
 export function reportJson(report: RunReport): unknown {
   const {
     changes: _changes,
-    reportFile: _reportFile,
+    page: _page,
     toFollow: _toFollow,
     durationMs,
     exhausted: budgetExhausted,

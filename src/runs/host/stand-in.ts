@@ -4,7 +4,7 @@ import { ifSwarmError, isTransient, messageOf } from '#base/errors/errors.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
-import { openerFor } from '#integrations/forges.ts';
+import { forgeLoginIn } from '#integrations/forges.ts';
 import { requestName } from '#views/request-name.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunSettings } from '../record/settings.ts';
@@ -43,7 +43,7 @@ function forgeName({ worktrees }: RunSettings): string {
 /** The current login on the forge. Undefined for a run without a pull request. @throws SwarmError as `runGh` */
 async function loginIn({ worktrees }: RunSettings): Promise<string | undefined> {
   if (worktrees?.pullRequest === undefined) return undefined;
-  return (await openerFor(worktrees)).login();
+  return forgeLoginIn(worktrees);
 }
 
 /**

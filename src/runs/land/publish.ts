@@ -6,6 +6,7 @@ import { openerFor } from '#integrations/forges.ts';
 import type { Opener, PullRequest } from '#integrations/pull-request/port.ts';
 import { isUnanswered } from '#swarm/client/lost-quorum.ts';
 import type { Blocker, Delivery } from '#views/landing-outcome.ts';
+import { outgoingFilter } from '../read/outgoing-filter.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { proposalRefusal } from './landing-rule.ts';
 import { failedAt, type StepOptions } from './landing-steps.ts';
@@ -13,15 +14,20 @@ import { failedAt, type StepOptions } from './landing-steps.ts';
 /** Calls `push`, again after an outage. `confirm` throws if this process may no longer publish the result. */
 export async function publish(
   options: StepOptions,
-  push: (opener: Opener, confirm: () => Promise<void>) => Promise<PullRequest>,
+  push: (opener: Pick<Opener, 'add' | 'open'>, confirm: () => Promise<void>) => Promise<PullRequest>,
 ): Promise<Delivery> {
-  const { by, onEvent, run, signal, store, worktrees } = options;
+  const { by, context, onEvent, run, signal, store, worktrees } = options;
   let refusal: Blocker | undefined;
   const confirm = async (): Promise<void> => {
     refusal = proposalRefusal(by.kind, run.fence, await store.run());
     if (refusal !== undefined) throw new SwarmError('STALE_FENCE', `this process no longer hosts run ${run.id}`);
   };
-  const opener = await openerFor(worktrees, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
+  const openFilter = outgoingFilter(context, store, worktrees.repository);
+  const opener = await openerFor(worktrees, {
+    openFilter,
+    onRetry: (text) => onEvent({ type: 'warning', text }),
+    signal,
+  });
   try {
     const { change, url } = await waitOutOutage(() => push(opener, confirm), hostWaitOptions(options));
     return { kind: 'proposed', change, url };

@@ -95,8 +95,8 @@ export class Hosting {
       const updating = isNewNight(run) ? this.#updateEarlierPulls() : undefined;
       const execution: Promise<void> = executeRun(run, options, this.#host(onEvent), this.context)
         .finally(() => updating)
-        .then(async ({ reportFile, run: { id, key }, toFollow }) => {
-          if (reportFile !== undefined) this.context.warn(`${reportFile} is not updated while a program hosts the run`);
+        .then(async ({ page, run: { id, key }, toFollow }) => {
+          if (page !== undefined) this.context.warn(`${page.file} is not updated while a program hosts the run`);
           resolveId(id);
           if (toFollow !== undefined) await this.follow(key, toFollow);
         })

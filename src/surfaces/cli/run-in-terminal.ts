@@ -160,13 +160,14 @@ async function printReport(report: RunReport, { context, flags }: Invocation): P
   };
   if (!(flags.json && report.toFollow))
     printResult(flags, reportJson(report), () => ['', ...reportLines(report, options)]);
-  const { reportFile } = report;
-  if (reportFile === undefined) return;
+  if (report.page === undefined) return;
+  const { file: reportFile, openFilter } = report.page;
   const { runPage } = await import('./view/run-page.ts');
   try {
     // The directory of an earlier `--report` may have moved with the repository, and must not be created again.
     if (flags.report === undefined) checkReportFile(reportFile);
-    writeWhole(reportFile, runPage({ ...report, name: basename(file ?? id) }), 0o644);
+    const filter = await openFilter();
+    writeWhole(reportFile, runPage(filter({ ...report, name: basename(file ?? id) })), 0o644);
     if (!flags.json) printLine(`report: ${reportFile}`);
   } catch (error) {
     if (flags.report !== undefined) throw error;

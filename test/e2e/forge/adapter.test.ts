@@ -1,11 +1,14 @@
 import { describe, expect, test, vi } from 'vitest';
 import { MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
 import type { Comment, Reply } from '#integrations/forge.ts';
+import { forgeFor, openerFor } from '#integrations/forges.ts';
 import { openGitHub } from '#integrations/github/forge.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
+import { openFilter } from '#work/checks/held/filter.ts';
 import { hostedRepository } from '../../support/forge/followed-project.ts';
 import { BAD_GATEWAY } from '../../support/forge/github-server.ts';
 import { FORBIDDEN } from '../../support/forge/resolvers.ts';
+import { TASK } from '../../support/tasks/ended-task.ts';
 
 async function open(host?: string) {
   const { github, repository } = await hostedRepository({ 'a.txt': 'a\n' }, host);
@@ -18,7 +21,7 @@ async function open(host?: string) {
   const gh = toolNamed('gh', repository.top, { random: () => 0, wait: async (ms) => void waits.push(ms) });
   const forge = await openGitHub(gh, { id: undefined, url: `https://${model.host}/acme/app/pull/1` });
   const states = async () => (await forge.read()).checks.map(({ name, state }) => `${name}: ${state}`);
-  return { forge, github, head, model, states, waits };
+  return { forge, github, head, model, repository, states, waits };
 }
 
 const times = <T>(length: number, make: (at: number) => T): T[] => Array.from({ length }, (_, at) => make(at));
@@ -352,4 +355,37 @@ test('only write access counts, and a refusal to tell is none', async () => {
     false,
     false,
   ]);
+});
+
+test('the ports filter a reply and a description, but not what the user has added to that', async () => {
+  const { head, model, repository } = await open();
+  const [secret, top] = ['made_up*Passw0rd<7>', repository.top];
+  const handover = { environment: { SHOP_PASSWORD: secret }, tasks: [] };
+  const options = { openFilter: () => openFilter(top, handover) };
+  const text = `${secret} at ${top}/a.js`;
+  const forge = await forgeFor(top, { id: undefined, url: `https://${model.host}/acme/app/pull/1` }, options);
+  const posted = model.review('ann', `Why ${secret}?`);
+  for (const comment of (await forge.read()).comments)
+    await forge.reply(comment, { revision: 'r', outcome: 'answered', text });
+  expect(
+    model
+      .repliesTo(posted)
+      .join()
+      .replaceAll(/[\\\u200B]/g, ''),
+  ).toMatch(/Why \*\*\*\?.*\*\*\* at a\.js$/s);
+
+  model.pull.body = `See ${top}`;
+  const work = { tasks: [{ ...TASK, merged: true, title: text }], verify: [] };
+  const place = { repository: top, root: `${top}.worktrees`, run: 'r1' };
+  await (await openerFor(place, options)).add({
+    place,
+    remote: 'origin',
+    branch: 'work',
+    tip: head,
+    commit: head,
+    work,
+  });
+  expect(model.pull.body.replaceAll('\\', '').split('\n')).toEqual(
+    expect.arrayContaining([`See ${top}`, expect.stringContaining('*** at a.js')]),
+  );
 });

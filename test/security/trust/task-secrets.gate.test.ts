@@ -26,6 +26,22 @@ describe('a variable that a task takes from the machine that does it', () => {
     expect(text).toContain('"envFrom":["SHOP_TOKEN"]');
     expect(text).not.toContain(SECRET);
 
+    // The log may be published by a process that does not have the variable.
+    await project.run([
+      'task',
+      'add',
+      'tell',
+      '--run',
+      'echo "no $SHOP_TOKEN"; exit 1',
+      '--env-from',
+      'SHOP_TOKEN',
+      '--retries',
+      '0',
+    ]);
+    await project.run(['task', 'watch', 'tell']);
+    const told = await project.run(['task', 'show', 'tell', '--json']);
+    expect(JSON.parse(told.stdout)).toMatchObject({ output: expect.stringContaining('no ***') });
+
     // What a member lacks is told, and no other one is there that could have it.
     await project.run(['task', 'add', 'lack', '--run', 'true', '--env-from', 'NOT_HERE', '--retries', '0']);
     const watched = await project.run(['task', 'watch', 'lack']);

@@ -5,11 +5,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Message } from '#integrations/notifications/message.ts';
 import { Notifier, openNotifier } from '#integrations/notifications/notify.ts';
 import { type Send, senderTo } from '#integrations/notifications/senders.ts';
+import { valueFilter } from '#work/checks/held/filter.ts';
 import { STATUS } from '../../../support/forge/readings.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const WAITING = { ...TASK, state: 'parked', reason: 'tests fail', code: 'VERIFY_FAILED' } as const;
 const OVER = { state: 'finished', summary: 'over' } as const;
+const openFilter = async () => valueFilter([{ value: 'm4deUpPassw0rd', source: '.env' }]);
 
 function notifier(send?: Send) {
   const sent: Message[] = [];
@@ -17,6 +19,7 @@ function notifier(send?: Send) {
   const deliver = async (message: Message): Promise<void> => void sent.push(message);
   const options = {
     run: 'r1',
+    openFilter,
     startedAt: 5_000,
     send: send ?? deliver,
     warn: (line: string) => void warnings.push(line),
@@ -97,12 +100,15 @@ async function serve(...statuses: readonly number[]) {
   return { got, keys, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/hook?key=secret` };
 }
 
-test('a URL gets one JSON document', async () => {
+test('a URL gets one JSON document, without secrets', async () => {
   const { got, url } = await serve(204);
   const warnings: string[] = [];
-  await openNotifier(url, { run: 'r1', warn: (line) => void warnings.push(line) })?.end(OVER);
-  const events = [{ type: 'run-ended', ...OVER }];
-  const body = { title: 'raft-manager: r1', text: 'run finished: over', events };
+  await openNotifier(url, { run: 'r1', openFilter, warn: (line) => void warnings.push(line) })?.end({
+    ...OVER,
+    summary: 'm4deUpPassw0rd',
+  });
+  const events = [{ type: 'run-ended', ...OVER, summary: '***' }];
+  const body = { title: 'raft-manager: r1', text: '`run finished: ***`', events };
   expect({ got, warnings }).toEqual({ got: [{ method: 'POST', url: '/hook?key=secret', body }], warnings: [] });
 });
 

@@ -104,11 +104,6 @@ test.each([
     expected: decide('did not answer'),
   },
   {
-    why: 'a secret',
-    task: { ...UNCHANGED, output: `[1] answered: ghp_${'a'.repeat(36)}` },
-    expected: { text: expect.stringContaining('withheld') },
-  },
-  {
     why: 'a question',
     task: { ...UNCHANGED, state: 'parked', code: 'QUESTION', result: question },
     expected: decide('Which?', false),

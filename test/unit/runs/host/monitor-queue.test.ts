@@ -5,12 +5,19 @@ import { Notifier } from '#integrations/notifications/notify.ts';
 import { RunMonitor } from '#runs/host/monitor.ts';
 import type { Query } from '#swarm/port.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
+import { valueFilter } from '#work/checks/held/filter.ts';
 import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
 
 async function follow(log: ShownQueue) {
   const [messages, notices]: [Message[], string[]] = [[], []];
   const send = async (message: Message): Promise<void> => void messages.push(message);
-  const notifier = new Notifier({ run: 'plan', startedAt: 0, send, warn: expect.unreachable });
+  const notifier = new Notifier({
+    run: 'plan',
+    startedAt: 0,
+    send,
+    openFilter: async () => valueFilter([]),
+    warn: expect.unreachable,
+  });
   const query = async ({ kind }: Query) => {
     if (kind === 'overview') return overviewOf(log.machine, log.at);
     return kind === 'runs' ? [log.run('plan')] : [log.json('a')];
