@@ -1,7 +1,7 @@
 /** Logs and transcripts keep some facts only as text. Each reader must understand its writer, and released data. */
 
 import { expect, test } from 'vitest';
-import { heldBackReason } from '#base/errors/reasons.ts';
+import { heldBackReason, sandboxObstacleIn } from '#base/errors/reasons.ts';
 import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { baseFailureNotice, changedFilesNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
@@ -204,4 +204,9 @@ test.each([
 ])('the summary $summary has the coverage $coverage', ({ coverage, summary }) => {
   const review = withCoverage({ summary } as Review);
   expect([review, markedSummary(review)]).toEqual([{ summary: 'Fine.', coverage }, summary]);
+});
+
+test('an outage of the sandbox', () => {
+  const reasons = ['waiting out an outage (sandbox): add a path', 'waiting out an outage (disk): full'];
+  expect(reasons.map(sandboxObstacleIn)).toEqual(['add a path', undefined]);
 });

@@ -123,9 +123,7 @@ function blockedError(
       ? `run unconfined, add "sandbox: off"`
       : `read, change and delete ${entries.join(', ')}, add sandboxPaths: ${JSON.stringify(entries)}`;
   const places = `to the task file and resume the run, or to ${PROJECT_FILE_NAME} and start again`;
-  const missing = paths.every((path) => existsSync(path))
-    ? ''
-    : '. A missing path becomes a directory, so create a file first';
+  const missing = paths.every((path) => existsSync(path)) ? '' : '. Create missing paths first';
   const message = `${code === 'SETUP_FAILED' ? 'setup' : 'verify'} fails on the base because of the sandbox. If agents' code may ${remedy} ${places}${missing}`;
   return externalError('unavailable', message, { outage: 'sandbox' });
 }

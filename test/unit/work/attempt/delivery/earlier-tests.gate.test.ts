@@ -36,6 +36,7 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     host: {},
     knownRuns: async () => [],
     lease: { level: async () => 6 },
+    ruleOutSandbox: async () => undefined,
     setupKey: 'key',
   };
   const git = (...args: readonly string[]) => repository.in(worktree.path, ...args);
