@@ -1,9 +1,9 @@
-import { existsSync, lstatSync } from 'node:fs';
+import { type Dirent, existsSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifSwarmError, isSystemError, orElse } from '#base/errors/errors.ts';
 import { isWithin, mkdirSync } from '#base/shell/files.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
-import { canonical, installedPath, pathEntries, readSettings, UserDirectories, unique } from './paths.ts';
+import { canonical, entriesIn, installedPath, pathEntries, readSettings, UserDirectories, unique } from './paths.ts';
 
 interface Caches {
   /** The programs that use the caches. Missing directories are created if one of these is installed. */
@@ -119,13 +119,57 @@ export function packageCaches(environment: Environment, excluded: readonly strin
 }
 
 /**
- * The directories in which tools keep what they have downloaded or can compute again, after creating them. Only the file
- * sandbox makes them writable, because the programs in them later run unconfined.
+ * The directories in which tools keep both settings and downloads. Each is opened whole, because its tool creates locks
+ * at the top, and renames files between its parts, which fails across mounts.
  */
-export function toolDirectories(user: UserDirectories): readonly string[] {
-  const directories = user.cache('');
-  for (const path of directories) create(path);
-  return directories;
+function toolHomesOf(user: UserDirectories): readonly string[] {
+  return [
+    ...user.named('CARGO_HOME', 'RUSTUP_HOME', 'GRADLE_USER_HOME', 'PNPM_HOME', 'PUB_CACHE', 'HEX_HOME', 'MIX_HOME'),
+    ...user.inHome('.npm', '.volta', '.cargo', '.rustup', '.gradle', '.ivy2', '.konan', '.gem', '.bundle', '.dotnet'),
+    ...user.inHome('.hex', '.mix', '.pub-cache', '.cabal', '.stack', '.conda', '.mamba'),
+    ...user.data('pnpm', 'mamba'),
+  ].map(canonical);
+}
+
+/** Whether an entry of a tool's home is the user's: settings, credentials, or what they have installed by hand. */
+function belongsToUser(entry: Dirent): boolean {
+  if (entry.isFile()) return !/cache|lock|sqlite|notifier|^environments\.txt$/.test(entry.name);
+  return entry.isDirectory() && /^(?:bin|envs|init\.d|local|global|global-project)$/.test(entry.name);
+}
+
+/**
+ * The directories below the home directory in which tools keep what they have downloaded or can compute again, and the
+ * user's paths in them. Only the file sandbox makes them writable, because the programs in them later run unconfined.
+ */
+export function toolDirectories(environment: Environment): Record<'writable' | 'readOnly', readonly string[]> {
+  const user = new UserDirectories(environment);
+  const data = (...names: readonly string[]) => user.under('XDG_DATA_HOME', '.local/share', ...names);
+  const ifInstalled = (program: string, paths: readonly string[]) => (installedPath(program, environment) ? paths : []);
+  // Few are created, because a directory can change its tool: with `~/.gem`, RubyGems ignores its other gems.
+  const created = [
+    ...user.cache(''),
+    ...ifInstalled('uv', data('uv/python')),
+    ...ifInstalled('gem', data('gem')),
+    ...ifInstalled('micromamba', [...data('mamba/pkgs'), ...user.inHome('.conda')]),
+  ];
+  for (const path of created) create(path);
+  const downloads = [
+    ...user.named('GEM_HOME', 'UV_PYTHON_INSTALL_DIR', 'PLAYWRIGHT_BROWSERS_PATH', 'CCACHE_DIR'),
+    ...data('uv/python', 'gem', 'mise', 'virtualenv', 'virtualenvs', 'hatch', 'NuGet'),
+    // Bundler installs gems into the Ruby of a version manager.
+    ...user.inHome('.rbenv/versions', '.rbenv/shims', '.rvm/gems', '.asdf/installs', '.asdf/shims'),
+    ...user.inHome('.sbt/boot', '.sbt/1.0/zinc', '.ccache', '.node-gyp', '.electron-gyp', '.terraform.d/plugin-cache'),
+  ];
+  const home = canonical(user.home);
+  const isBelowHome = (path: string): boolean => path !== home && isWithin(home, path);
+  const homes = toolHomesOf(user).filter(isBelowHome);
+  return {
+    writable: [...homes, ...[...created, ...downloads].map(canonical).filter(isBelowHome)],
+    readOnly: homes
+      .flatMap(entriesIn)
+      .filter(belongsToUser)
+      .map(({ name, parentPath }) => join(parentPath, name)),
+  };
 }
 
 /** Creates a cache directory. A cache that cannot be created is left out. Its package manager reports that when it needs it. */

@@ -141,15 +141,17 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
  * @param ownGitDir - the git directory of a linked worktree, which has only its index and submodules.
  */
 function fileSandboxPaths(
-  { checkouts = [], environment, root }: PolicyRequest,
+  { checkouts = [], environment, paths = [], root }: PolicyRequest,
   ownGitDir: string | undefined,
 ): StepPaths {
   const user = new UserDirectories(environment);
   const home = canonical(user.home);
   // The directory around a worktree also receives those that are created while the command runs.
   const [neighbours, own] = ownGitDir === undefined ? [[], []] : [[dirname(root)], [ownGitDir]];
-  const readOnly = [home, ...checkouts, ...neighbours, ...dockerFiles(user)].map(canonical);
-  const writable = ['/tmp', ...user.named('TMPDIR'), ...toolDirectories(user), ...own].map(canonical);
+  const tools = toolDirectories(environment);
+  const settings = tools.readOnly.filter((path) => !paths.some((listed) => isWithin(canonical(listed), path)));
+  const readOnly = [home, ...checkouts, ...neighbours, ...settings, ...dockerFiles(user)].map(canonical);
+  const writable = ['/tmp', ...user.named('TMPDIR'), ...tools.writable, ...own].map(canonical);
   return { readOnly: readOnly.filter((path) => path !== '/'), writable: writable.filter((path) => path !== home) };
 }
 

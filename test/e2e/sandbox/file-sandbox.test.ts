@@ -46,6 +46,17 @@ test.each([
   expect(await makeSteps().run(script)).toMatchObject({ passes });
 });
 
+test("a tool can download into its home, where the user's settings and programs stay read-only", async () => {
+  const { home, run } = makeSteps();
+  const mine = ['.cargo/config.toml', '.cargo/bin/tool', '.rustup/settings.toml', '.gradle/init.d/mine.gradle'];
+  const tools = ['.cargo/.global-cache', '.rustup/tmp/1.90', '.rustup/toolchains/stable', '.gradle/jdks/17'];
+  write(home, Object.fromEntries([...mine, ...tools].map((path) => [path, ''])));
+  const script = `cd; for path in ${[...mine, ...tools].join(' ')}; do touch $path 2>/dev/null && echo $path; done
+    ln .rustup/tmp/1.90 .rustup/toolchains`;
+  expect(await run(script)).toEqual({ passes: true, output: `${tools.join('\n')}\n` });
+  expect(await run('touch ~/.cargo/bin/tool', { paths: [join(home, '.cargo')] })).toMatchObject({ passes: true });
+});
+
 test('deleting everything leaves the data, the keys and the history', async () => {
   const { git, home, neighbour, run } = makeSteps();
   await run('rm -rf ~ $CHECKOUT ../two');
