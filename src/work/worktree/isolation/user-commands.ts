@@ -13,7 +13,7 @@ import { type Confinement, runIn } from './confinement.ts';
 
 /** Returns the function that starts such a command. Undefined unless the mode is `auto`. */
 export function userCommandLauncher(
-  worktree: Worktree,
+  worktree: Pick<Worktree, 'path' | 'place' | 'record'>,
   confinement: Confinement | undefined,
 ): ((run: ProgramRun) => Promise<ProgramResult>) | undefined {
   if (confinement?.mode !== 'auto') return undefined;
