@@ -10,7 +10,7 @@ const SEGMENT = String.raw`/[\p{L}\p{M}\p{N}_.@+%~-]+`;
 /** Matches a path in a worktree with a default location, on any machine. The group is the part below the worktree. */
 const IN_WORKTREE = /\.worktrees\/[^/]+\/[^/]+\/(.+)/;
 /** Matches the paths that are alike on all machines, such as `/dev/null` and `/usr/bin/env`. */
-const SYSTEM = /^\/(?:s?bin|dev|etc|lib|proc|sys|usr)\//;
+const SYSTEM = /^\/(?:s?bin|dev|etc|lib|proc|sys|usr|var\/(?:lib|log|run))\//;
 
 /**
  * Returns a function that makes paths relative to their worktree, to `checkout` or to `~`. Of any other path, only the

@@ -1,6 +1,7 @@
 /** Checks what a model has written for the parts of a change: their messages, and their drafts of lines. */
 
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { pathShortener } from '#base/shell/machine-paths.ts';
 import { present } from '#base/values/present.ts';
 import type { PlannedPart } from '#consensus/tasks/task/division.ts';
 import type { TaskItem } from '#consensus/tasks/task/planned.ts';
@@ -29,7 +30,7 @@ type Checked = string | { readonly rejection: string };
  * them through the hooks. It searches them and the drafts for secrets, and returns the reason if a part is rejected.
  */
 export async function openPartChecks(
-  { confinement, environment, spec, task, worktree }: ActiveAttempt,
+  { confinement, environment, host, spec, task, worktree }: ActiveAttempt,
   { items, signal, start }: CheckedChange,
   whole: string,
 ): Promise<(parts: readonly PlannedPart[]) => Promise<readonly PlannedPart[] | string>> {
@@ -40,13 +41,18 @@ export async function openPartChecks(
     : await openMessageHooks(worktree, { environment, launch, signal });
   const inspector = await openInspector(worktree, new Objects(worktree.place, signal), {
     base: spec.base,
+    handover: { environment: host.environment, tasks: [task] },
     known: [start],
     signal,
     start,
   });
+  const shortenPaths = pathShortener(worktree.place.repository, host.environment.HOME);
   const trailer = taskTrailer(worktree.place.run, bareId(task.id));
   const checkMessage = async (proposed: string, part: PlannedPart & { readonly marks: string }): Promise<Checked> => {
-    const draft = partMessage(proposed, { whole, items: items.filter(({ id }) => part.items.includes(id)) });
+    const draft = partMessage(shortenPaths(proposed), {
+      whole,
+      items: items.filter(({ id }) => part.items.includes(id)),
+    });
     const checked = (await runHooks?.(finalMessage(draft, part.marks))) ?? draft;
     if (typeof checked !== 'string') return checked;
     const message = cleanMessage(checked);

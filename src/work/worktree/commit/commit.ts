@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { hasCode } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
+import { pathShortener } from '#base/shell/machine-paths.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { COMMIT_ADVICE } from '#prompts/feedback.ts';
 import { COMMIT_HOOKS, gitWithHooks, hasGitHook, readIfPresent } from '../../git/git-hooks.ts';
@@ -158,8 +159,9 @@ async function commitStaged(
   const earlier = all.findLast((one) => isFinal(one.message, trailer));
   const isPublished = earlier?.id === tip && own.length === 0;
   if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
+  const shortenPaths = pathShortener(worktree.place.repository, process.env.HOME);
   const message = finalMessage(
-    withItemIssues(chooseMessage({ ...options, state, earlier, own }), options.task),
+    withItemIssues(shortenPaths(chooseMessage({ ...options, state, earlier, own })), options.task),
     trailer,
   );
   const isUndone = await undoUnchecked(worktree, { own, trailer, message });
@@ -418,7 +420,8 @@ async function finishCommits(worktree: TaskWorktree, finish: Finish): Promise<st
       return isFinal(hooked, trailer) ? hooked : finalMessage(hooked, trailer);
     }
     if (isFinal(message, trailer)) return message;
-    return closingOnlyOwn(isClean(message, trailer) ? message : `${cleanMessage(message)}\n`, task);
+    const shortenPaths = pathShortener(worktree.place.repository, process.env.HOME);
+    return closingOnlyOwn(shortenPaths(isClean(message, trailer) ? message : `${cleanMessage(message)}\n`), task);
   };
   return (await rewriteCommits(worktree, commits, { messageOf, settings, signal })) ?? id;
 }

@@ -180,3 +180,13 @@ test("neither the agent's commits nor its final message close an unrelated issue
   await commitTask(worktree, { task, output: 'COMMIT: Fixes #2, closes #3' });
   expect(repository.in(worktree.path, 'log', '-2', '--format=%s')).toBe('Fixes (#2), closes #3\nFixes (#1)');
 });
+
+test('the messages of the agent name no path of this machine', async () => {
+  const { repository, worktree } = await startedTask();
+  write(worktree.path, { 'a.txt': 'first' });
+  repository.in(worktree.path, 'commit', '--quiet', '--all', '--message', `Read ${repository.top}/b.txt`);
+  write(worktree.path, { 'a.txt': 'second' });
+  await commitTask(worktree, { ...OPTIONS, output: `COMMIT: Change ${worktree.path}/a.txt` });
+  expect(repository.in(worktree.path, 'log', '-2', '--format=%s')).toBe('Change a.txt\nRead b.txt');
+  worktree.release();
+});
