@@ -9,6 +9,7 @@ import { ifInaccessible } from '#base/shell/restricted-paths.ts';
 import { spawnSync } from '#base/shell/spawn.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { isSandboxDisabled } from './availability.ts';
+import { maskPrefix } from './masks.ts';
 import { installedPath } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';
 
@@ -59,19 +60,25 @@ export function fileSandboxPrefix(
   const program = findEnforcer(environment);
   if (program === undefined) return [];
   const rules = rulesOf(policy).map((rule) => ({ ...rule, copy: copies?.get(rule.path) }));
-  return [program, ...argumentsFor(rules), '/bin/sh', '-c', WITHOUT_SHARED_DAEMONS, 'sh'];
+  const masks = policy.masks?.filter(({ path }) => !policy.steps?.writable.includes(path)) ?? [];
+  const prefix = maskPrefix(masks, environment, [program, ...argumentsFor(rules)]);
+  return [...prefix, '/bin/sh', '-c', WITHOUT_SHARED_DAEMONS, 'sh'];
 }
 
 /**
  * The rules for the paths of `policy` that exist. A later rule overrides an earlier one, so a directory comes before the
  * paths in it. Of several rules for one path, the last in this function holds.
  */
-function rulesOf({ readable = [], readOnly, steps, unreadable, writable }: SandboxPolicy): readonly Rule[] {
+function rulesOf({ masks = [], readable = [], readOnly, steps, unreadable, writable }: SandboxPolicy): readonly Rule[] {
   const granting = (access: Rule['access'], paths: readonly string[] = []) =>
     paths.map((path) => [path, access] as const);
+  const mounted = new Set(process.platform === 'darwin' ? [] : masks.map(({ path }) => path));
   const accessByPath = new Map([
     ...granting('read', [...readOnly, ...(steps?.readOnly ?? [])]),
-    ...granting('none', unreadable),
+    ...granting(
+      'none',
+      unreadable.filter((path) => !mounted.has(path)),
+    ),
     ...granting('read', readable),
     ...granting('write', [...writable, ...(steps?.writable ?? [])]),
   ]);
@@ -86,10 +93,11 @@ function argumentsFor(rules: readonly Rule[]): readonly string[] {
   if (process.platform !== 'darwin') return ['--dev-bind', '/', '/', ...rules.flatMap(mountOf), '--'];
   // The paths are parameters, so they need no quoting.
   const parameters = rules.flatMap(({ path }, at) => ['-D', `PATH${at}=${path}`]);
-  const profile = rules.map(({ access }, at) => {
+  const profile = rules.map(({ access, isDirectory }, at) => {
     const filter = `(subpath (param "PATH${at}"))`;
     const [read, write] = [access === 'none' ? 'deny' : 'allow', access === 'write' ? 'allow' : 'deny'];
-    return `(${read} file-read-data ${filter})(${write} file-write* ${filter})`;
+    // Yarn fails on a settings file that exists and cannot be read.
+    return `(${read} ${isDirectory ? 'file-read-data' : 'file-read*'} ${filter})(${write} file-write* ${filter})`;
   });
   return [...parameters, '-p', `(version 1)(allow default)${profile.join('')}`];
 }

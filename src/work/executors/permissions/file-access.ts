@@ -12,6 +12,7 @@ import { filesOf } from '#definitions/agents/definition.ts';
 import { stateSecrets } from '../../sandbox/policy.ts';
 import type { Execution, HeldAround, HeldPaths, SwarmTools } from '../port.ts';
 import { type Autorun, autorunByChange, autorunByName, autorunByNewName, foldPath, isGitHead } from './autorun.ts';
+import { agentMasks } from './secret-masks.ts';
 import { Permissions, rulesFor } from './tool-access.ts';
 import { ifMissing, ifUnreadable, Workspace, type WorkspacePath } from './workspace.ts';
 
@@ -37,6 +38,7 @@ export async function openFileAccess(execution: Execution, seen: SeenFiles): Pro
     root: execution.worktree?.root,
     secrets: swarmRoot === undefined ? [] : stateSecrets(swarmRoot),
     policy: sandbox?.mode === 'strict' ? sandbox : undefined,
+    hiddenFiles: new Set(agentMasks(execution).map(({ path }) => path)),
     protectedFiles: filesOf(agent),
   });
   const gitDirectories = await GitDirectories.open(workspace);

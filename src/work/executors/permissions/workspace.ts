@@ -20,6 +20,8 @@ interface WorkspaceOptions {
   readonly secrets: readonly string[];
   /** Files that define this agent's permissions, which it may not modify. */
   readonly protectedFiles: readonly string[];
+  /** The real paths of files that the sandbox hides in every mode. */
+  readonly hiddenFiles?: ReadonlySet<string>;
   /** Further limits on reading and writing. */
   readonly policy?: SandboxPolicy | undefined;
 }
@@ -106,8 +108,8 @@ export class Workspace {
   }
 
   #isHidden({ real }: WorkspacePath): boolean {
-    const { policy } = this.#options;
-    return policy !== undefined && !mayRead(policy, real);
+    const { hiddenFiles, policy } = this.#options;
+    return hiddenFiles?.has(real) === true || (policy !== undefined && !mayRead(policy, real));
   }
 
   async #locate(path: string): Promise<WorkspacePath> {

@@ -78,6 +78,17 @@ describe('a policy', () => {
   });
 });
 
+test("under auto, the file tools of the executor claude refuse the checkout's secret file", async () => {
+  const { checkout, policy, write } = makeMachine();
+  write('checkout/.env', 'made-up');
+  const sandbox = policy({ mode: 'auto', root: checkout, secretFiles: [join(checkout, '.env')] });
+  const bench = await openBench('Read', { cwd: checkout, sandbox });
+  expect(await bench.use('Read', { file_path: '.env' })).toEqual({
+    kind: 'refused',
+    text: 'access denied: the sandbox hides .env',
+  });
+});
+
 test('a strict agent submits only strict tasks', async () => {
   const { policy, root } = makeMachine();
   const drafts: unknown[] = [];

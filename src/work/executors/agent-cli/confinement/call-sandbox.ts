@@ -4,9 +4,11 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { mkdir, writeFile } from '#base/shell/files.ts';
 import { clip } from '#base/values/text.ts';
 import { type Confined, confine } from '../../../sandbox/confine.ts';
+import { maskPrefix } from '../../../sandbox/masks.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { commandGuard } from '../../permissions/command-guard.ts';
 import { covers, deniedRulesOf, editsOf } from '../../permissions/restrictions.ts';
+import { agentMasks } from '../../permissions/secret-masks.ts';
 import type { AgentClient, ClientCall, ClientCommand, Launch, ShellRules } from '../client.ts';
 import { isExecutable } from '../find-client.ts';
 import { realPathOf } from '../settings-files.ts';
@@ -33,14 +35,22 @@ export class CallSandbox {
   }
 
   /**
-   * How to start the client: confined under `strict`, otherwise as it is.
+   * How to start the client: confined under `strict`, otherwise with only the files with secrets masked.
    *
    * @throws SwarmError BAD_INPUT when the client's settings cannot be read; SANDBOX_UNAVAILABLE.
    */
   async launch(program: string, command: Pick<ClientCommand, 'args' | 'environment'>): Promise<Launch> {
     const { execution, processEnv, session, tempDir } = this.#call;
     const environment = { ...this.#call.environment, ...command.environment };
-    if (execution.sandbox?.mode !== 'strict') return { program, args: command.args, environment };
+    if (execution.sandbox?.mode !== 'strict') {
+      // A variable such as `GOOGLE_APPLICATION_CREDENTIALS` may name the client's login.
+      const named = Object.entries(environment).flatMap(([name, value]) =>
+        this.#client.variables.test(name) ? value : [],
+      );
+      const masks = agentMasks(execution).filter(({ path }) => !named.includes(path));
+      const [first = program, ...args] = [...maskPrefix(masks, processEnv), program, ...command.args];
+      return { program: first, args, environment };
+    }
     const problem = strictClientProblem(this.#client.name, process.platform);
     if (problem !== undefined) throw new SwarmError('SANDBOX_UNAVAILABLE', problem);
     const user = { HOME: environment.HOME, ...processEnv };
