@@ -44,7 +44,10 @@ export function* tasksOfOtherMachine(
   runId: string,
 ): Iterable<TaskSpec> {
   const sharing = machine.runs.get(runId)?.plan.sharing;
-  if (sharing === undefined || startingMachineOf(sharing) === machine.instances.get(instanceId)?.machine) return;
+  const self = machine.instances.get(instanceId);
+  if (sharing === undefined || self?.runKey !== undefined) return;
+  // Two machines may have one name, so the name decides only if the host has no workers of its own.
+  if (sharing.helpers === 'all' && startingMachineOf(sharing) === self?.machine) return;
   for (const record of machine.tasks.values()) if (record.runId === runId) yield record.spec;
 }
 

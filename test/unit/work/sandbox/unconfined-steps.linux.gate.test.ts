@@ -59,12 +59,14 @@ test.each<{ sandbox: Sandbox; keys: string; overview: RegExp; warnings: number }
 
 test.each<{ why: string; worker: string; sandbox: Sandbox; keys?: object; isUnfit: boolean }>([
   { why: 'a member without a sandbox', worker: 'member', sandbox: 'broken', isUnfit: true },
+  { why: 'a member with the name of the host', worker: 'namesake', sandbox: 'broken', isUnfit: true },
   { why: 'a member with one', worker: 'member', sandbox: 'working', isUnfit: false },
   { why: 'a member whose user has disabled it', worker: 'member', sandbox: 'disabled', isUnfit: false },
   { why: 'a run that needs none', worker: 'member', sandbox: 'broken', keys: { sandbox: 'off' }, isUnfit: false },
   { why: 'the starting machine, whose user was told', worker: 'host', sandbox: 'broken', isUnfit: false },
 ])('in a shared run: $why', ({ isUnfit, keys, sandbox, worker }) => {
   const log = new SharedQueue(['host', 'member']);
+  log.register('namesake', { machine: 'host', isJoined: true });
   log.add('a', {}, { ...keys });
   const tasks = tasksOfOtherMachine({ instanceId: worker, machine: log.machine }, 'r');
   expect(lacksFileSandbox(tasks, openMachine(sandbox).environment)).toBe(isUnfit);
