@@ -46,7 +46,11 @@ export async function tryAndAllow(file: ProjectFile, options: TrialOptions, cont
   const failure = await tryCommands(file, { ...options, areShown: true }, context);
   const other = failure && (await replaceCommands(file, { ...options, failure }, context));
   if (failure !== undefined && other === undefined)
-    return { kind: 'failed', reason: failure.reason, ...present({ output: failure.output }) };
+    return {
+      kind: 'failed',
+      reason: failure.reason,
+      ...present({ output: failure.output, isBlocked: failure.isBlocked }),
+    };
   await allowProjectFile(other?.file ?? file, context.environment);
   return { kind: 'passed', ...present({ replaced: other?.replaced }) };
 }

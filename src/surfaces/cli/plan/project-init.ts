@@ -104,7 +104,8 @@ async function decideUnattended(invocation: Invocation): Promise<Outcome> {
     (flags.yes && (await hasOnlyDetectedKeys(file, context)));
   if (flags.yes && !isConfirmed) printProse(['not tried: --yes accepts only detected commands, and no denied file']);
   const trial = isConfirmed ? await runTrial(file, invocation) : null;
-  return conclude(ending, { file, trial }, invocation);
+  // The remedy for a blocked command is a further key in this file.
+  return conclude(trial?.kind === 'failed' && trial.isBlocked ? 'quit' : ending, { file, trial }, invocation);
 }
 
 /** What the user has seen. `file` is undefined while it is invalid. */
