@@ -17,7 +17,7 @@ export function needsFileSandbox({ sandbox = 'auto', worktree }: Steps): boolean
 
 /** Whether a task needs the file sandbox, and this machine has none. A user who has disabled it has made that choice. */
 export function lacksFileSandbox(tasks: Iterable<Steps>, environment: Environment): boolean {
-  return !isSandboxDisabled(environment) && !hasFileSandbox(environment) && Iterator.from(tasks).some(needsFileSandbox);
+  return !isSandboxDisabled(environment) && Iterator.from(tasks).some(needsFileSandbox) && !hasFileSandbox(environment);
 }
 
 /** The problem and its remedies if `lacksFileSandbox`, as a clause. */

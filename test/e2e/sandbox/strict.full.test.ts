@@ -120,7 +120,7 @@ test('a run that confines nothing starts no sandbox, not even to probe it', asyn
   const run = (sandbox: string) => {
     const tasks = [
       { id: 'command', run: 'true' },
-      { id: 'custom', prompt: 'nothing' },
+      { id: 'custom', prompt: 'nothing', sandbox: 'off' },
     ];
     return cli('run', plan({ retries: 0, sandbox, tasks }), '--agents', '1', '--executor', 'exec: echo done');
   };

@@ -2,6 +2,7 @@
 
 import { hasCode } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { filesOf } from '#definitions/agents/definition.ts';
 import type { HookRun } from '#definitions/hooks/runner.ts';
 import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
@@ -17,7 +18,9 @@ import type { AttemptOptions } from './attempt-options.ts';
 export function confinementOfAttempt(spec: TaskSpec, options: AttemptOptions): Confinement | undefined {
   const { definition, environment, swarmRoot, workspace } = options;
   const host = { environment, swarmRoot, workspace, protectedFiles: filesOf(definition) };
-  return confinementOf(sandboxModeOf(spec, definition) === 'strict' ? { ...spec, sandbox: 'strict' } : spec, host);
+  if (sandboxModeOf(spec, definition) === 'strict') return confinementOf({ ...spec, sandbox: 'strict' }, host);
+  // `auto` does not confine a script in a shared workspace, so that need not probe the sandbox.
+  return spec.worktree !== undefined || isPrompt(spec) ? confinementOf(spec, host) : undefined;
 }
 
 /** Why this worker must not start the task; undefined if it may. Another worker may be able to. */
