@@ -3,10 +3,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { PolicyRequest } from '#work/sandbox/policy.ts';
+import { type PolicyRequest, sandboxPolicy } from '#work/sandbox/policy.ts';
 import { runIn } from '#work/worktree/isolation/confinement.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
+import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
+import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { write } from '../../support/worktree/repository.ts';
+import { withSubmodule } from '../../support/worktree/submodule.ts';
 import { type Script, WorktreeSwarm } from '../../unit/work/attempt/worktree-swarm.ts';
 import { makeMachine, serve } from './machine.ts';
 
@@ -121,4 +125,28 @@ test.each([
   const { t } = await swarm.work({ t: careless }, { t: { sandbox, retries: 0 } });
   expect(t).toMatchObject({ merged: true, verified: true });
   expect(existsSync(join(HOME, '.shop/orders'))).toBe(survives);
+});
+
+test("submodules and the files of Git LFS are fetched without a write to the user's git directory", async () => {
+  const { git, place, sh, top } = withSubmodule();
+  sh(top, `git remote add origin "$LIB"; git submodule -q deinit --all; git lfs install; git lfs track '*.bin'`);
+  sh(top, 'echo unpushed >a.bin; git add .; git commit -qm large');
+  const worktree = await openWorktree({ ...place, head: git('rev-parse', 'HEAD') }, 'one');
+  onTestFinished(() => worktree.release());
+  const environment = taskEnvironment({ env: {} }, process.env, worktree);
+  const policyIn = (root: string) => sandboxPolicy({ mode: 'auto', root, checkouts: [top], environment: process.env });
+  const script = `git submodule -q update --init; git lfs pull >/dev/null; touch a.bin; git status --short
+    cat lib/lib.txt a.bin; test -w '${top}/.git/lfs' || echo protected`;
+  const { signal } = new AbortController();
+  const command = {
+    program: 'bash',
+    args: ['-ec', script],
+    cwd: worktree.path,
+    environment,
+    timeoutMs: 60_000,
+    signal,
+  };
+  const confinement = { mode: 'auto', environment: process.env, policyIn } as const;
+  const { output } = await guardSharedState(worktree, 'command', () => runIn(worktree, confinement, command));
+  expect(output).toBe('old\nunpushed\nprotected\n');
 });

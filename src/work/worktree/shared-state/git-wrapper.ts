@@ -26,13 +26,26 @@ export function installGitWrapper({ common, path, refs, slot }: Installation): v
   const folder = wrapperDirectory(slot);
   const own = gitFolderOf(path) ?? path;
   const pattern = realpathSync.native(own).replace(/[\\*?[]/g, '\\$&');
-  const include = `[includeIf "gitdir:${pattern.replace(/["\\]/g, '\\$&')}"]\n\tpath = local\n`;
+  const including = (file: string): string => `[includeIf ${quote(`gitdir:${pattern}`)}]\n\tpath = ${file}\n`;
+  const include = including('local');
   // Another `include` means that the slot belonged to another worktree, whose settings must not apply here.
   if (readText(join(folder, 'include')) !== include) forgetGitConfig({ slot });
-  const files = { include, refs, 'bin/git': wrapperScript({ common, folder }) };
+  const files = {
+    include,
+    refs,
+    'include-sandboxed': including('sandboxed'),
+    // Git LFS writes to its store even for `git status`. The user's stays read-only, as it may have the only copy of a file.
+    sandboxed: `[lfs]\n\tstorage = ${quote(join(own, 'lfs'))}\n`,
+    'bin/git': wrapperScript({ common, folder, own }),
+  };
   for (const [name, text] of Object.entries(files)) {
     if (readText(join(folder, name)) !== text) replaceFile(join(folder, name), text, { mode: 0o700 });
   }
+}
+
+/** `text` as a string in a configuration file of git. */
+function quote(text: string): string {
+  return `"${text.replace(/["\\]/g, '\\$&')}"`;
 }
 
 /** Discards what commands in a worktree have configured, and the hooks that they have installed. */

@@ -6,17 +6,20 @@ export interface WrapperPaths {
   readonly folder: string;
   /** The real path of the git directory that all worktrees share. */
   readonly common: string;
+  /** The git directory of the worktree. */
+  readonly own: string;
 }
 
 /**
  * A POSIX shell script that stands in for `git`. It starts no other process unless the command is one that it inspects.
  *
- * Files in `folder`: `local` and `global` receive the writes of `git config`, `include` applies `local` to one worktree,
- * `hooks` receives the hooks of installers, and `refs` lists the user's refs, stash entries and remotes as `OBJECT NAME` lines.
+ * Files in `folder`: `local` and `global` receive the writes of `git config`, and `sandboxed` has the settings for the file
+ * sandbox. `include` and `include-sandboxed` apply `local` and `sandboxed` to one worktree. `hooks` receives the hooks of
+ * installers, and `refs` lists the user's refs, stash entries and remotes as `OBJECT NAME` lines.
  */
-export function wrapperScript({ common, folder }: WrapperPaths): string {
-  const body = [PREAMBLE, CONFIG, REFS, SUBMODULE, HOOKS, DISPATCH].join('\n').replaceAll('%{', '${');
-  return `#!/bin/sh\nraft_dir=${shellWord(folder)}\nraft_common=${shellWord(common)}\n${body}`;
+export function wrapperScript({ common, folder, own }: WrapperPaths): string {
+  const body = [PREAMBLE, CONFIG, REFS, SUBMODULE, LFS, HOOKS, DISPATCH].join('\n').replaceAll('%{', '${');
+  return `#!/bin/sh\nraft_dir=${shellWord(folder)}\nraft_common=${shellWord(common)}\nraft_own=${shellWord(own)}\n${body}`;
 }
 
 // `%{` stands for the shell's `${`. Names have a prefix, because assigning to an exported variable would change it for git.
@@ -40,7 +43,10 @@ fi
 # Tests that have their own home directory keep their own global configuration.
 is_users_home() { [ "$HOME:%{GIT_CONFIG_GLOBAL-}" = "%{RAFT_MANAGER_GIT_HOME-}" ]; }
 
+is_in_file_sandbox() { [ ! -w "$raft_common" ] && [ -w "$raft_own" ]; }
+
 run() {
+  if is_in_file_sandbox; then set -- -c "include.path=$raft_dir/include-sandboxed" "$@"; fi
   if [ -f "$raft_dir/global" ] && is_users_home; then export GIT_CONFIG_GLOBAL="$raft_dir/global"; fi
   if [ -f "$raft_dir/local" ]; then exec git -c "include.path=$raft_dir/include" "$@"; fi
   exec git "$@"
@@ -219,10 +225,17 @@ submodule() {
   exit $raft_status
 }`;
 
-const HOOKS = `
-# "git lfs install" would write the shared hooks and configuration, although the user's settings already apply here.
-lfs() { [ "%{1-}" = install ] && is_users_repository && plain config filter.lfs.process >/dev/null && exit; }
+const LFS = `
+lfs() {
+  is_users_repository || return
+  # An installation would write the shared hooks and configuration, although the user's settings already apply here.
+  [ "%{1-}" = install ] && plain config filter.lfs.process >/dev/null && exit
+  # A pull stores the pointers in git again. The alternate also lets it copy files from the user's store.
+  is_in_file_sandbox && mkdir -p "$raft_own/lfs/pointers" &&
+    export GIT_OBJECT_DIRECTORY="$raft_own/lfs/pointers" GIT_ALTERNATE_OBJECT_DIRECTORIES="$raft_common/objects"
+}`;
 
+const HOOKS = `
 # Installers ask where the hooks are, and get a copy of the directory. A relative core.hooksPath is not shared.
 rev_parse() {
   case " $* " in *' --git-path hooks'[/\\ ]*) is_users_repository || return ;; *) return ;; esac
