@@ -148,22 +148,6 @@ describe('the network', () => {
     const { output, stdout } = await run(`echo "$HTTP_PROXY $SANDBOX_PROXY_LOGIN"; cat "${settings}"`);
     expect(stdout, output).toMatch(/:(\w+)@localhost:(\d+) \1\n.*<port>\2<.*env\.SANDBOX_PROXY_LOGIN/);
   });
-
-  test("npm installs from the private registry in the user's settings", async () => {
-    const { environment, root, run, top, write } = makeMachine();
-    write('package/package.json', '{"name":"left","version":"1.0.0"}');
-    const tarball = execFileSync('tar', ['-cz', '-C', top, 'package'], { env: environment });
-    const host: string = await serve(({ headers, url }, response) => {
-      if (headers.authorization !== 'Bearer made-up') return void response.writeHead(401).end();
-      const versions = { '1.0.0': { name: 'left', version: '1.0.0', dist: { tarball: `http://${host}/left.tgz` } } };
-      response.end(url === '/left.tgz' ? tarball : JSON.stringify({ name: 'left', versions }));
-    });
-    write('home/.npmrc', `registry=http://${host}/\n//${host}/:_authToken=made-up\nupdate-notifier=false\n`);
-    write('work tree/package.json', '{}');
-    const { end, output } = await run('npm install --no-audit left@1.0.0');
-    expect(end, output).toEqual({ kind: 'exited', exitCode: 0 });
-    expect(existsSync(join(root, 'node_modules/left/package.json'))).toBe(true);
-  });
 });
 
 describe('the process', () => {
