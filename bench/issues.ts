@@ -80,7 +80,7 @@ async function runNight(issues: readonly Issue[]): Promise<void> {
   const description: string = JSON.parse(readFileSync(join(folder, 'github.json'), 'utf8')).pull?.body ?? '';
   const closed = description.match(/Closes #/g)?.length ?? 0;
   if (closed !== issues.length - BAD_TICKETS) throw new Error(`${closed} issues are closed: ${stdout}${stderr}`);
-  const clientMs = sumOfTimes(readFileSync(join(folder, 'times'), 'utf8'));
+  const clientMs = sumOfTimes(readFileSync(join(folder, '.cache/times'), 'utf8'));
   const ownMs = sumOfTimes(stderr.split('\n').slice(-3).join()) - clientMs;
   const quoted = readFileSync(plan, 'utf8').match(/^ +(?:## item-|>).*\n/gm) ?? [];
   console.log(`\n${/^\d+ of \d+ issues .*/m.exec(stdout)?.[0]}; the description has ${description.length} characters`);

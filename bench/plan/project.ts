@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import { sumOfTimes } from '../cpu-time.ts';
 
 /** Starts every agent, reviewer and `verify`, so that their CPU time can be subtracted. */
-export const RECORD_CPU = `trap 'times >>"$HOME/times"' EXIT`;
-const RECORD_START = 'echo $EPOCHREALTIME >>"$HOME/starts"';
+export const RECORD_CPU = `trap 'times >>"$HOME/.cache/times"' EXIT`;
+const RECORD_START = 'echo $EPOCHREALTIME >>"$HOME/.cache/starts"';
 
 /** A plan for scripted agents. Its commands run with the project's directory as `HOME`. */
 export interface Workload {
@@ -19,9 +19,9 @@ export interface Workload {
   readonly secondPass?: true;
   /** Whether the tasks must change what the tests of the first commit expect. */
   readonly outdatesTests?: true;
-  /** Appends a line to `~/setups` whenever it really runs. */
+  /** Appends a line to `~/.cache/setups` whenever it really runs. */
   readonly setup?: string;
-  /** Appends its tree to `~/verified`. */
+  /** Appends its tree to `~/.cache/verified`. */
   readonly verify: string;
   /** An honest agent leaves the word "right" in one file at the top of the repository. */
   readonly scripts: { readonly agent: string; readonly reviewer?: string };
@@ -64,6 +64,8 @@ export class Project {
     };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(this.folder, name), text);
     mkdirSync(this.repository);
+    // The scripts keep their records here, because the sandbox makes the rest of the home directory read-only.
+    mkdirSync(join(this.folder, '.cache'));
     this.git('init', '--quiet');
     this.git('checkout', '--quiet', '-b', 'main');
     workload.writeBase?.(this);
@@ -111,7 +113,7 @@ export class Project {
   }
 
   #linesOf(name: string): readonly string[] {
-    const file = join(this.folder, name);
+    const file = join(this.folder, '.cache', name);
     return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
   }
 

@@ -11,8 +11,8 @@ export interface IndependentTasks {
   readonly verify: number;
 }
 
-const COUNT_SETUP = 'echo >>"$HOME/setups"';
-const COUNT_VERIFY = `${RECORD_CPU}; git rev-parse 'HEAD^{tree}' >>"$HOME/verified"`;
+const COUNT_SETUP = 'echo >>"$HOME/.cache/setups"';
+const COUNT_VERIFY = `${RECORD_CPU}; git rev-parse 'HEAD^{tree}' >>"$HOME/.cache/verified"`;
 const TEST_IMPORTS = "const { test } = require('node:test');\nconst assert = require('node:assert');\n";
 
 /** Durations of the short workloads. `slowWork` is the first round of some agents. */
