@@ -5,6 +5,7 @@
  */
 import { statSync } from 'node:fs';
 import { orElse } from '#base/errors/errors.ts';
+import { isWithin } from '#base/shell/files.ts';
 import { ifInaccessible } from '#base/shell/restricted-paths.ts';
 import { spawnSync } from '#base/shell/spawn.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
@@ -86,7 +87,11 @@ function rulesOf({ masks = [], readable = [], readOnly, steps, unreadable, writa
     const found = orElse(() => statSync(path), ifInaccessible);
     return found === undefined ? [] : [{ path, access, isDirectory: found.isDirectory() }];
   });
-  return rules.sort((one, other) => one.path.length - other.path.length);
+  rules.sort((one, other) => one.path.length - other.path.length);
+  // A mount inside a writable directory would only keep tools from renaming, linking and removing files there.
+  const accessAround = (path: string, at: number) =>
+    rules.slice(0, at).findLast((one) => isWithin(one.path, path))?.access;
+  return rules.filter(({ access, path }, at) => access !== 'write' || (accessAround(path, at) ?? 'write') !== 'write');
 }
 
 function argumentsFor(rules: readonly Rule[]): readonly string[] {

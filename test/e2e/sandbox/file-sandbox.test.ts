@@ -53,10 +53,16 @@ test.each([
 test("a tool can download into its home, where the user's settings and programs stay read-only", async () => {
   const { home, run } = makeSteps();
   const mine = ['.cargo/config.toml', '.cargo/bin/tool', '.rustup/settings.toml', '.gradle/init.d/mine.gradle'];
-  const tools = ['.cargo/.global-cache', '.rustup/tmp/1.90', '.rustup/toolchains/stable', '.gradle/jdks/17'];
+  const tools = [
+    '.cargo/.global-cache',
+    '.cargo/registry/a',
+    '.rustup/tmp/1.90',
+    '.rustup/toolchains/stable',
+    '.gradle/jdks/17',
+  ];
   write(home, Object.fromEntries([...mine, ...tools].map((path) => [path, ''])));
   const script = `cd; for path in ${[...mine, ...tools].join(' ')}; do touch $path 2>/dev/null && echo $path; done
-    ln .rustup/tmp/1.90 .rustup/toolchains`;
+    ln .rustup/tmp/1.90 .rustup/toolchains; ln .cargo/registry/a .cargo/a`;
   expect(await run(script)).toEqual({ passes: true, output: `${tools.join('\n')}\n` });
   expect(await run('touch ~/.cargo/bin/tool', { paths: [join(home, '.cargo')] })).toMatchObject({ passes: true });
 });
