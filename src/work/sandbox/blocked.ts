@@ -66,9 +66,10 @@ export function withFileSandboxCause(reason: string, output: string, policy: San
   return SUDO_REFUSED.test(output) ? `${reason}; sudo does not work in the sandbox` : reason;
 }
 
-/** The existing paths that the file sandbox hides. */
-export function hiddenPathsOf({ steps, unreadable }: SandboxPolicy): readonly string[] {
-  return unreadable.filter((path) => existsSync(path) && !steps?.writable.includes(path));
+/** The existing paths that the file sandbox hides, whole or in part. */
+export function hiddenPathsOf({ masks = [], steps, unreadable }: SandboxPolicy): readonly string[] {
+  const hidden = new Set([...unreadable, ...masks.map(({ path }) => path)]);
+  return [...hidden].filter((path) => existsSync(path) && !steps?.writable.includes(path));
 }
 
 /** The absolute paths in the lines of `output` that report a refused write. */

@@ -52,8 +52,9 @@ export async function findNeededPaths(search: PathSearch): Promise<readonly stri
   const tryWithout = (closed: readonly string[]): Promise<readonly string[] | undefined> =>
     withCopies(closed, async (overlays) => {
       const unreadable = hidden.filter((path) => closed.includes(path));
+      const masks = policy.masks?.filter(({ path }) => closed.includes(path)) ?? [];
       const prefixOf = (own: SandboxPolicy): readonly string[] =>
-        overlays.prefix({ ...own, unreadable, readOnly: [...own.readOnly, ...hidden, ...closed] });
+        overlays.prefix({ ...own, masks, unreadable, readOnly: [...own.readOnly, ...hidden, ...closed] });
       return (await passes(prefixOf)) ? overlays.changedPaths(isParent) : undefined;
     });
   const changed = await tryWithout([]);

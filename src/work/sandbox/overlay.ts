@@ -38,10 +38,10 @@ export class Overlays {
   /** Like `fileSandboxPrefix`, but the copies replace the directories that `policy` makes read-only. */
   prefix(policy: SandboxPolicy): readonly string[] {
     const copies = new Map([...this.#scratch].map(([directory, scratch]) => [directory, join(scratch, 'merged')]));
-    const [bubblewrap = '', ...args] = fileSandboxPrefix(policy, this.#environment, copies);
+    const sandbox = fileSandboxPrefix(policy, this.#environment, copies);
     // Only the mounts are made as root.
     const user = ['--unshare-user', '--uid', String(process.getuid?.()), '--gid', String(process.getgid?.())];
-    return [...this.#mounting(), bubblewrap, ...user, ...args];
+    return [...this.#mounting(), ...sandbox.toSpliced(sandbox.indexOf('--dev-bind'), 0, ...user)];
   }
 
   /** The entries of the copied directories in which something has changed. One that `isParent` is replaced by its entries. */

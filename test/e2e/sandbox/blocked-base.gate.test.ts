@@ -18,6 +18,7 @@ function makeShop(check: string) {
     '.aws/config': 'made up',
     '.kube/config': 'made up',
     '.pgpass': 'made up',
+    '.npmrc': '//registry.npmjs.org/:_authToken=made-up',
   });
   const base = repository.git('rev-parse', 'HEAD');
   /** The reason of a failure, the message of an error, or `passed`. */
@@ -41,6 +42,7 @@ test.each([
   { why: 'writes a new directory', check: 'mkdir -p ~/.config/shop/a', says: '["~/.config/shop"]' },
   { why: 'silently writes its data', check: `${SILENT} echo more >>~/.shop/orders`, says: '["~/.shop"]' },
   { why: 'silently reads credentials', check: `${SILENT} grep -q made ~/.aws/config`, says: '["~/.aws"]' },
+  { why: "needs npm's token", check: `${SILENT} grep -q made ~/.npmrc`, says: '["~/.npmrc"]' },
   { why: 'deletes data in passing', check: 'rm -r ~/.shop || :; mkdir ~/.shopcache', says: '["~/.shopcache"]' },
   { why: 'writes the git directory', check: 'touch "$(git rev-parse --git-common-dir)/a"', says: '[".git"]' },
   { why: 'needs sudo', check: `echo 'sudo: The "no new privileges" flag is set'; false`, says: '"sandbox: off"' },
