@@ -73,7 +73,7 @@ export interface ActiveAttempt
   readonly environment: Readonly<Record<string, string>>;
   /** The merge queue's runs of the task's checks on a commit or tree, as far as this machine has kept them. */
   knownRuns(commit: string): Promise<readonly VerifyRun[]>;
-  /** Calls `ruleOutSandbox` after the task's checks have failed on `commit`, except on a helper. */
+  /** Calls `ruleOutSandbox` after the task's checks have failed on `commit`. */
   ruleOutSandbox(failure: Failure, commit: string | undefined): Promise<void>;
   /** Whether the user asked for exactly this change, so that it needs neither an approval nor a review. */
   isRequested?(commit: string): Promise<boolean>;
@@ -139,8 +139,8 @@ export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
       source: task.source ?? undefined,
     },
     environment,
-    ruleOutSandbox: async (failure: Failure, commit: string | undefined) =>
-      host.isHelper?.() ? undefined : ruleOutSandbox(worktree.place, { ...check, commit, failure }),
+    ruleOutSandbox: (failure: Failure, commit: string | undefined) =>
+      ruleOutSandbox(worktree.place, { ...check, commit, failure }),
     report(text: string, source?: OutputSource): void {
       if (source !== 'failure') transcript?.record({ type: 'check', text });
       lease.showProgress(text, source);

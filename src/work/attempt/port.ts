@@ -70,8 +70,8 @@ export interface AttemptHost extends Pick<ReviewedWorker, 'executor' | 'model'> 
   readonly hardBudget?: HardBudget;
   /** The other machines that could take the task. Absent for a claim, which cannot move to another machine. */
   readonly machines?: OtherMachines;
-  /** Whether this machine helps in a run that another one hosts. Absent for a claim. */
-  isHelper?(): boolean;
+  /** Whether this machine only helps in the run, and the base may yet pass on another. Absent for a claim. */
+  mayLeaveBase?(): boolean;
   /** Whether a worker with another client or account could review the task's work. Absent for a claim. */
   hasOtherReviewer?(): boolean;
 }

@@ -46,8 +46,8 @@ export interface GitWorkspaceOptions {
   variables(task: CheckedTask): Readonly<Record<string, string>>;
   /** Maximum concurrent runs of `verify` on this machine. Default: 1. */
   readonly verifyJobs?: number | undefined;
-  /** Whether this machine helps in a run that another one hosts. Default: false. */
-  isHelper?(): boolean;
+  /** Whether this machine only helps in the run, and the base may yet pass on another. Default: false. */
+  mayLeaveBase?(): boolean;
   /** The remote for decisions without tasks. Default: the remote of the tasks in the queue. */
   readonly remote?: string | undefined;
 }
@@ -74,8 +74,9 @@ export class GitWorkspace implements MergeWorkspace {
     this.tests = new StoredTestHistory(() => this.#open(), options.environment);
   }
 
-  whyUnable({ envFrom = [] }: CheckedTask): string | undefined {
-    return lackingVariable(this.#options.environment, envFrom);
+  whyUnable(task: CheckedTask): string | undefined {
+    const { environment } = this.#options;
+    return lackingVariable(environment, task.envFrom ?? []);
   }
 
   stack(order: Order): Promise<Candidate> {
@@ -183,8 +184,8 @@ export class GitWorkspace implements MergeWorkspace {
     });
     if (outcome.kind === 'passed') await recordPassedChecks(checkout.place, task);
     if (outcome.kind === 'passed' && confinement?.mode === 'auto') await recordBaseVerdict(checkout.place, task);
-    // The queue leaves out a helper on which the base fails, so that it does not stop the run.
-    if (outcome.kind === 'failed' && !this.#options.isHelper?.())
+    // The queue leaves out a helper on which the base fails, so only the host or the last machine stops the run.
+    if (outcome.kind === 'failed' && !this.#options.mayLeaveBase?.())
       await ruleOutSandbox(checkout.place, { ...step, commit, failure: outcome.failure, jobs, task });
     if (outcome.kind === 'passed' && stacked.length === 0) await recordVerifyOutput(checkout).catch(ifUnusable);
     if (stacked.length === 0 && outcome.kind === 'failed') {

@@ -3,11 +3,13 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { messageOf } from '#base/errors/errors.ts';
+import { sandboxObstacleIn } from '#base/errors/reasons.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { verifyOnce } from '#runs/result/verify-commit.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { PATH } from '../../support/shell/playground.ts';
 import { read, TestRepository, write } from '../../support/worktree/repository.ts';
+import { type Script, WorktreeSwarm } from '../../unit/work/attempt/worktree-swarm.ts';
 
 /** A repository in a home directory with data and made-up credentials, whose base has `check.sh`. */
 function makeShop(check: string) {
@@ -85,4 +87,20 @@ test.each(['setup', 'verify'])('a run stops for its %s, and is resumed with the 
   const resumed = await cli('runs', 'resume', '--json');
   expect(resumed.exitCode).toBe(0);
   expect(JSON.parse(resumed.stdout).tasks).toMatchObject([{ merged: true }]);
+});
+
+test.each([1, 2])('a run that only %i members work for gets the reason, and no failing base', async (agents) => {
+  const swarm = new WorktreeSwarm({ agents, isShared: true, level: 15, machines: 'several', verify: 'mkdir ~/.new' });
+  const reported = Promise.withResolvers<string>();
+  swarm.beforeCommand = (command) => {
+    if (command.kind === 'report-queue' && sandboxObstacleIn(command.waitsFor))
+      reported.resolve(command.waitsFor ?? '');
+  };
+  const edits: Script = ({ cwd, taskId }) => {
+    write(cwd, { [taskId]: '' });
+    return 'done';
+  };
+  const ended = swarm.work({ a: edits, b: edits }).then(JSON.stringify);
+  expect(await Promise.race([reported.promise, ended])).toContain('sandboxPaths: ["~/.new"]');
+  expect(swarm.log.machine.queues.get('r1')?.failure).toBeUndefined();
 });

@@ -11,7 +11,7 @@ import { recordDigest } from '../goal/record-digest.ts';
 import { endFinishedRepairs } from '../goal/repair.ts';
 import { advanceRounds } from '../goal/round-progress.ts';
 import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
-import { awaitedMachine } from '../queue/machines.ts';
+import { awaitedMachine, mayLeaveBase } from '../queue/machines.ts';
 import { decideLanding, decideMerge, recordMerge, rejectMerge } from '../queue/merge-decision.ts';
 import { enqueue, reportPhase, withdraw } from '../queue/merge-request.ts';
 import { endIdleDelays, expireQueue, releaseQueue, reportQueue, startQueue, takeQueue } from '../queue/queue-lease.ts';
@@ -315,6 +315,11 @@ export class TaskMachine {
   /** The machine on which `commit` has passed the commands of the task, if it is the head and that machine is down. */
   awaitedMachine(taskId: string, commit: string): string | undefined {
     return awaitedMachine(this.#state, { taskId, commit });
+  }
+
+  /** Whether the instance only helps in the run, and a base that fails there may yet pass on another machine. */
+  mayLeaveBase(instanceId: string, runId = ''): boolean {
+    return mayLeaveBase(this.#state, runId, this.#state.instances.get(instanceId)?.machine);
   }
 
   /** The assignments that the coordinator should propose at wall clock `at`. */

@@ -185,6 +185,16 @@ export function awaitedMachine(
   return isDown && checkKeyOf(state, taskId) === checkKeyOf(state, passed.taskId) ? passed.machine : undefined;
 }
 
+/** Whether `machine` helps in a shared run, and the head may yet pass on another machine if it fails on this one. */
+export function mayLeaveBase(state: MachineState, runId: string, machine: string | undefined): boolean {
+  const queue = state.queues.get(runId);
+  const { host = machine } = state.runs.get(runId)?.plan.sharing ?? {};
+  if (queue === undefined || queue.failure !== undefined || host === machine) return false;
+  const { failing, passed } = queue.machines ?? {};
+  const candidates = [...machinesOf(state, queue), ...(passed === undefined ? [] : [passed.machine])];
+  return candidates.some((one) => one !== machine && !isAmong(failing?.machines, one));
+}
+
 /** The part of a `QueueView` about machines, which has it from level 8. */
 export interface MachinesView {
   /** The machines that leave the queue to others. */

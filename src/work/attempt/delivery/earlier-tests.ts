@@ -213,7 +213,10 @@ async function runTrials(
         await makeClean(checkout, trial, { signal });
         // Further runs follow only a failure, which a reused setup may have caused.
         const outcome = await runChecks(options, checkout, { commit: trial, isFresh: runs > 1, verify });
-        if (subject === 'base') machineFault = machineFaultIn(outcome, { ...options, baseline });
+        if (subject !== 'base' || outcome.failure === undefined) return outcome;
+        machineFault = machineFaultIn(outcome, { ...options, baseline });
+        // The tests that fail on the base are excused, so the sandbox must not be their cause.
+        if (machineFault === undefined) await options.ruleOutSandbox(outcome.failure, trial);
         return outcome;
       });
     }, reviewed);
@@ -269,7 +272,6 @@ async function runChecks(
     ...present({ directory, report, timeline }),
   };
   const outcome = await checkCleanUnlessOutage(checkout, { ...step, setupKey, ...check, jobs: host.verifyJobs, setup });
-  if (outcome.kind === 'failed') await options.ruleOutSandbox(outcome.failure, check.commit);
   const { isSetupReused, tests } = outcome;
   return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, isSetupReused, tests };
 }

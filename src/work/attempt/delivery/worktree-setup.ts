@@ -62,7 +62,8 @@ export async function setUpWorktree(attempt: ActiveAttempt, state: WorktreeState
   };
   const runAndDiagnose = async (): Promise<CheckOutcome> => {
     const outcome = await ruleOutOutage(worktree, check, run);
-    if (outcome.kind === 'failed') await attempt.ruleOutSandbox(outcome.failure, check.commit);
+    if (outcome.kind === 'failed' && !host.mayLeaveBase?.())
+      await attempt.ruleOutSandbox(outcome.failure, check.commit);
     return outcome;
   };
   const untilDecided = async (): Promise<Failure | undefined> => {

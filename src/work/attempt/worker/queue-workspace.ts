@@ -18,16 +18,10 @@ export function mergeSettingsOf(options: AttemptOptions): MergeSettings {
       new GitWorkspace({
         ...options,
         variables,
-        isHelper: () => isHelperIn(options, queue),
+        mayLeaveBase: () => options.machine.mayLeaveBase(options.instanceId, queue),
         place: () => resultPlaceOf(options, queue),
       }),
   };
-}
-
-/** Whether the run is shared, and another machine than that of the instance hosts it. */
-export function isHelperIn({ instanceId, machine }: AttemptOptions, runId: string | undefined): boolean {
-  const sharing = machine.runs.get(runId ?? '')?.plan.sharing;
-  return sharing !== undefined && sharing.host !== machine.instances.get(instanceId)?.machine;
 }
 
 /** Where the instance's clone has the result of this name. @throws SwarmError BAD_INPUT outside a repository. */

@@ -46,7 +46,7 @@ import { type AssignedTask, LocalLease } from './local-lease.ts';
 import { OtherClients } from './other-clients.ts';
 import { withOvertime } from './overtime.ts';
 import { PassCalls, whyNoPass } from './pass-calls.ts';
-import { instanceVariables, isHelperIn } from './queue-workspace.ts';
+import { instanceVariables } from './queue-workspace.ts';
 import { refuseAttempt } from './refusal.ts';
 import { runRole } from './role-attempt.ts';
 import { confinementOfAttempt } from './strict-attempt.ts';
@@ -110,7 +110,7 @@ class WorkerAttempt {
       hasPostHook: options.hooks.kind !== 'denied' && options.definition.hooks.post.length > 0,
       trace: options.tracer?.attemptOf(record, fence),
       hardBudget: { changes: assigned.changes, left: () => machine.hardBudgetLeft(record.runId, record) },
-      isHelper: () => isHelperIn(options, record.runId),
+      mayLeaveBase: () => machine.mayLeaveBase(agent, record.runId),
       hasOtherReviewer: () => this.#mayHandOver && this.#others.mayReview(),
       machines: {
         mayTakeOver: () => machine.hasUntriedMachine(agent, record.id, Date.now()),

@@ -245,3 +245,20 @@ describe('the next task', () => {
     expect(assignee(log)).toEqual([machine]);
   });
 });
+
+test.each<{ why: string; machines: string; failing?: string; asks?: string; mayLeave: boolean }>([
+  { why: 'a member beside the host', machines: 'host m', mayLeave: true },
+  { why: 'the host', machines: 'host m', asks: 'host', mayLeave: false },
+  { why: 'a member that works alone', machines: 'm', mayLeave: false },
+  { why: 'the first of two members', machines: 'm n', mayLeave: true },
+  { why: 'the last of two members', machines: 'm n', failing: 'n', mayLeave: false },
+])('whether the base is left to another machine by $why', ({ asks = 'm', failing, machines, mayLeave }) => {
+  const log = new SharedQueue(['host', ...machines.split(' ').filter((one) => one !== 'host')]);
+  log.submitWork('a');
+  if (!machines.includes('host')) log.lose('host');
+  if (failing !== undefined) {
+    const base = { commit: log.view.head, failure: 'it fails', taskId: log.view.requests[0]?.taskId };
+    log.ok({ kind: 'report-queue', ...log.take(failing), base });
+  }
+  expect(log.machine.mayLeaveBase(asks, 'r')).toBe(mayLeave);
+});

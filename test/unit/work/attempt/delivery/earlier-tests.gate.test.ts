@@ -36,7 +36,7 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     host: {},
     knownRuns: async () => [],
     lease: { level: async () => 6 },
-    ruleOutSandbox: async () => undefined,
+    ruleOutSandbox: async (): Promise<void> => undefined,
     setupKey: 'key',
   };
   const git = (...args: readonly string[]) => repository.in(worktree.path, ...args);
@@ -46,7 +46,7 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     git('commit', '--quiet', '--allow-empty', '--message', 'work');
     return checkEarlierTests(options, { ...order, start, commit: git('rev-parse', 'HEAD') });
   };
-  return { check, git, repository, runs: () => (existsSync(log) ? read(log).length : 0) };
+  return { check, git, options, repository, runs: () => (existsSync(log) ? read(log).length : 0) };
 }
 
 test('names the test that fails without its edit, and does not run the same files again', async () => {
@@ -102,6 +102,12 @@ test('a pass takes one run, which counts until the source changes', async () => 
   expect(await check({ 'app/value.golden': '5\n6\n7\n' })).toEqual(passed);
   expect(runs()).toBe(1);
   expect(await check({ 'app/value': '7\n' })).toMatchObject({ finding: expect.stringContaining('exit code 1') });
+});
+
+test('a test that fails on the base is not excused if the sandbox is the cause', async () => {
+  const { check, options } = await openTask(GOLDEN, { verify: 'echo 1..1; echo not ok 1 - value; false' });
+  options.ruleOutSandbox = () => Promise.reject(new Error('blocked'));
+  await expect(check(CHEAT)).rejects.toThrow('blocked');
 });
 
 test('a task that fails its own tests gets that failure instead of a hold', async () => {
