@@ -16,6 +16,7 @@ import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import { confinementOf } from '../executors/trust/task-confinement.ts';
 import { lockOneOf } from '../git/locks.ts';
 import { type RunPlace, treeOf, type Worktree } from '../git/place.ts';
+import { whyUnfitForRemoteTask } from '../sandbox/unconfined-steps.ts';
 import { markBuildOutput, missingFrom } from '../worktree/commit/ignored-files.ts';
 import { recordVerifyOutput } from '../worktree/commit/verify-output.ts';
 import { worktreeOf } from '../worktree/diff/task-work.ts';
@@ -76,7 +77,7 @@ export class GitWorkspace implements MergeWorkspace {
 
   whyUnable(task: CheckedTask): string | undefined {
     const { environment } = this.#options;
-    return lackingVariable(environment, task.envFrom ?? []);
+    return lackingVariable(environment, task.envFrom ?? []) ?? whyUnfitForRemoteTask(task, environment);
   }
 
   stack(order: Order): Promise<Candidate> {

@@ -4,6 +4,7 @@ import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
+import { whyUnfitForRemoteTask } from '../../sandbox/unconfined-steps.ts';
 import { type FailedAttempt, failed } from '../outcome.ts';
 import type { AttemptContext } from './attempt-context.ts';
 import { foreignModel, whyNoClient, whyUnfitForRun } from './fitness.ts';
@@ -39,7 +40,7 @@ async function refuseAsWorker(
   others: OtherClients,
 ): Promise<FailedAttempt | undefined> {
   const { environment, executor, instanceId, machine } = options;
-  const { id, spec } = record;
+  const { id, runId, spec } = record;
   const impossible = executor.refuse({ id: bareId(id), run: spec.run, prompt: spec.prompt });
   // A role may have another executor.
   if (impossible !== undefined && spec.role === undefined) return failed(impossible, { next: 'final' });
@@ -51,6 +52,6 @@ async function refuseAsWorker(
   const lacking = lackingVariable(environment, spec.envFrom ?? []);
   // The task is retried, because another machine may have the variable.
   if (lacking !== undefined) return failed(lacking, { code: 'MISSING_VARIABLE' });
-  const unconfined = await whyNotConfined(spec, options);
+  const unconfined = (await whyNotConfined(spec, options)) ?? whyUnfitForRemoteTask({ ...spec, runId }, environment);
   return unconfined === undefined ? undefined : failed(unconfined, { code: 'SANDBOX_UNAVAILABLE' });
 }

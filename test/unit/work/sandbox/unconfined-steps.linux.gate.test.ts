@@ -8,10 +8,12 @@ import { planRun } from '#runs/prepare/plan.ts';
 import { runSettings } from '#surfaces/cli/plan/run-overview.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { tasksOfOtherMachine } from '#work/attempt/worker/fitness.ts';
+import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import { NO_SANDBOX } from '#work/sandbox/availability.ts';
-import { lacksFileSandbox } from '#work/sandbox/unconfined-steps.ts';
+import { lacksFileSandbox, whyUnfitForRemoteTask } from '#work/sandbox/unconfined-steps.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { SharedQueue } from '../../../support/tasks/shared-queue.ts';
+import { WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 
 type Sandbox = 'working' | 'broken' | 'disabled';
 
@@ -70,4 +72,26 @@ test.each<{ why: string; worker: string; sandbox: Sandbox; keys?: object; isUnfi
   log.add('a', {}, { ...keys });
   const tasks = tasksOfOtherMachine({ instanceId: worker, machine: log.machine }, 'r');
   expect(lacksFileSandbox(tasks, openMachine(sandbox).environment)).toBe(isUnfit);
+});
+
+test.each<{ why: string; sandbox?: Sandbox; keys?: object; isUnfit: boolean }>([
+  { why: 'no sandbox', isUnfit: true },
+  { why: 'a sandbox', sandbox: 'working', isUnfit: false },
+  { why: 'a disabled sandbox', sandbox: 'disabled', isUnfit: false },
+  { why: '--sandbox off', keys: { sandbox: 'off' }, isUnfit: false },
+  { why: 'no remote', keys: { worktree: { verify: 'make' } }, isUnfit: false },
+  { why: 'a run, which has its own rule', keys: { runId: 'r' }, isUnfit: false },
+])('task add --remote, with $why', ({ isUnfit, keys, sandbox = 'broken' }) => {
+  const task = { worktree: { remote: 'origin', verify: 'make' }, ...keys };
+  expect(whyUnfitForRemoteTask(task, openMachine(sandbox).environment) !== undefined).toBe(isUnfit);
+});
+
+test('a member without a sandbox neither starts nor verifies a task of task add --remote', async () => {
+  const { PATH } = openMachine('broken').environment;
+  const environment = { PATH, [NO_SANDBOX]: '' };
+  const swarm = new WorktreeSwarm({ environment, level: 15, machines: 'several', verify: 'true' });
+  const { a } = await swarm.work({ a: () => 'done' }, { a: { retries: 0 } });
+  expect([a?.reason, swarm.calls]).toEqual([expect.stringContaining('has no sandbox'), []]);
+  const queue = new GitWorkspace({ environment } as never);
+  expect(queue.whyUnable({ worktree: { remote: 'origin', verify: 'true' } } as never)).toContain('has no sandbox');
 });
