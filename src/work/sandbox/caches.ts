@@ -1,9 +1,17 @@
 import { type Dirent, existsSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { ifSwarmError, isSystemError, orElse } from '#base/errors/errors.ts';
-import { isWithin, mkdirSync } from '#base/shell/files.ts';
+import { isWithin } from '#base/shell/files.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
-import { canonical, entriesIn, installedPath, pathEntries, readSettings, UserDirectories, unique } from './paths.ts';
+import {
+  canonical,
+  entriesIn,
+  installedPath,
+  pathEntries,
+  readSettings,
+  tryToCreate,
+  UserDirectories,
+  unique,
+} from './paths.ts';
 
 interface Caches {
   /** The programs that use the caches. Missing directories are created if one of these is installed. */
@@ -112,7 +120,8 @@ export function packageCaches(environment: Environment, excluded: readonly strin
   const isCache = (path: string): boolean => !kept.some((one) => isWithin(path, one)) && !programFolders.includes(path);
   const caches = cachesOf(user).flatMap(({ paths, programs }) => {
     const candidates = paths.map(canonical).filter(isCache);
-    if (programs.some((program) => installedPath(program, environment))) for (const path of candidates) create(path);
+    if (programs.some((program) => installedPath(program, environment)))
+      for (const path of candidates) tryToCreate(path, 0o700);
     return candidates.filter(existsSync);
   });
   return unique(caches);
@@ -152,7 +161,7 @@ export function toolDirectories(environment: Environment): Record<'writable' | '
     ...ifInstalled('gem', data('gem')),
     ...ifInstalled('micromamba', [...data('mamba/pkgs'), ...user.inHome('.conda')]),
   ];
-  for (const path of created) create(path);
+  for (const path of created) tryToCreate(path, 0o700);
   const downloads = [
     ...user.named('GEM_HOME', 'UV_PYTHON_INSTALL_DIR', 'PLAYWRIGHT_BROWSERS_PATH', 'CCACHE_DIR'),
     ...data('uv/python', 'gem', 'mise', 'virtualenv', 'virtualenvs', 'hatch', 'NuGet'),
@@ -170,12 +179,4 @@ export function toolDirectories(environment: Environment): Record<'writable' | '
       .filter(belongsToUser)
       .map(({ name, parentPath }) => join(parentPath, name)),
   };
-}
-
-/** Creates a cache directory. A cache that cannot be created is left out. Its package manager reports that when it needs it. */
-function create(path: string): void {
-  orElse(
-    () => mkdirSync(path, { recursive: true, mode: 0o700 }),
-    (error) => (isSystemError(error) ? undefined : ifSwarmError(error)),
-  );
 }

@@ -19,6 +19,7 @@ interface Rule {
   readonly path: string;
   readonly access: 'read' | 'write' | 'none';
   readonly isDirectory: boolean;
+  /** A writable directory that is mounted in place of a read-only one. */
   readonly copy?: string | undefined;
 }
 
@@ -73,6 +74,7 @@ export function fileSandboxPrefix(
 function rulesOf({ masks = [], readable = [], readOnly, steps, unreadable, writable }: SandboxPolicy): readonly Rule[] {
   const granting = (access: Rule['access'], paths: readonly string[] = []) =>
     paths.map((path) => [path, access] as const);
+  // On Linux, `maskPrefix` mounts a substitute over each masked file, so those need no rule.
   const mounted = new Set(process.platform === 'darwin' ? [] : masks.map(({ path }) => path));
   const accessByPath = new Map([
     ...granting('read', [...readOnly, ...(steps?.readOnly ?? [])]),

@@ -1,7 +1,8 @@
 import { type Dirent, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
-import { basename, dirname, isAbsolute, join } from 'node:path';
-import { ifCode, orElse } from '#base/errors/errors.ts';
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import { ifCode, ifSwarmError, isSystemError, orElse } from '#base/errors/errors.ts';
+import { mkdirSync } from '#base/shell/files.ts';
 import { findProgram } from '#base/shell/parent-shell.ts';
 import { absolutePath } from '#base/shell/program.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
@@ -34,6 +35,14 @@ export function installedPath(program: string, environment: Environment): string
 /** The entries of a directory; none if it cannot be read. */
 export function entriesIn(directory: string): readonly Dirent[] {
   return orElse(() => readdirSync(directory, { withFileTypes: true }), ifInaccessible) ?? [];
+}
+
+/** Creates a directory for confined commands, which could not. A failure is ignored, because a command that needs it reports that. */
+export function tryToCreate(path: string, mode?: number): void {
+  orElse(
+    () => mkdirSync(path, { recursive: true, mode }),
+    (error) => (isSystemError(error) ? undefined : ifSwarmError(error)),
+  );
 }
 
 /** Maximum number of paths that `pathsBelow` lists. A link may lead to a tree of any size. */
@@ -95,6 +104,11 @@ export class UserDirectories {
 
   inHome(...names: readonly string[]): string[] {
     return names.map((name) => join(this.home, name));
+  }
+
+  /** The absolute form of a path that starts with `~/` or is relative to `directory`. */
+  resolve(directory: string, path: string): string {
+    return path.startsWith('~/') ? join(this.home, path.slice(2)) : resolve(directory, path);
   }
 
   config(...names: readonly string[]): string[] {

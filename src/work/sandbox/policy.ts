@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { PACKAGE_ROOT } from '#base/package-root.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { gitFolderOf, sharedFolder } from '#base/shell/git.ts';
@@ -7,11 +7,12 @@ import { statePlaces } from '#base/state/state-layout.ts';
 import { stateAround, trustFolder } from '#base/state/user-folder.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { clientFiles } from '../clients/catalog.ts';
-import { packageCaches, toolDirectories } from './caches.ts';
-import { credentialPaths, dockerFiles } from './credentials.ts';
+import { packageCaches } from './caches.ts';
+import { credentialPaths } from './credentials.ts';
 import { createMasks, type Mask, pathsToDeny } from './masks.ts';
-import { canonical, entriesIn, pathEntries, UserDirectories, unique } from './paths.ts';
+import { canonical, entriesIn, pathEntries, unique } from './paths.ts';
 import { PUBLIC_REGISTRIES, userRegistries } from './registries.ts';
+import { fileSandboxPaths, type StepPaths } from './step-paths.ts';
 
 /** What a confined process may do. Paths are absolute and canonical. Everything that is not listed is read-only. */
 export interface SandboxPolicy {
@@ -37,15 +38,7 @@ export interface SandboxPolicy {
   readonly allowsNesting?: boolean;
   /** `TMPDIR` of all commands, and one of `writable`. Default: a new directory for each command. */
   readonly temporary?: string;
-  /** What differs for `setup` and `verify`. */
   readonly steps?: StepPaths;
-}
-
-interface StepPaths {
-  /** The paths that are read-only in the file sandbox, which leaves all unlisted paths writable. */
-  readonly readOnly: readonly string[];
-  /** The paths that they may read and write besides `writable`, even if those are hidden from other commands. */
-  readonly writable: readonly string[];
 }
 
 export interface PolicyRequest {
@@ -109,13 +102,14 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
     join(PACKAGE_ROOT, 'dist', 'bin'),
   ];
   const listed = (request.paths ?? []).map(canonical);
+  // A listed path that holds a secret is opened only to `setup` and `verify`.
   const isHidden = (path: string): boolean =>
     unreadable.some((hidden) => isWithin(hidden, path)) || masks.some((mask) => mask.path === path);
   const writable = unique([root, ...caches, ...listed.filter((path) => !isHidden(path))]);
   const isWritable = (path: string): boolean => writable.some((folder) => isWithin(folder, path));
   // These wrappers are the `git` in a task's PATH, so they must stay readable.
   const gitWrappers = canonical(join(trustFolder(environment), 'worktrees', 'git-wrappers'));
-  const files = mode === 'auto' ? fileSandboxPaths(request, isLinkedWorktree ? gitDir : undefined) : undefined;
+  const ownGitDir = isLinkedWorktree ? gitDir : undefined;
   return {
     mode,
     unasked,
@@ -128,31 +122,11 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
     masks,
     readable: [gitWrappers, ...masks.flatMap(({ substitute, variable }) => (variable ? substitute : []))],
     hosts: unique([...PUBLIC_REGISTRIES, ...registries, ...hosts]),
-    steps: {
-      readOnly: files?.readOnly ?? [],
-      writable: [...(files ? [...files.writable, gitWrappers] : []), ...listed],
-    },
+    steps:
+      mode === 'auto'
+        ? fileSandboxPaths({ ...request, opened: [gitWrappers, ...listed], ownGitDir })
+        : { readOnly: [], writable: listed },
   };
-}
-
-/**
- * The paths of the file sandbox.
- *
- * @param ownGitDir - the git directory of a linked worktree, which has only its index and submodules.
- */
-function fileSandboxPaths(
-  { checkouts = [], environment, paths = [], root }: PolicyRequest,
-  ownGitDir: string | undefined,
-): StepPaths {
-  const user = new UserDirectories(environment);
-  const home = canonical(user.home);
-  // The directory around a worktree also receives those that are created while the command runs.
-  const [neighbours, own] = ownGitDir === undefined ? [[], []] : [[dirname(root)], [ownGitDir]];
-  const tools = toolDirectories(environment);
-  const settings = tools.readOnly.filter((path) => !paths.some((listed) => isWithin(canonical(listed), path)));
-  const readOnly = [home, ...checkouts, ...neighbours, ...settings, ...dockerFiles(user)].map(canonical);
-  const writable = ['/tmp', ...user.named('TMPDIR'), ...tools.writable, ...own].map(canonical);
-  return { readOnly: readOnly.filter((path) => path !== '/'), writable: writable.filter((path) => path !== home) };
 }
 
 /**

@@ -36,7 +36,7 @@ export const REPOSITORY_SETTINGS: readonly string[] = [
 ];
 
 /** The user's and the system's settings of package managers, each with the file name that determines its format. */
-function settingsFiles(user: UserDirectories): readonly (readonly [path: string, name: string])[] {
+export function settingsFiles(user: UserDirectories): readonly (readonly [path: string, name: string])[] {
   const files = [
     ...user.inHome('.npmrc', '.yarnrc', '.yarnrc.yml', '.pip/pip.conf', '.m2/settings.xml'),
     ...user.preferences('pnpm/rc', 'pnpm/auth.ini', 'pnpm/config.yaml'),
@@ -52,19 +52,6 @@ function settingsFiles(user: UserDirectories): readonly (readonly [path: string,
     ...user.named('UV_CONFIG_FILE').map((file) => [file, 'uv.toml'] as const),
   ];
   return [...files.map((file) => [file, basename(file)] as const), ...named];
-}
-
-/** The files in which package managers may find the login of a registry. */
-export function userRegistryFiles(environment: Environment): readonly string[] {
-  const user = new UserDirectories(environment);
-  return [
-    ...settingsFiles(user).map(([path]) => path),
-    ...user.named('NETRC'),
-    ...user.inHome('.netrc', '.pypirc', '.bunfig.toml', '.bundle/config', '.composer/auth.json', '.docker/config.json'),
-    ...user.config('composer/auth.json', 'pypoetry/auth.toml'),
-    ...user.under('CARGO_HOME', '.cargo', 'credentials', 'credentials.toml'),
-    ...user.under('GRADLE_USER_HOME', '.gradle', 'gradle.properties'),
-  ];
 }
 
 /** The registries in the user's and the system's settings, and in the environment. */

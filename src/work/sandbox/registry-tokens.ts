@@ -1,8 +1,8 @@
-/** Removes the tokens of public registries from the settings of package managers. They are needed only to publish. */
+/** Finds the logins of registries in the user's settings, and removes those of public ones, which only publishing needs. */
 import { PUBLIC_REGISTRY, withoutPublicLogins } from '#base/shell/tool-variables.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { UserDirectories } from './paths.ts';
-import { hostsIn } from './registries.ts';
+import { hostsIn, settingsFiles } from './registries.ts';
 
 /** The files of a kind, and a function that returns the text of one without its secrets. */
 export type SecretFilter = readonly [paths: readonly string[], filter: (text: string) => string];
@@ -48,7 +48,7 @@ export function registryFilters(user: UserDirectories, environment: Environment)
     ],
     [
       user.under('CARGO_HOME', '.cargo', 'credentials', 'credentials.toml', 'config', 'config.toml'),
-      without(/(?<=^\[registry\][^[]*)^ *token *=.*/gm),
+      without(/^(?= *token *=)(?<=^\[registry\][^[]*).*/gm),
     ],
     [user.inHome('.m2/settings.xml'), withoutMavenLogins],
     [
@@ -60,6 +60,17 @@ export function registryFilters(user: UserDirectories, environment: Environment)
       [...user.inHome('.nuget/NuGet/NuGet.Config'), ...user.config('NuGet/NuGet.Config')],
       without(/<apikeys>.*?<\/apikeys>/gis),
     ],
+  ];
+}
+
+/** The files in which package managers may find the login of a registry. */
+export function userRegistryFiles(user: UserDirectories): readonly string[] {
+  return [
+    ...settingsFiles(user).map(([path]) => path),
+    // NuGet writes every setting as `key="NAME"`, so the search would take the names for secrets.
+    ...registryFilters(user, {}).flatMap(([paths]) => paths.filter((path) => !path.endsWith('/NuGet.Config'))),
+    ...user.inHome('.bundle/config', '.composer/auth.json', '.docker/config.json'),
+    ...user.config('composer/auth.json'),
   ];
 }
 

@@ -11,12 +11,12 @@ import { type Match, tokensIn } from './tokens.ts';
 /** Returns a copy of `data` with filtered strings, also inside arrays, maps and plain objects. */
 export type Filter = <T>(data: T) => T;
 
-/** Reads the secrets anew for each text, because a port may be open for days. */
+/** Opens a filter with the current secrets. A port calls it for each text, because it may be open for days. */
 export type FilterSource = () => Promise<Filter>;
 
-/** No secret is shorter than this, so hiding one never makes a text exceed a limit. */
+/** What replaces a secret. No secret is shorter, so hiding one never makes a text exceed a limit. */
 const HIDDEN = '***';
-/** The fields by which a program or a forge finds something. A weak password may be a part of their values. */
+/** The fields by which a program or a forge finds something. They are not filtered, because a weak password may be a part of them. */
 const IDENTIFIERS: ReadonlySet<string> = new Set(['branch', 'commit', 'head', 'id', 'revision', 'source', 'url']);
 const URL_PASSWORD = /(:\/\/[^\s/:@]{0,100}:)[^\s/@"$<{]{8,200}(?=@)/g;
 /** Matches a private key from its header to its end, or as far as a key can reach. */
@@ -44,6 +44,7 @@ export function valueFilter(values: readonly SecretValue[]): Filter {
   return filterOf(valueHider(values));
 }
 
+/** The filter that applies `change` to each string. */
 function filterOf(change: (text: string) => string): Filter {
   const filterText = (text: string): string => {
     // Renderers drop colours and invisible characters, which joins the parts of a secret or a path that those divide.
@@ -63,6 +64,7 @@ function filterOf(change: (text: string) => string): Filter {
   return <T>(data: T) => filter(data) as T;
 }
 
+/** Returns a function that hides `values` in a text, and each word that has a piece of one with both letters and digits. */
 function valueHider(values: readonly SecretValue[]): (text: string) => string {
   const valuesIn = searchFor(values);
   const words = values.flatMap(({ value }) => value.match(WORD) ?? []);

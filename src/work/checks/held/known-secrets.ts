@@ -1,10 +1,10 @@
 /** Collects the secrets that tasks can get on this machine, from every source. What it learns stays in memory. */
-import { basename, join, resolve } from 'node:path';
+import { basename, join } from 'node:path';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { CLIENTS, clientFiles } from '../../clients/catalog.ts';
 import { entriesIn, pathsBelow, readSettings, UserDirectories, unique } from '../../sandbox/paths.ts';
-import { userRegistryFiles } from '../../sandbox/registries.ts';
+import { userRegistryFiles } from '../../sandbox/registry-tokens.ts';
 import { isSecretPath } from '../../worktree/files/secret-files.ts';
 import { type SecretValue, secretValuesOf, variableSecrets } from './secret-values.ts';
 import { readUserSecrets, type UserSecrets } from './user-secrets.ts';
@@ -35,18 +35,13 @@ export function handedSecrets(checkout: string, { environment, tasks }: Handover
   const variables = [environment, ...tasks.map(({ env = {} }) => env)].flatMap((one) => Object.entries(one));
   const user = new UserDirectories(environment);
   const listed = unique(tasks.flatMap(({ sandboxPaths = [] }) => sandboxPaths))
-    .map((path) =>
-      resolve(
-        checkout,
-        path.replace(/^~(?=\/)/, () => user.home),
-      ),
-    )
+    .map((path) => user.resolve(checkout, path))
     .flatMap((top) => pathsBelow(top).filter((path) => path === top || isSecretPath(path)));
   const logins = CLIENTS.flatMap((client) => client.credentials(user));
   const inFiles = unique([
     ...listed,
     ...logins,
-    ...userRegistryFiles(environment),
+    ...userRegistryFiles(user),
     ...clientSettings(checkout, environment),
   ]).flatMap((source) => {
     const text = readSettings(source)?.toString() ?? '';

@@ -1,11 +1,9 @@
 /** The sandbox policy of a task, and the confinement of `setup`, `verify` and the other commands that run its files. */
-import { join, resolve } from 'node:path';
-import { ifSwarmError, isSystemError, orElse } from '#base/errors/errors.ts';
-import { mkdirSync } from '#base/shell/files.ts';
+import { join } from 'node:path';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { locateProject } from '#base/state/state-layout.ts';
 import { hasFileSandbox } from '../../sandbox/file-sandbox.ts';
-import { canonical, UserDirectories } from '../../sandbox/paths.ts';
+import { canonical, tryToCreate, UserDirectories } from '../../sandbox/paths.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
 import { checkoutSecrets } from '../../worktree/files/checkout-secrets.ts';
 import { isSecretPath } from '../../worktree/files/secret-files.ts';
@@ -35,18 +33,11 @@ export function taskPolicy({ spec, swarmRoot, workspace, ...request }: TaskPolic
   const { hosts } = taskHosts(spec, workspace, request.environment);
   const others = checkouts.filter((path) => path === top || path !== canonical(request.root));
   const secretFiles = checkoutSecrets(top, others);
-  const { home } = new UserDirectories(request.environment);
-  const paths = (spec.sandboxPaths ?? []).map((path) =>
-    canonical(path.startsWith('~/') ? join(home, path.slice(2)) : resolve(top, path)),
-  );
+  const user = new UserDirectories(request.environment);
+  const paths = (spec.sandboxPaths ?? []).map((path) => canonical(user.resolve(top, path)));
   const policy = sandboxPolicy({ ...request, checkouts, hosts, paths, secretFiles, stateDirs });
-  // A missing secret such as `.env` is a file that this machine lacks. A command that needs a path reports its absence.
-  for (const path of paths.filter((one) => policy.writable.includes(one) && !isSecretPath(one))) {
-    orElse(
-      () => mkdirSync(path, { recursive: true }),
-      (error) => (isSystemError(error) ? undefined : ifSwarmError(error)),
-    );
-  }
+  // A missing secret such as `.env` is a file that this machine lacks, so no directory takes its place.
+  for (const path of paths) if (policy.writable.includes(path) && !isSecretPath(path)) tryToCreate(path);
   return policy;
 }
 

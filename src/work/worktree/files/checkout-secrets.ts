@@ -13,10 +13,8 @@ const MAX_FILES = 2000;
 /** A search is reused for this multiple of its duration, so searching takes 2 % of the time in a checkout of any size. */
 const REUSE_FACTOR = 50;
 
-const searches = new Map<
-  string,
-  { readonly files: readonly string[]; readonly stamp: string; readonly until: number }
->();
+/** The latest search of each checkout. It may be reused `until` that time, while the checkout has the same `stamp`. */
+const searches = new Map<string, Readonly<{ files: readonly string[]; stamp: string; until: number }>>();
 
 /**
  * The canonical paths of the secret files in those `checkouts` of a repository that are the user's. A worktree with a
@@ -40,7 +38,7 @@ function shallowest(paths: readonly string[]): readonly string[] {
 function recentSecretsIn(checkout: string): readonly string[] {
   // A submodule need not be checked out.
   if (gitFolderOf(checkout) === undefined) return [];
-  const stamp = `${statSync(checkout).mtimeMs} ${readSettings(join(checkout, '.worktreeinclude'))}`;
+  const stamp = `${statSync(checkout, { throwIfNoEntry: false })?.mtimeMs} ${readSettings(join(checkout, '.worktreeinclude'))}`;
   const [known, start] = [searches.get(checkout), performance.now()];
   if (known?.stamp === stamp && start < known.until) return known.files;
   const files = secretsIn(checkout);
@@ -61,9 +59,10 @@ function secretsIn(checkout: string): readonly string[] {
   const real = (path: string): string => canonical(join(checkout, path));
   // A link is copied as a link, so its target must stay readable under any name.
   const kept = new Set(listed.map(real));
-  const submodules = String(readSettings(join(checkout, '.gitmodules'))).match(/(?<=^\s*path *= *)\S.*/gm) ?? [];
+  const entries = String(readSettings(join(checkout, '.gitmodules'))).matchAll(/^[ \t]*path *= *(\S.*)/gm);
+  const submodules = Array.from(entries, ([, path = '']) => real(path));
   return [
     ...found.map(real).filter((path) => isFile(path) && !kept.has(path)),
-    ...submodules.map(real).flatMap((path) => (path.startsWith(`${checkout}/`) ? recentSecretsIn(path) : [])),
+    ...submodules.flatMap((path) => (path.startsWith(`${checkout}/`) ? recentSecretsIn(path) : [])),
   ];
 }

@@ -6,6 +6,7 @@ import { isDependencyPath } from './dependency-folders.ts';
 const SECRET_FILE =
   /^(?:\.env(?:rc)?(?:[._-].*)?|.*\.env|\.dev\.vars|[._]netrc|\.(?:npmrc|pypirc|pgpass|htpasswd|git-credentials)|id_(?:rsa|dsa|ecdsa|ed25519)|kubeconfig|.*\.(?:pem|key|p8|p12|pfx|jks|keystore|tfvars)|(?:.*[._-])?(?:secrets?|credentials?|token|service.?account)(?:(?:[._-].*)?\.(?:json|ya?ml|toml|ini|txt|properties|conf|cfg|xml))?)$/i;
 const SECRET_FOLDER = /^\.?(?:secrets?|credentials)$/i;
+/** Matches the name of a file such as `.env.example`, which has only placeholders. */
 export const TEMPLATE: RegExp = /[._-](?:example|sample|template|tmpl|dist|defaults?)(?:\.\w+)?$/i;
 
 /** How many untracked directories are searched. They may be build output of any size. */

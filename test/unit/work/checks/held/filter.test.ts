@@ -37,6 +37,7 @@ describe('the search', () => {
     { why: 'the URL of a registry', variables: { PIP_INDEX_URL: `https://me:${SECRET}@pypi.test/simple` } },
     { why: 'a registry with a port', files: { '.npmrc': `//npm.test:4873/:_authToken=${SECRET}\n` } },
     { why: '.netrc', files: { '.netrc': `machine pypi.test login me password ${SECRET}\n` } },
+    { why: 'RubyGems', files: { '.gem/credentials': `:github: Bearer ${SECRET}\n` } },
     { why: 'Maven', files: { '.m2/settings.xml': `<server><password>${SECRET}</password></server>` } },
     { why: "a client's login", files: { '.codex/auth.json': `{"tokens":{"id":"a","access_token":"${SECRET}"}}` } },
     { why: 'a hook', files: { 'shop/.claude/settings.local.json': `{"command": "TOKEN=${SECRET} ./hook"}` } },
