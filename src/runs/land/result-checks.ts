@@ -1,10 +1,13 @@
 /** Verifies a candidate for the head with every check of the run. The caller holds the merge queue. */
 
+import { SwarmError } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { privatePrefix } from '#work/git/place.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
 import type { ResultWork } from '../result/result-work.ts';
+import type { CommitVerdict } from '../result/verify-commit.ts';
 import type { HeldResult } from './held-result.ts';
 
 /** A failed verification. `check` is the task whose commands failed. */
@@ -48,12 +51,31 @@ export async function verifyAll(
       continue;
     }
     if (check === checks[0]) return { ...verdict, check };
-    const isUndone = target && landedChecks.has(check) && (await result.verify(target, check)).kind === 'failed';
+    const isUndone = target && landedChecks.has(check) && (await verifyTarget(result, target, check)).kind === 'failed';
     if (!isUndone && (await verdictBefore(result, check)) !== 'failed') return { ...verdict, check };
     const comparison = isUndone ? 'does on the target' : 'did before the result was updated';
     notices.push(`the verify of task ${bareId(check.id)} fails, as it ${comparison}: ${verdict.reason}`);
   }
   return { kind: checks.length === 0 ? 'unchecked' : 'passed', flaky, notices };
+}
+
+/** Verifies the target as a base, so that the verdict is `blocked` if it fails only because of the file sandbox. */
+export async function verifyTarget(
+  result: HeldResult,
+  target: string,
+  check: TaskSpec,
+): Promise<CommitVerdict | { readonly kind: 'blocked'; readonly reason: string }> {
+  try {
+    return await result.verify(
+      target,
+      check.worktree ? { ...check, worktree: { ...check.worktree, base: target } } : check,
+    );
+  } catch (error) {
+    if (!(error instanceof SwarmError) || error.details.outage !== 'sandbox') throw error;
+    // The tasks have been merged, so their keys can no longer be changed.
+    const advice = `If agents' code may ${error.details.remedy} to ${PROJECT_FILE_NAME} for later runs`;
+    return { kind: 'blocked', reason: `the sandbox blocks its checks. ${advice}` };
+  }
 }
 
 /** Whether a check passes only with the work of the run, like that of a new test file. No target can pass it alone. */

@@ -17,7 +17,7 @@ import {
   type LandingCandidate,
   refuseBase,
 } from './result-candidate.ts';
-import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './result-checks.ts';
+import { type FailedCheck, needsWork, pinUnreconciled, verifyAll, verifyTarget } from './result-checks.ts';
 
 /**
  * The outcome of one update. `contained`: the target already has the work. `stale`: the target has moved meanwhile, and
@@ -302,8 +302,8 @@ async function blame(result: HeldResult, failure: FailedCheck, moved: NamedCommi
   if (moved === undefined) return { kind: 'result-fails', reason: failure.reason };
   const { commit: target, name: into } = moved;
   result.say(`verifying ${into} without the result`);
-  const alone = await result.verify(target, failure.check);
-  if (alone.kind !== 'failed' || (await needsWork(result, failure.check))) {
+  const alone = await verifyTarget(result, target, failure.check);
+  if (alone.kind === 'passed' || (alone.kind === 'failed' && (await needsWork(result, failure.check)))) {
     return { ...failure, kind: 'incompatible', into, target };
   }
   const merge = await result.port.mergeCommand(result.place, into, await result.name());

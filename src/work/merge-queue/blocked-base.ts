@@ -125,5 +125,5 @@ function blockedError(
   const places = `to the task file and resume the run, or to ${PROJECT_FILE_NAME} and start again`;
   const missing = paths.every((path) => existsSync(path)) ? '' : '. Create missing paths first';
   const message = `${code === 'SETUP_FAILED' ? 'setup' : 'verify'} fails on the base because of the sandbox. If agents' code may ${remedy} ${places}${missing}`;
-  return externalError('unavailable', message, { outage: 'sandbox' });
+  return externalError('unavailable', message, { outage: 'sandbox', remedy });
 }

@@ -104,3 +104,15 @@ test.each([1, 2])('a run that only %i members work for gets the reason, and no f
   expect(await Promise.race([reported.promise, ended])).toContain('sandboxPaths: ["~/.new"]');
   expect(swarm.log.machine.queues.get('r1')?.failure).toBeUndefined();
 });
+
+test('nothing lands on a target that has gained a blocked test, and the reason has the key', async () => {
+  const { home, repository } = makeShop(':');
+  const project = openProject({ HOME: home });
+  const cli = (...args: readonly string[]) => project.run(args, { cwd: repository.top });
+  const plan = 'workspace: worktree\nverify: bash -e check.sh\ntasks: [{id: a, run: "echo a >a.txt"}]\n';
+  await cli('run', project.write('plan.yaml', plan), '--agents', '1');
+  repository.commit({ 'check.sh': `${SILENT} mkdir ~/.shopcache` });
+  const landing = await cli('land');
+  expect(landing.stderr).toContain('sandboxPaths: ["~/.shopcache"]');
+  expect([landing.exitCode, existsSync(join(repository.top, 'a.txt'))]).toEqual([1, false]);
+});
