@@ -3,7 +3,8 @@
  * the sandbox runtime, it leaves the network, Unix sockets and processes alone, so tests reach Docker and databases,
  * and a daemon of `setup` outlives its command. It prevents accidents, and does not hold a hostile program.
  */
-import { statSync } from 'node:fs';
+import { existsSync, readlinkSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { orElse } from '#base/errors/errors.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { ifInaccessible } from '#base/shell/restricted-paths.ts';
@@ -11,13 +12,14 @@ import { spawnSync } from '#base/shell/spawn.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { isSandboxDisabled } from './availability.ts';
 import { maskPrefix } from './masks.ts';
-import { installedPath } from './paths.ts';
+import { entriesIn, installedPath } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';
 
 /** What a command may do with a path and all that is below it. */
 interface Rule {
   readonly path: string;
-  readonly access: 'read' | 'write' | 'none';
+  /** `search` is `read`, except that the directory itself cannot be listed. */
+  readonly access: 'read' | 'search' | 'write' | 'none';
   readonly isDirectory: boolean;
   /** A writable directory that is mounted in place of a read-only one. */
   readonly copy?: string | undefined;
@@ -32,6 +34,9 @@ const WITHOUT_SHARED_DAEMONS = [
   'export MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false SCCACHE_SERVER_UDS="/tmp/raft-sccache-$$" SCCACHE_IDLE_TIMEOUT=60',
   'exec "$@"',
 ].join('; ');
+
+/** The most entries of a directory with the access `search`. Each is a mount, and bubblewrap limits its arguments. */
+const MAX_SEARCH_ENTRIES = 1_000;
 
 /** The results of the trial start, by program. */
 const probes = new Map<string, boolean>();
@@ -61,7 +66,7 @@ export function fileSandboxPrefix(
 ): readonly string[] {
   const program = findEnforcer(environment);
   if (program === undefined) return [];
-  const rules = rulesOf(policy).map((rule) => ({ ...rule, copy: copies?.get(rule.path) }));
+  const rules = withUnlistable(rulesOf(policy), policy).map((rule) => ({ ...rule, copy: copies?.get(rule.path) }));
   const masks = policy.masks?.filter(({ path }) => !policy.steps?.writable.includes(path)) ?? [];
   const prefix = maskPrefix(masks, environment, [program, ...argumentsFor(rules)]);
   return [...prefix, '/bin/sh', '-c', WITHOUT_SHARED_DAEMONS, 'sh'];
@@ -96,11 +101,20 @@ function rulesOf({ masks = [], readable = [], readOnly, steps, unreadable, writa
   return rules.filter(({ access, path }, at) => access !== 'write' || (accessAround(path, at) ?? 'write') !== 'write');
 }
 
+/** `rules`, with one more for each of the `unlistable` directories that they make read-only. */
+function withUnlistable(rules: readonly Rule[], { unlistable = [] }: SandboxPolicy): readonly Rule[] {
+  const added = [...new Set(unlistable)]
+    .filter((path) => rules.findLast((one) => isWithin(one.path, path))?.access === 'read' && existsSync(path))
+    .map((path): Rule => ({ path, access: 'search', isDirectory: true }));
+  return [...rules, ...added].sort((one, other) => one.path.length - other.path.length);
+}
+
 function argumentsFor(rules: readonly Rule[]): readonly string[] {
   if (process.platform !== 'darwin') return ['--dev-bind', '/', '/', ...rules.flatMap(mountOf), '--'];
   // The paths are parameters, so they need no quoting.
   const parameters = rules.flatMap(({ path }, at) => ['-D', `PATH${at}=${path}`]);
   const profile = rules.map(({ access, isDirectory }, at) => {
+    if (access === 'search') return `(deny file-read-data (literal (param "PATH${at}")))`;
     const filter = `(subpath (param "PATH${at}"))`;
     const [read, write] = [access === 'none' ? 'deny' : 'allow', access === 'write' ? 'allow' : 'deny'];
     // Yarn fails on a settings file that exists and cannot be read.
@@ -112,7 +126,22 @@ function argumentsFor(rules: readonly Rule[]): readonly string[] {
 /** The options of bubblewrap for a rule. A hidden directory or file is empty, and what is written to it is discarded. */
 function mountOf({ access, copy, isDirectory, path }: Rule): readonly string[] {
   if (access === 'read' && copy !== undefined) return ['--bind', copy, path];
+  if (access === 'search') return unlistableMount(path);
   if (access === 'none') return isDirectory ? ['--tmpfs', path] : ['--dev-bind', '/dev/null', path];
   // With `-try`, another worktree may be removed before the command starts.
   return [access === 'read' ? '--ro-bind-try' : '--bind-try', path, path];
+}
+
+/** The options that replace `directory` with one that has the same entries, but no permission to read their names. */
+function unlistableMount(directory: string): readonly string[] {
+  const entries = entriesIn(directory).filter(({ name }) => existsSync(join(directory, name)));
+  if (entries.length > MAX_SEARCH_ENTRIES) return [];
+  const mounts = entries.flatMap((entry) => {
+    const path = join(directory, entry.name);
+    return entry.isSymbolicLink() ? ['--symlink', readlinkSync(path), path] : ['--ro-bind-try', path, path];
+  });
+  // These capabilities let root ignore permissions. It needs them to work in the files of another user.
+  const dropped = statSync(directory).uid === 0 ? ['CAP_DAC_OVERRIDE', 'CAP_DAC_READ_SEARCH'] : [];
+  const options = dropped.flatMap((name) => ['--cap-drop', name]);
+  return [...options, '--perms', '0111', '--tmpfs', directory, ...mounts, '--remount-ro', directory];
 }

@@ -32,6 +32,11 @@ export interface SandboxPolicy {
   readonly masks?: readonly Mask[];
   /** Exceptions to `unreadable`. */
   readonly readable?: readonly string[];
+  /**
+   * Directories that cannot be listed in the file sandbox if they are read-only there. A recursive deletion then does not
+   * find the writable paths in them.
+   */
+  readonly unlistable?: readonly string[];
   /** The hosts that may be reached: `NAME`, `*.DOMAIN` or an IP address, each with an optional `:PORT`. */
   readonly hosts: readonly string[];
   /** Whether a command may start a sandbox of its own on Linux under `strict`, as it always may under `auto`. */

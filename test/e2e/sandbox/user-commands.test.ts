@@ -1,5 +1,5 @@
 /** The user's own commands in a worktree under `auto`: commit hooks, the hooks of an agent file and `run` tasks. */
-import { chmodSync, existsSync } from 'node:fs';
+import { chmodSync, existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { MAIN, openProject } from '../../support/process/harness.ts';
@@ -47,4 +47,25 @@ test("they cannot write to the user's files, but can use git and raft-manager, a
   }
   expect(JSON.parse(project.read('guard'))).toMatchObject({ checked: true });
   expect(repository.git('cat-file', 'commit', 'main')).toContain('PGP SIGNATURE');
+});
+
+test('a hook can stash, but its `rm -rf` of the checkout reaches neither the history nor the state', async () => {
+  const repository = new TestRepository('shop', { 'README.md': 'shop' });
+  const project = openProject({ HOME: repository.folder });
+  write(repository.top, { 'README.md': 'stashed' });
+  repository.git('stash');
+  symlinkSync('README.md', join(repository.top, 'link'));
+  const hook = [
+    '#!/bin/bash -e',
+    'git stash store "$(git stash create)" && git stash drop',
+    `rm -rf ~/shop || cat ~/shop/link >${project.folder}/read`,
+  ];
+  write(repository.top, { '.git/hooks/pre-commit': hook.join('\n') });
+  chmodSync(join(repository.top, '.git/hooks/pre-commit'), 0o755);
+  const tasks = [{ id: 'a', run: 'echo 1 >a' }];
+  const plan = project.write('plan.json', JSON.stringify({ workspace: 'worktree', tasks }));
+  const { exitCode, stderr, stdout } = await project.run(['run', plan, '--into', 'main'], { cwd: repository.top });
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect(project.read('read')).toBe('shop');
+  expect(['main:a', 'stash:README.md'].map((name) => repository.git('show', name).trim())).toEqual(['1', 'stashed']);
 });
