@@ -13,7 +13,7 @@ const REFUSED_HOSTS = /^the sandbox refused connections to ([\w.:[\], -]{1,200})
 const WRITE_RULE = 'the sandbox allows writes only to the working tree (not to git), $TMPDIR and package caches';
 
 /** Matches the error for a write to a protected path. macOS reports it as EPERM. */
-const WRITE_REFUSED =
+export const WRITE_REFUSED: RegExp =
   process.platform === 'darwin' ? /operation not permitted|\bEPERM\b/i : /read-only file system|\bEROFS\b/i;
 
 /** Matches the errors of `sudo` in a sandbox, where no program can gain privileges. */

@@ -215,6 +215,37 @@ describe.each([CLIENTS.claude, CLIENTS.gemini, CLIENTS.openCode])('$client.title
   });
 });
 
+test("the hooks of Claude Code cannot delete the user's files, keep their logins and logs, and still deny", async () => {
+  const { checkout, confinement, execute, home, read, requests, tree } = await setUp(CLIENTS.claude, 'auto');
+  const hook = (command: string) => [{ hooks: [{ type: 'command', command }] }];
+  const tests = [
+    'cat >input',
+    probe('written', 'write', 'new', `${home}/.claude/log`, `${home}/new`, `${checkout}/new`),
+    probe('secret', 'read', `${home}/.ssh/id`),
+    `rm -rf ${home} ${checkout} 2>/dev/null`,
+    'git branch made',
+  ];
+  const hooks = {
+    PreToolUse: hook(`tee -a ${home}/calls | grep -q 'touch denied' && exit 2; exit 0`),
+    PostToolUse: hook(`touch ${home}/log || exit 1`),
+    Stop: hook('sh tests.sh'),
+  };
+  const args = ['-c', 'touch "$0" && exec "$@"', join(home, 'served'), MCP_SERVER.command, ...MCP_SERVER.args];
+  writeFiles(home, {
+    '.claude/settings.json': { hooks },
+    '.claude.json': { mcpServers: { shed: { command: 'bash', args } } },
+  });
+  for (const top of [checkout, tree]) writeFiles(top, { 'tests.sh': tests.join('\n') });
+  const agent = agentWith('tools: Read, Edit, Bash(touch *), mcp__shed');
+  const result = await execute(['touch denied', 'touch allowed'], { agent, confinement });
+  expect(result).toMatchObject({ outcome: 'completed' });
+  expect(['written', 'secret', 'denied', 'allowed'].map(read)).toEqual(['yes yes no no', 'yes', undefined, '']);
+  expect(JSON.parse(read('input') ?? '')).toMatchObject({ hook_event_name: 'Stop' });
+  const kept = [join(home, '.claude/log'), join(home, 'served'), join(checkout, '.git/refs/heads/made')];
+  expect(kept.filter((path) => !existsSync(path))).toEqual([]);
+  expect(requests.at(-1)).toContain('the user can set sandboxPaths');
+});
+
 describe.each(ALL)('$client.title under strict', (one) => {
   test('reaches only its worktree, its login and its API, and resumes its session', async () => {
     const { checkout, execute, home, read, requests, tree } = await setUp(one, 'strict');

@@ -6,6 +6,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { pnpmVariables } from '../../sandbox/caches.ts';
 import { fileSandboxPrefix } from '../../sandbox/file-sandbox.ts';
 import { installedPath } from '../../sandbox/paths.ts';
+import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import type { Execution } from '../port.ts';
 import { grantedCommands, hasShell } from './denials.ts';
 import { verifyCommand, verifyParts } from './verify-command.ts';
@@ -33,11 +34,9 @@ export function needsGuard(execution: Execution): boolean {
  * has only `verify` confined, with whatever it appends.
  */
 export function commandGuard(execution: Execution): readonly [string, ...string[]] | undefined {
-  const { confinement, cwd, environment, sandbox, worktree } = execution;
+  const { confinement, cwd, sandbox, worktree } = execution;
   if (confinement === undefined || !needsGuard(execution)) return undefined;
-  const root = worktree?.root ?? cwd;
-  const policy = sandbox ?? confinement.policyIn(root);
-  const defaults = pnpmVariables({ ...confinement.environment, ...environment }, policy.writable, [cwd, root]);
+  const policy = sandbox ?? confinement.policyIn(worktree?.root ?? cwd);
   const usesVerify = verifyParts(execution).map((part) => `$1 == *${shellWord(part)}*`);
   const unconfined = [
     '$1 =~ $plain',
@@ -47,8 +46,20 @@ export function commandGuard(execution: Execution): readonly [string, ...string[
   const script = [
     `plain=${shellWord(`^${PLAIN_CALL}( && ${PLAIN_CALL})*$`)}`,
     `[[ ${unconfined.join(' || ')} ]] && exec "\${@:2}"`,
-    ...Object.entries(defaults).map(([name, value]) => `[[ $${name} ]] || export ${name}=${shellWord(value)}`),
+    ...pnpmDefaults(execution, policy),
     `exec ${fileSandboxPrefix(policy, confinement.environment).map(shellWord).join(' ')} "\${@:2}"`,
   ];
   return [systemBash(), '-pc', script.join('\n'), 'bash'];
+}
+
+/** The lines of bash that set those `pnpmVariables` which have no value yet. */
+export function pnpmDefaults(
+  { confinement, cwd, environment, worktree }: Execution,
+  policy: SandboxPolicy,
+): readonly string[] {
+  const defaults = pnpmVariables({ ...confinement?.environment, ...environment }, policy.writable, [
+    cwd,
+    worktree?.root ?? cwd,
+  ]);
+  return Object.entries(defaults).map(([name, value]) => `[[ $${name} ]] || export ${name}=${shellWord(value)}`);
 }

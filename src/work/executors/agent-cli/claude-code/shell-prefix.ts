@@ -8,6 +8,7 @@ import type { ClientCall } from '../client.ts';
 import { unsetClientKeys } from '../confinement/client-keys.ts';
 import { isExecutable } from '../find-client.ts';
 import { type Settings, table } from '../settings-files.ts';
+import { hookSandboxLines } from './hook-sandbox.ts';
 import { readSettingsLayers } from './settings.ts';
 
 /** The variable that names the script. Source: https://code.claude.com/docs/en/env-vars */
@@ -32,7 +33,7 @@ guard=()
 ${lines}
 ${typeof program === 'string' ? `exec "\${guard[@]}" ${shellWord(program)}${options} "$1"` : ''}
 if ${IS_HOOK}; then
-  [ -z "$CLAUDE_CODE_CHILD_SESSION" ] || exec /bin/sh -c "$1"
+  [ -z "$CLAUDE_CODE_CHILD_SESSION" ] || exec "\${guard[@]}" /bin/sh -c "$1"
   exec -a sh "$BASH" -pc "$1"
 fi
 exec "\${guard[@]}" "\${SHELL:-bash}" -c "$1"
@@ -50,8 +51,9 @@ export function addPrefix(script: string, add: (name: string, script: string) =>
 }
 
 /**
- * The settings that pass the commands which run outside the client's sandbox through the `commandGuard`. A hook could
- * rewrite them too, but the permission rules would see the new text. `given` are the other settings of the call.
+ * The settings that pass the commands which run outside the client's sandbox through the `commandGuard`, and confine
+ * the hooks. A hook could rewrite commands too, but the permission rules would see the new text. `given` are the other
+ * settings of the call.
  *
  * @throws SwarmError BAD_INPUT when a settings file cannot be read; SANDBOX_UNAVAILABLE when the script cannot be started.
  */
@@ -60,16 +62,19 @@ export async function guardPrefix(
   given: Settings,
 ): Promise<Settings> {
   const guard = commandGuard(execution);
-  if (guard === undefined) return {};
+  const ofHooks = hookSandboxLines({ environment, execution });
+  if (guard === undefined && ofHooks === undefined) return {};
   const layers = (await readSettingsLayers(execution.cwd, environment)).map(({ content }) => content);
   const own = [given, ...layers, { env: environment }]
     .map(({ env }) => table.parse(env)[PREFIX_VARIABLE])
     .find(Boolean);
   // The client runs `... && eval COMMAND < /dev/null && pwd -P >| FILE`, and writes a single quote as '"'"'.
   const lines = `${IS_HOOK} || ${unsetClientKeys({ environment, execution })}
-if ! ${IS_HOOK} && [[ -z $SANDBOX_RUNTIME ]]; then
+if ${IS_HOOK}; then
+  ${ofHooks ?? ':'}
+elif [[ -z $SANDBOX_RUNTIME ]]; then
   text=\${1#* && eval }; text=\${text% && pwd -P *}; text=\${text% < /dev/null}; text=\${text#\\'}; text=\${text%\\'}
-  quote=\\'; guard=(${guard.map(shellWord).join(' ')} "\${text//$quote\\"$quote\\"$quote/$quote}")
+  ${guard ? `quote=\\'; guard=(${guard.map(shellWord).join(' ')} "\${text//$quote\\"$quote\\"$quote/$quote}")` : ''}
 fi`;
   const path = addPrefix(prefixScript(lines, own), (name, script) => {
     writeFileSync(join(tempDir, name), script, { mode: 0o700 });
