@@ -76,14 +76,15 @@ async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.
     })),
   );
   const asksForAuto = agents.some(({ executor, mode }) => mode === 'auto' && confinesUnderAuto(executor));
-  const lacksFiles = tasks.some(needsFileSandbox) && !hasFileSandbox(environment);
+  const underAuto = hasFileSandbox(environment) ? 'auto' : 'off';
+  const lacksFiles = underAuto === 'off' && tasks.some(needsFileSandbox);
   const problem = asksForAuto || lacksFiles ? await sandboxProblem(environment) : undefined;
   const processes = [
-    ...tasks.flatMap((task) => commandsOf(task, lacksFiles ? 'off' : 'auto')),
+    ...tasks.flatMap((task) => commandsOf(task, underAuto)),
     ...agents.flatMap(({ executor, mode }): readonly Processes[] => {
       if (mode !== 'auto' || problem !== undefined) return [{ name: 'agents', mode: mode === 'strict' ? mode : 'off' }];
       if (!confinesUnderAuto(executor)) return [{ name: `"${executor.replace(/:.*/s, ':')}" agents`, mode: 'off' }];
-      const unconfined = ['the commands that you allow', 'hooks', 'MCP servers'];
+      const unconfined = ['granted commands', 'allowed calls of git or gh', 'some client hooks', 'MCP servers'];
       return [{ name: "agents' commands", mode }, ...unconfined.map((name) => ({ name, mode: 'off' as const }))];
     }),
   ];
@@ -109,14 +110,12 @@ interface Processes {
   readonly mode: SandboxMode;
 }
 
-/** The shell commands of a task. `underAuto` is the sandbox that `setup` and `verify` get in the mode `auto`. */
+/** The shell commands of a task. `underAuto` is the sandbox that they get in a worktree in the mode `auto`. */
 function commandsOf(task: TaskSpec, underAuto: SandboxMode): readonly Processes[] {
   const { sandbox = 'auto', worktree } = task;
+  const mode = sandbox !== 'auto' ? sandbox : worktree ? underAuto : 'off';
   const steps = (['setup', 'verify'] as const).filter((name) => worktree?.[name]);
-  return [
-    ...steps.map((name) => ({ name, mode: sandbox === 'auto' ? underAuto : sandbox })),
-    ...(isPrompt(task) ? [] : [{ name: '"run" tasks', mode: sandbox === 'auto' ? ('off' as const) : sandbox }]),
-  ];
+  return [...steps, ...(isPrompt(task) ? [] : ['"run" tasks'])].map((name) => ({ name, mode }));
 }
 
 function counted(names: readonly string[]): ReadonlyMap<string, number> {

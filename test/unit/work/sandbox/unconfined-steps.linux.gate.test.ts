@@ -59,6 +59,16 @@ test.each<{ sandbox: Sandbox; keys: string; overview: RegExp; warnings: number }
   expect(bench.warnings.filter((one) => one.includes('setup and verify would run'))).toHaveLength(warnings);
 });
 
+test.each([
+  { workspace: 'worktree', overview: /^"run" tasks cannot write to .*\(auto\)$/ },
+  { workspace: 'shared', overview: /^"run" tasks will run with your rights$/ },
+])('the overview of a script in the workspace $workspace', async ({ overview, workspace }) => {
+  const { context, environment } = openMachine('working');
+  const text = `workspace: ${workspace}\ntasks: [{id: a, run: make}]`;
+  const run = await planRun({ name: 'p', text }, BOOTSTRAP_DEFAULTS, context);
+  expect(new Map(await runSettings(run, environment)).get('sandbox')).toMatch(overview);
+});
+
 test.each<{ why: string; worker: string; sandbox: Sandbox; keys?: object; isUnfit: boolean }>([
   { why: 'a member without a sandbox', worker: 'member', sandbox: 'broken', isUnfit: true },
   { why: 'a member with the name of the host', worker: 'namesake', sandbox: 'broken', isUnfit: true },
