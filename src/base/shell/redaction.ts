@@ -33,12 +33,8 @@ function replacementsOf([, user = '', password = '']: RegExpMatchArray): readonl
 
 /** `text` as it is, and as a URL or JSON may have it. */
 export function spellingsOf(text: string): readonly string[] {
-  return [
-    text,
-    percentDecode(text),
-    encodeURIComponent(percentDecode(text).toWellFormed()),
-    JSON.stringify(text).slice(1, -1),
-  ];
+  const decoded = percentDecode(text);
+  return [text, decoded, encodeURIComponent(decoded.toWellFormed()), JSON.stringify(text).slice(1, -1)];
 }
 
 /** Redacts one stream, in which a password can be split between chunks. */

@@ -177,7 +177,7 @@ function checkHostsAllowed(
   problems.push({ at: task.at, message, widensSandbox: true });
 }
 
-/** Nor has that user allowed the paths that a task file lists. */
+/** A user who asks for `strict` in the options has not allowed the paths that a task file lists. */
 function checkPathsAllowed(
   tasks: readonly PlacedTask[],
   { given = {}, project }: KeySources,

@@ -45,12 +45,10 @@ export async function tryAndAllow(file: ProjectFile, options: TrialOptions, cont
   if (file.keys.verify === undefined) return NO_VERIFY;
   const failure = await tryCommands(file, { ...options, areShown: true }, context);
   const other = failure && (await replaceCommands(file, { ...options, failure }, context));
-  if (failure !== undefined && other === undefined)
-    return {
-      kind: 'failed',
-      reason: failure.reason,
-      ...present({ output: failure.output, isBlocked: failure.isBlocked }),
-    };
+  if (failure !== undefined && other === undefined) {
+    const { isBlocked, output, reason } = failure;
+    return { kind: 'failed', reason, ...present({ output, isBlocked }) };
+  }
   await allowProjectFile(other?.file ?? file, context.environment);
   return { kind: 'passed', ...present({ replaced: other?.replaced }) };
 }

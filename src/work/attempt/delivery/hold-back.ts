@@ -38,15 +38,8 @@ export async function holdBack(
   const { approvedCommit } = task;
   const taskList = protectedListOf(task);
   const handover = { environment: host.environment, tasks: [task] };
-  const screened = await screenCommit(worktree, {
-    ...work,
-    approvedCommit,
-    base,
-    handover,
-    maxFileBytes,
-    signal,
-    taskList,
-  });
+  const rules = { approvedCommit, base, handover, maxFileBytes, taskList };
+  const screened = await screenCommit(worktree, { ...work, ...rules, signal });
   const { approved = [], commit, findings, removed } = screened;
   const screening = { commit, ...(approved.length > 0 && { approvedContent: summary(approved) }) };
   if (removed.length > 0) report(`squashed earlier commits of the task, which contained ${summary(removed)}\n`);

@@ -1,5 +1,4 @@
 /** The disposable checkout of the result in which a tester or planner works. */
-
 import { lstat, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifMissing, ifSwarmError } from '#base/errors/errors.ts';

@@ -1,4 +1,4 @@
-/** What `sandbox: strict` adds to an attempt, besides the sandbox of its executor. */
+/** The confinement of an attempt's checks and hooks, and whether this machine can provide that of `strict`. */
 
 import { hasCode } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';

@@ -82,14 +82,8 @@ export async function openInspector(
   objects: Objects,
   options: Omit<ScreenOptions, 'commit'> & { readonly known: readonly string[] },
 ): Promise<Inspector> {
-  const {
-    handover = { environment: process.env, tasks: [] },
-    known,
-    maxFileBytes = DEFAULT_MAX_FILE_BYTES,
-    signal,
-    start,
-    taskList,
-  } = options;
+  const { known, maxFileBytes = DEFAULT_MAX_FILE_BYTES, signal, start, taskList } = options;
+  const { handover = { environment: process.env, tasks: [] } } = options;
   return new Inspector({
     ...{ known, maxFileBytes, objects, taskList },
     secrets: await readKnownSecrets(worktree.place.repository, handover, signal),

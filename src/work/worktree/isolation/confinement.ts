@@ -14,7 +14,7 @@ import { detachSubmodules } from './planted-submodules.ts';
 
 /** The sandbox of the commands that run a task's files. */
 export interface Confinement {
-  /** `auto` stands for the file sandbox. `strict` also confines the network, the client and hooks. */
+  /** Which sandbox it is: the file sandbox for `auto`, and for `strict` the one that also limits the network. */
   readonly mode: SandboxPolicy['mode'];
   /** The user's environment, in which the programs of the sandbox are found. */
   readonly environment: Environment;
@@ -60,6 +60,7 @@ export async function runIn(
     return runProgram({ ...run, program, args, environment: { ...defaults, ...run.environment } });
   }
   await requireSandbox(environment);
+  // A path of `sandboxPaths` is open to these commands even if it is hidden from the agent's.
   const unreadable = policy.unreadable.filter((path) => !writable.includes(path));
   return guardSubmodules(worktree, confinement, () =>
     runConfined({ ...policy, unreadable, writable }, run, environment),

@@ -1,5 +1,4 @@
 /** Recognizes a command that fails because it needs a path beside the user's repository, which worktrees lack. */
-
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';

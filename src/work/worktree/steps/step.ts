@@ -101,7 +101,7 @@ export async function runSetup(worktree: Worktree, step: Step, onStart?: () => v
 async function runSetupCommand(worktree: Worktree, step: Step, reads: SourceReads | undefined): Promise<StepResult> {
   await removeDependencyLinks(worktree);
   const startedAt = Date.now();
-  // Under `auto`, it may link a dependency from outside the repository into the directory around the worktree.
+  // Under `auto`, `setup` may link a dependency from outside the repository into the directory around the worktree.
   const confinement =
     step.confinement?.mode === 'auto'
       ? withWritable(step.confinement, canonical(dirname(worktree.path)))
@@ -128,14 +128,11 @@ export async function runStep(worktree: Worktree, step: Step, kind: 'setup' | 'v
     cwd: join(worktree.path, step.directory ?? ''),
     launch: (run) => runIsolated(worktree, step.confinement, run),
   });
-  return resultOf(result, step, worktree);
+  return resultOf(result, step, worktree.path);
 }
 
-function resultOf(
-  { durationMs, end, output }: ProgramResult,
-  { confinement, timeoutMs }: Step,
-  { path }: Worktree,
-): StepResult {
+function resultOf({ durationMs, end, output }: ProgramResult, step: Step, root: string): StepResult {
+  const { confinement, timeoutMs } = step;
   const failure = failureOf(end, timeoutMs);
   const common = { exitCode: failure === undefined ? 0 : failure.exitCode, output, durationMs };
   if (failure === undefined) return { kind: 'passed', reason: undefined, ...common };
@@ -146,6 +143,6 @@ function resultOf(
   if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
   if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };
   if (confinement?.mode === 'auto')
-    return { kind: outcome, reason: withFileSandboxCause(reason, output, confinement.policyIn(path)), ...common };
+    return { kind: outcome, reason: withFileSandboxCause(reason, output, confinement.policyIn(root)), ...common };
   return { kind: outcome, reason: confinement ? withSandboxCause(reason, output) : reason, ...common };
 }
