@@ -17,7 +17,7 @@ export const WRITE_REFUSED: RegExp =
   process.platform === 'darwin' ? /operation not permitted|\bEPERM\b/i : /read-only file system|\bEROFS\b/i;
 
 /** Matches the errors of `sudo` in a sandbox, where no program can gain privileges. */
-export const SUDO_REFUSED: RegExp = /\bsudo: .*(?:"no new privileges"|owned by uid)/;
+export const SUDO_REFUSED: RegExp = /\bsudo: .{0,300}(?:"no new privileges"|owned by uid)/;
 
 type Symptom = readonly [output: RegExp, cause: string];
 

@@ -5,7 +5,7 @@
  */
 import { existsSync, readlinkSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { orElse } from '#base/errors/errors.ts';
+import { isCode, orElse } from '#base/errors/errors.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { ifInaccessible } from '#base/shell/restricted-paths.ts';
 import { spawnSync } from '#base/shell/spawn.ts';
@@ -46,7 +46,11 @@ function findEnforcer(environment: Environment): string | undefined {
   if (isSandboxDisabled(environment)) return undefined;
   const program = process.platform === 'darwin' ? '/usr/bin/sandbox-exec' : installedPath('bwrap', environment);
   if (program === undefined) return undefined;
-  const probe = () => spawnSync(program, [...argumentsFor([]), '/bin/sh', '-c', ':'], { stdio: 'ignore' }).status === 0;
+  const probe = (): boolean => {
+    const { error, status } = spawnSync(program, [...argumentsFor([]), '/bin/sh', '-c', ':'], { stdio: 'ignore' });
+    // A brief lack of resources must not leave all later commands unconfined.
+    return status === 0 || isCode(error, 'EAGAIN', 'EMFILE', 'ENFILE', 'ENOMEM');
+  };
   return probes.getOrInsertComputed(program, probe) ? program : undefined;
 }
 
