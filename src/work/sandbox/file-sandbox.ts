@@ -21,7 +21,7 @@ interface Rule {
   /** `search` is `read`, except that the directory itself cannot be listed. */
   readonly access: 'read' | 'search' | 'write' | 'none';
   readonly isDirectory: boolean;
-  /** A writable directory that is mounted in place of a read-only one. */
+  /** A writable directory that is mounted in place of the path. */
   readonly copy?: string | undefined;
 }
 
@@ -61,7 +61,7 @@ export function hasFileSandbox(environment: Environment): boolean {
 /**
  * The program and arguments that run the command after them in the file sandbox. Empty if the machine has none.
  *
- * @param copies - writable directories that take the place of read-only ones. Linux only.
+ * @param copies - writable directories that take the place of others, unless those are hidden. Linux only.
  */
 export function fileSandboxPrefix(
   policy: SandboxPolicy,
@@ -70,7 +70,7 @@ export function fileSandboxPrefix(
 ): readonly string[] {
   const program = findEnforcer(environment);
   if (program === undefined) return [];
-  const rules = withUnlistable(rulesOf(policy), policy).map((rule) => ({ ...rule, copy: copies?.get(rule.path) }));
+  const rules = withUnlistable(rulesOf(policy, copies), policy);
   const masks = policy.masks?.filter(({ path }) => !policy.steps?.writable.includes(path)) ?? [];
   const prefix = maskPrefix(masks, environment, [program, ...argumentsFor(rules)]);
   return [...prefix, '/bin/sh', '-c', WITHOUT_SHARED_DAEMONS, 'sh'];
@@ -80,7 +80,10 @@ export function fileSandboxPrefix(
  * The rules for the paths of `policy` that exist. A later rule overrides an earlier one, so a directory comes before the
  * paths in it. Of several rules for one path, the last in this function holds.
  */
-function rulesOf({ masks = [], readable = [], readOnly, steps, unreadable, writable }: SandboxPolicy): readonly Rule[] {
+function rulesOf(
+  { masks = [], readable = [], readOnly, steps, unreadable, writable }: SandboxPolicy,
+  copies: ReadonlyMap<string, string> | undefined,
+): readonly Rule[] {
   const granting = (access: Rule['access'], paths: readonly string[] = []) =>
     paths.map((path) => [path, access] as const);
   // On Linux, `maskPrefix` mounts a substitute over each masked file, so those need no rule.
@@ -96,13 +99,16 @@ function rulesOf({ masks = [], readable = [], readOnly, steps, unreadable, writa
   ]);
   const rules = [...accessByPath].flatMap(([path, access]) => {
     const found = orElse(() => statSync(path), ifInaccessible);
-    return found === undefined ? [] : [{ path, access, isDirectory: found.isDirectory() }];
+    return found === undefined ? [] : [{ path, access, isDirectory: found.isDirectory(), copy: copies?.get(path) }];
   });
   rules.sort((one, other) => one.path.length - other.path.length);
   // A mount inside a writable directory would only keep tools from renaming, linking and removing files there.
   const accessAround = (path: string, at: number) =>
     rules.slice(0, at).findLast((one) => isWithin(one.path, path))?.access;
-  return rules.filter(({ access, path }, at) => access !== 'write' || (accessAround(path, at) ?? 'write') !== 'write');
+  return rules.filter(
+    ({ access, copy, path }, at) =>
+      access !== 'write' || copy !== undefined || (accessAround(path, at) ?? 'write') !== 'write',
+  );
 }
 
 /** `rules`, with one more for each of the `unlistable` directories that they make read-only. */
@@ -129,7 +135,7 @@ function argumentsFor(rules: readonly Rule[]): readonly string[] {
 
 /** The options of bubblewrap for a rule. A hidden directory or file is empty, and what is written to it is discarded. */
 function mountOf({ access, copy, isDirectory, path }: Rule): readonly string[] {
-  if (access === 'read' && copy !== undefined) return ['--bind', copy, path];
+  if (access !== 'none' && copy !== undefined) return ['--bind', copy, path];
   if (access === 'search') return unlistableMount(path);
   if (access === 'none') return isDirectory ? ['--tmpfs', path] : ['--dev-bind', '/dev/null', path];
   // With `-try`, another worktree may be removed before the command starts.

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { inTemporaryFolder, isWithin } from '#base/shell/files.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { hiddenPathsOf, refusedPaths } from './blocked.ts';
+import { packageCaches, toolDirectories } from './caches.ts';
 import { Overlays } from './overlay.ts';
 import { canonical, isFile, UserDirectories, unique } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';
@@ -40,8 +41,14 @@ export async function findNeededPaths(search: PathSearch): Promise<readonly stri
     .filter((path) => isWithin(home, path) || isWithin(repository, path))
     .map(entryOf);
   const named = (paths: readonly string[]): readonly string[] => paths.filter((path) => output.includes(path));
+  // Caches are copied too. A tool that remembers passed tests, as Go does, would otherwise not run them in the sandbox again.
+  const caches = [...packageCaches(environment, [repository]), ...toolDirectories(environment).writable].filter(
+    existsSync,
+  );
   const withCopies = <T>(closed: readonly string[], use: (overlays: Overlays) => Promise<T>): Promise<T> => {
-    const copied = [home, repository, gitDirectory, ...hidden].filter((one) => !isFile(one) && !closed.includes(one));
+    const copied = [home, repository, gitDirectory, ...hidden, ...caches].filter(
+      (one) => !isFile(one) && !closed.includes(one),
+    );
     return inTemporaryFolder((folder) => use(new Overlays(unique(copied), folder, environment)));
   };
   if (!isTrusted || !(await withCopies([], async (overlays) => overlays.canMount()))) {
@@ -62,7 +69,7 @@ export async function findNeededPaths(search: PathSearch): Promise<readonly stri
   if (changed === undefined || (await passes())) return undefined;
   const written = unique(
     [...refused, ...changed].map((path) => (isWithin(gitDirectory, path) ? gitDirectory : path)),
-  ).filter((path) => !isParent(path) && !hidden.some((one) => isWithin(one, path)));
+  ).filter((path) => !isParent(path) && ![...hidden, ...caches].some((one) => isWithin(one, path)));
   // An existing path is named only if it is needed. The user would otherwise open it to a test that deletes it in passing.
   const suspects = [...written.filter((path) => existsSync(path)), ...hidden];
   const suffice = async (open: readonly string[]): Promise<boolean> =>

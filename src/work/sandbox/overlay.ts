@@ -35,7 +35,7 @@ export class Overlays {
     return spawnSync(program, [...args, '/bin/sh', '-c', ':'], { stdio: 'ignore' }).status === 0;
   }
 
-  /** Like `fileSandboxPrefix`, but the copies replace the directories that `policy` makes read-only. */
+  /** Like `fileSandboxPrefix`, but with the copies in place of their directories. */
   prefix(policy: SandboxPolicy): readonly string[] {
     const copies = new Map([...this.#scratch].map(([directory, scratch]) => [directory, join(scratch, 'merged')]));
     const sandbox = fileSandboxPrefix(policy, this.#environment, copies);

@@ -46,6 +46,11 @@ test.each([
   { why: 'silently reads credentials', check: `${SILENT} grep -q made ~/.aws/config`, says: '["~/.aws"]' },
   { why: "needs npm's token", check: `${SILENT} grep -q made ~/.npmrc`, says: '["~/.npmrc"]' },
   { why: 'deletes data in passing', check: 'rm -r ~/.shop || :; mkdir ~/.shopcache', says: '["~/.shopcache"]' },
+  {
+    why: 'remembers that it has passed',
+    check: 'test -e ~/.cache/passed || { echo more >>~/.shop/orders; touch ~/.cache/passed; }',
+    says: '["~/.shop"]',
+  },
   { why: 'writes the git directory', check: 'touch "$(git rev-parse --git-common-dir)/a"', says: '[".git"]' },
   { why: 'needs sudo', check: `echo 'sudo: The "no new privileges" flag is set'; false`, says: '"sandbox: off"' },
   { why: 'deletes data, and is broken', check: 'rm -r ~/.shop || :; false', says: RED },
