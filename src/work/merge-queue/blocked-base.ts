@@ -122,7 +122,8 @@ function blockedError(
     entries.length === 0
       ? `run unconfined, add "sandbox: off"`
       : `read, change and delete ${entries.join(', ')}, add sandboxPaths: ${JSON.stringify(entries)}`;
-  const places = `to the task file and resume the run, or to ${PROJECT_FILE_NAME} and start again`;
+  // Merged tasks keep their keys, and pass them on to the task that updates the result.
+  const places = `to ${PROJECT_FILE_NAME} and start again or, if nothing is merged, to the task file and resume`;
   const missing = paths.every((path) => existsSync(path)) ? '' : '. Create missing paths first';
   const message = `${code === 'SETUP_FAILED' ? 'setup' : 'verify'} fails on the base because of the sandbox. If agents' code may ${remedy} ${places}${missing}`;
   return externalError('unavailable', message, { outage: 'sandbox', remedy });

@@ -58,7 +58,7 @@ export function withSandboxCause(reason: string, output: string, platform: NodeJ
 
 /** Returns `reason`, followed by the likely cause if `output`, which comes from the file sandbox of `policy`, suggests one. */
 export function withFileSandboxCause(reason: string, output: string, policy: SandboxPolicy): string {
-  const remedy = 'the user can set `sandboxPaths`';
+  const remedy = 'the user can list a path in `sandboxPaths` of raft-manager.yaml, if tests may delete it';
   if (WRITE_REFUSED.test(output))
     return `${reason}; the sandbox refuses writes to the home directory and the user's checkout, so use the working tree or a temporary directory (${remedy})`;
   const hidden = hiddenPathsOf(policy).find((path) => output.includes(path));
