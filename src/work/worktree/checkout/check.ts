@@ -288,7 +288,9 @@ async function notesOnCheckout(
   const changed = stdout
     .split('\0')
     .slice(0, -1)
-    .map((entry) => plain(entry.slice('XY '.length)));
+    .map((entry) => plain(entry.slice('XY '.length)))
+    // This list is read from the user's checkout, so it applies without a commit.
+    .filter((path) => path !== '.worktreeinclude');
   const behind = fetched === undefined ? Number((await ask('rev-list', '--count', 'HEAD..@{upstream}')).stdout) : 0;
   return [
     ...(changed.length > 0
