@@ -82,7 +82,9 @@ test.each(['one', 'several'])(
 test('the agent stays for a division that runs beside the earlier tests, and then starts the next task', async () => {
   // The first run with the task's source ends when the task `b` has started.
   const verify = 'grep -q one a.txt || exit 0; touch "$HOME/testing"; until [ -e "$HOME/b" ]; do sleep 0.05; done';
-  const { coder, subjects, swarm } = open({ files: { 'a.txt': 'a\n', 'a.test.js': 'old\n' }, verify });
+  // Time stands still, because a commit that takes two seconds would release the agent.
+  const clock = { now: () => 0, setTimer: () => () => undefined, defer: setImmediate };
+  const { coder, subjects, swarm } = open({ clock, files: { 'a.txt': 'a\n', 'a.test.js': 'old\n' }, verify });
   const { folder } = swarm.repository;
   const divide: Script = async () => {
     await expect.poll(() => existsSync(join(folder, 'testing'))).toBe(true);
