@@ -84,7 +84,7 @@ async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.
     ...agents.flatMap(({ executor, mode }): readonly Processes[] => {
       if (mode !== 'auto' || problem !== undefined) return [{ name: 'agents', mode: mode === 'strict' ? mode : 'off' }];
       if (!confinesUnderAuto(executor)) return [{ name: `"${executor.replace(/:.*/s, ':')}" agents`, mode: 'off' }];
-      const unconfined = ['granted commands', 'allowed calls of git or gh', 'some client hooks', 'MCP servers'];
+      const unconfined = ['grants', 'allowed git/gh', 'some hooks', 'MCP servers'];
       return [{ name: "agents' commands", mode }, ...unconfined.map((name) => ({ name, mode: 'off' as const }))];
     }),
   ];
