@@ -33,7 +33,7 @@ test.each([
         }),
     });
     for (const [id, files] of Object.entries(WORK)) {
-      await run.work({ id, prompt: id, worktree: run.worktree() }, ({ cwd }) => {
+      await run.work({ id, prompt: id, sandbox: 'off', worktree: run.worktree() }, ({ cwd }) => {
         write(cwd, files);
         return 'DONE';
       });
