@@ -1,5 +1,7 @@
 /** The rules by which reports change findings. Repairs depend on them, so a change needs a new log level. */
+
 import { present } from '#base/values/present.ts';
+import { applies } from '../commands/level-rules.ts';
 import {
   bySeverity,
   deservesRepair,
@@ -7,7 +9,6 @@ import {
   type FindingReport,
   type FindingSubject,
   isFaultOfWork,
-  ONE_REPAIR_LEVEL,
   type Witness,
 } from './finding.ts';
 
@@ -16,11 +17,11 @@ export class FindingSet {
   readonly #findings = new Map<string, Finding>();
   /** The first id that a tester's summary has had. Released answers have no ids, and testers of one round do not see each other's. */
   readonly #testerIds = new Map<string, string>();
-  readonly #level: number;
+  readonly #log: { readonly level: number | undefined };
 
   /** `level` is that of the log. Only the state machine needs the rules of earlier levels. */
-  constructor(findings: readonly Finding[] = [], level = ONE_REPAIR_LEVEL) {
-    this.#level = level;
+  constructor(findings: readonly Finding[] = [], level?: number) {
+    this.#log = { level };
     for (const finding of findings) this.#add(finding);
   }
 
@@ -51,7 +52,7 @@ export class FindingSet {
     const reported = updated(known, report, witness);
     if (!isOverruled(report, witness, known)) this.#findings.set(target, reported);
     // Severity decides, so the first of two testers must not hide the worse view of the second.
-    else if (is === 'reproduced' && this.#level >= ONE_REPAIR_LEVEL)
+    else if (is === 'reproduced' && applies('higherSeverityCounts', this.#log))
       this.#findings.set(target, this.#merge(known, reported));
   }
 
@@ -72,7 +73,7 @@ export class FindingSet {
   #merge(original: Finding, duplicate: Finding): Finding {
     const both = merged(original, duplicate);
     const pair = bySeverity([original, duplicate]);
-    if (this.#level < ONE_REPAIR_LEVEL || !deservesRepair(both) || pair.some(deservesRepair)) return both;
+    if (!applies('duplicatesKeepKind', this.#log) || !deservesRepair(both) || pair.some(deservesRepair)) return both;
     return { ...both, kind: (pair[0] ?? original).kind };
   }
 }

@@ -1,18 +1,12 @@
 /** Adds what agents say about findings to the records of their tasks, where it outlasts retries. */
+
 import { MAX_FINDING_REPORTS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Change } from '../machine/change.ts';
 import type { AgentResult, Review } from '../task/evidence.ts';
 import type { TaskRecord } from '../task/task.ts';
-import {
-  EVIDENCE_LEVEL,
-  FINDING_LEVEL,
-  type FindingReport,
-  formatFindingId,
-  type LoggedReport,
-  listFindingItems,
-  type Witness,
-} from './finding.ts';
+import { type FindingReport, formatFindingId, type LoggedReport, listFindingItems, type Witness } from './finding.ts';
 import { readOldReports } from './old-logs.ts';
 import { reportOfConcern, reportsOfReview } from './reports.ts';
 
@@ -24,15 +18,17 @@ interface Statement extends Pick<Witness, 'role'> {
 
 /**
  * The record with further reports. A new finding gets the task's next id, or that of an earlier one with the same summary.
- * Below `FINDING_LEVEL`, the record is unchanged.
+ * Without the rule `loggedFindings`, the record is unchanged.
  */
 export function withFindings({ index, state }: Change, record: TaskRecord, statement: Statement): TaskRecord {
   const { commit, reports, role } = statement;
   // Even an empty list tells a tester's report from one in an old log.
-  if (state.level < FINDING_LEVEL || (reports.length === 0 && role !== 'tester')) return record;
+  if (!applies('loggedFindings', state) || (reports.length === 0 && role !== 'tester')) return record;
   const logged = [...loggedReports(record)];
   const ids = new Map(logged.flatMap(({ id, summary }) => (summary === undefined ? [] : [[summary, id] as const])));
-  const criteria = state.level < EVIDENCE_LEVEL ? [] : (state.runs.get(record.runId ?? '')?.plan.goal?.criteria ?? []);
+  const criteria = applies('findingsNameItems', state)
+    ? (state.runs.get(record.runId ?? '')?.plan.goal?.criteria ?? [])
+    : [];
   const items = criteria.flatMap(({ id, item }) => (item ? id : []));
   for (const report of reports.map((one) => withItems(one, items))) {
     const { summary = '' } = report;
@@ -56,7 +52,7 @@ function withItems(report: FindingReport, ids: readonly string[]): FindingReport
   return { ...report, about: { ...about, items } };
 }
 
-/** The reports so far. A task that began below `FINDING_LEVEL` keeps the findings and ids that it had. */
+/** The reports so far. A task that began before the rule `loggedFindings` keeps the findings and ids that it had. */
 function loggedReports(record: TaskRecord): readonly LoggedReport[] {
   const { findingReports, last, reviews = [] } = record;
   const commit = last?.work?.commit ?? null;

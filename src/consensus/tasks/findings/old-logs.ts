@@ -1,10 +1,11 @@
-/** Reads the lists in which logs below `FINDING_LEVEL` have their findings. */
+/** Reads the lists in which logs have their findings before the rule `loggedFindings`. */
 import { present } from '#base/values/present.ts';
+import { RULE_LEVELS } from '../commands/level-rules.ts';
 import type { GoalCheck } from '../goal/goal.ts';
 import { findingName, severityOf } from '../goal/severity.ts';
 import type { AgentResult, Evidence, Review } from '../task/evidence.ts';
 import type { TaskJson } from '../task/task.ts';
-import { FINDING_LEVEL, type FindingReport, formatFindingId, type LoggedReport, withFindingIds } from './finding.ts';
+import { type FindingReport, formatFindingId, type LoggedReport, withFindingIds } from './finding.ts';
 import { reportOfComment, reportOfConcern } from './reports.ts';
 
 interface OldTask extends Pick<TaskJson, 'commit' | 'id' | 'submittedIndex'> {
@@ -18,6 +19,11 @@ export function readOldReports(task: OldTask): readonly LoggedReport[] {
   if (check === undefined) return reportsOfWork(task);
   const witness = { role: 'tester', commit: check.commit, index: task.submittedIndex } as const;
   return withFindingIds(task.id, reportsOfCheck(check)).map((report) => ({ ...report, ...witness }));
+}
+
+/** A concern by the labels that were known when the lists were last written. */
+function reportOfOldConcern(text: string): FindingReport {
+  return reportOfConcern(text, RULE_LEVELS.loggedFindings);
 }
 
 /** Old checks name a concern by its position: first those of the coder, then those of the reviews, each text once. */
@@ -37,10 +43,10 @@ function reportsOfWork({ commit, evidence, id: task, result }: OldTask): readonl
     [result, ...reviews.filter((_, at) => !isReplaced(at))].flatMap((one) => one?.concerns ?? []),
   );
   return [
-    ...(result?.concerns ?? []).flatMap((text) => logged(reportOfConcern(text, FINDING_LEVEL))),
+    ...(result?.concerns ?? []).flatMap((text) => logged(reportOfOldConcern(text))),
     ...reviews.flatMap((review, at) =>
       (review.concerns ?? []).flatMap((text) =>
-        logged(reportOfConcern(text, FINDING_LEVEL), review, current.has(text) ? undefined : reviews[at + 1]),
+        logged(reportOfOldConcern(text), review, current.has(text) ? undefined : reviews[at + 1]),
       ),
     ),
     ...reviews.flatMap((review, at) => {

@@ -1,16 +1,18 @@
 /** Reads the concerns and comments of coders and reviewers as reports of findings. */
-import { present } from '#base/values/present.ts';
-import type { Review, ReviewComment } from '../task/evidence.ts';
-import { EVIDENCE_LEVEL, FINDING_KINDS, type FindingReport, SEVERITIES } from './finding.ts';
 
-/** The optional start of a concern, such as `[regression, high] ` or, from `EVIDENCE_LEVEL`, `[defect, low, security] `. */
+import { present } from '#base/values/present.ts';
+import { applies } from '../commands/level-rules.ts';
+import type { Review, ReviewComment } from '../task/evidence.ts';
+import { FINDING_KINDS, type FindingReport, SEVERITIES } from './finding.ts';
+
+/** The optional start of a concern, such as `[regression, high] ` or, under the rule `securityLabel`, `[defect, low, security] `. */
 const LABEL = /^\[([a-z -]{1,20})(?:, ?([a-z]{1,10}))?(, ?security)?\]:? *(?=\S)/i;
 
 /** A concern as a new finding. A label that the log's `level` does not know remains part of the summary. */
-export function reportOfConcern(text: string, level: number): FindingReport {
+export function reportOfConcern(text: string, level?: number): FindingReport {
   const [label = '', kindName = '', severityName = '', security] = LABEL.exec(text) ?? [];
   const kind = FINDING_KINDS.find((one) => one === kindName.toLowerCase().replace(' ', '-'));
-  if (kind === undefined || (security !== undefined && level < EVIDENCE_LEVEL))
+  if (kind === undefined || (security !== undefined && !applies('securityLabel', { level })))
     return { is: 'suspected', summary: text };
   const severity = SEVERITIES.find((one) => one === severityName.toLowerCase());
   const about = security === undefined ? undefined : ({ isSecurity: true } as const);

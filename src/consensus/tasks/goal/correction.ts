@@ -1,6 +1,7 @@
 /** Decides whether the planner may correct a repair that has broken something, before a user is asked. */
+
 import { MAX_GOAL_ROUNDS } from '#base/limits/tasks.ts';
-import { ONE_REPAIR_LEVEL } from '../findings/finding.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import type { CriterionVerdict, RunGoal } from './goal.ts';
@@ -19,14 +20,14 @@ interface CheckedRun {
   readonly tasks: readonly TaskRecord[];
 }
 
-/** Whether a repair of defects gets a correction, as a repair of criteria would. From `ONE_REPAIR_LEVEL`, it never does. */
+/** Whether a repair of defects gets a correction, as a repair of criteria would. Under the rule `oneRepair`, it never does. */
 export function isCorrectionOfDefectsDue(check: TaskRecord, run: CheckedRun): boolean {
-  return run.level < ONE_REPAIR_LEVEL && isCorrectionDue(check, run);
+  return !applies('oneRepair', run) && isCorrectionDue(check, run);
 }
 
 /** Whether the round of `check` has confirmed a repair and found that it broke something new, and a round is left. */
 export function isCorrectionDue(check: TaskRecord, { goal, level, tasks }: CheckedRun): boolean {
-  if (level < CORRECTION_LEVEL) return false;
+  if (!applies('correctRepairs', { level })) return false;
   const round = roundOf(check, tasks);
   const earlier = checkRounds(tasks).filter(([first]) => first.id !== round[0].id);
   const previous = earlier.at(-1);

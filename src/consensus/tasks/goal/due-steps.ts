@@ -1,8 +1,8 @@
 /** What the host must do about the goal of a run before it may close the run. */
 
+import { applies } from '../commands/level-rules.ts';
 import { isFinal } from '../run/completion.ts';
 import { waitsForPerson } from '../task/decision.ts';
-import { FOLD_LEVEL } from '../task/division.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { type GoalJson, LANDING_SOURCE } from './goal.ts';
@@ -44,7 +44,7 @@ export function listNotPlanned(run: RunWithGoal, tasks: readonly TaskJson[]): re
 export type DueCheck = { readonly kind: 'add' } | { readonly kind: 'repeat'; readonly taskId: string };
 
 /** Undefined until the run is at rest, and if the goal is settled or waits for a user. */
-export function dueCheck(run: RunWithGoal, tasks: readonly TaskJson[], level: number): DueCheck | undefined {
+export function dueCheck(run: RunWithGoal, tasks: readonly TaskJson[], level?: number): DueCheck | undefined {
   const { goal } = run;
   if (goal === undefined || goal.status === 'off' || goalStanding(goal).mayLand) return undefined;
   const checks = checkRounds(tasks).map(representativeOf);
@@ -66,10 +66,10 @@ export function dueCheck(run: RunWithGoal, tasks: readonly TaskJson[], level: nu
 }
 
 /** Whether a verdict on a backlog would neither let anything land, nor end the run with the outcome of an item. */
-function isCheckInVain(goal: GoalJson, tasks: readonly TaskJson[], level: number): boolean {
+function isCheckInVain(goal: GoalJson, tasks: readonly TaskJson[], level: number | undefined): boolean {
   const { criteria, isUndone, items = [], unfinished } = goal;
   if (unfinished === undefined) return false;
   if (items.some(({ delivery }) => delivery === 'to-take-out')) return true;
-  const isEmpty = !hasWorkToLand(tasks) || (isUndone === true && level >= FOLD_LEVEL);
+  const isEmpty = !hasWorkToLand(tasks) || (isUndone === true && applies('noCheckOfUndoneWork', { level }));
   return isEmpty && (!isFinal(tasks) || criteria.every(({ isExempt }) => isExempt));
 }

@@ -5,6 +5,7 @@ import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip, listText, oneLine } from '#base/values/text.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import { collectFindings } from '../findings/collect.ts';
 import { type Finding, isDamage } from '../findings/finding.ts';
 import { extendChains } from '../machine/chain.ts';
@@ -23,7 +24,7 @@ import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { collectItems } from './collect-items.ts';
 import { isCorrectionDue, isCorrectionOfDefectsDue } from './correction.ts';
-import { DAMAGE_LEVEL, damageVerdicts } from './damage.ts';
+import { damageVerdicts } from './damage.ts';
 import {
   type AgentChoice,
   type GoalJson,
@@ -146,7 +147,7 @@ function referCheckIfDue(
   if (!isAtRest(restFactsOf(change.state, record), others)) return;
   if (others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt)) return;
   // A resume gives no new rounds to a verdict that waits for the user, who may be about to approve it.
-  const isWaiting = level >= DAMAGE_LEVEL && startedAt < (record.closedIndex ?? 0);
+  const isWaiting = applies('waitingVerdictKeepsRounds', change.state) && startedAt < (record.closedIndex ?? 0);
   const tasks = all.filter(
     (task) => round.includes(task) || (isWaiting ? !task.isLanded : isOfLatestPart(task, record)),
   );

@@ -1,13 +1,7 @@
 /** Compares the findings before a repair with those after its check. */
+import { applies } from '../commands/level-rules.ts';
 import { collectFindings } from '../findings/collect.ts';
-import {
-  bySeverity,
-  type Finding,
-  isFaultOfWork,
-  isNegligible,
-  needsRepair,
-  ONE_REPAIR_LEVEL,
-} from '../findings/finding.ts';
+import { bySeverity, type Finding, isFaultOfWork, isNegligible, needsRepair } from '../findings/finding.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { toJson } from '../task/task-json.ts';
 
@@ -30,7 +24,7 @@ export function measureRepair(
   const movedTo = (is: Finding['state']['is']): readonly Finding[] =>
     after.filter(({ id, state }) => state.is === is && before.get(id)?.state.is !== is);
   const cured = movedTo('repaired').map((one) => before.get(one.id) ?? one);
-  if (level < ONE_REPAIR_LEVEL)
+  if (!applies('damageBySeverity', { level }))
     return { cured, damage: movedTo('reproduced').filter((one) => one.isFromRepair && isFaultOfWork(one)) };
   const reports = tasks.filter(isOfRepair).flatMap(({ findingReports = [] }) => findingReports);
   const marked = new Set(reports.flatMap(({ id, isFromRepair }) => (isFromRepair ? id : [])));

@@ -6,7 +6,8 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip, counted, oneLine } from '#base/values/text.ts';
-import { type Finding, ONE_REPAIR_LEVEL } from '../findings/finding.ts';
+import { applies } from '../commands/level-rules.ts';
+import type { Finding } from '../findings/finding.ts';
 import { type Change, keepNetChanges, putQueue, putTask } from '../machine/change.ts';
 import { isInQueue, type QueueRecord } from '../queue/queue-record.ts';
 import { canProgressAt, isActive } from '../run/completion.ts';
@@ -24,7 +25,7 @@ import { finishTask } from '../task/lease.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
-import { CORRECTION_LEVEL, isCorrectionOfDefectsDue } from './correction.ts';
+import { isCorrectionOfDefectsDue } from './correction.ts';
 import { dismiss, isOfLatestPart, refer } from './referral.ts';
 import { findOutweighingCure, measureRepair, type RepairEffect } from './repair-effect.ts';
 import { hasArea, isCheck, latestCheck, roundOf } from './round.ts';
@@ -90,10 +91,11 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   const { fallback: _ended, ...ended } = queue;
   const hasPassed = stopped === undefined && goalStanding(goalOfRun(state, run)).mayLand;
   const { level } = state;
-  const effect = hasPassed && level >= CORRECTION_LEVEL ? measureRepair(tasks, { isOfRepair, level }) : NO_EFFECT;
+  const effect =
+    hasPassed && applies('correctRepairs', state) ? measureRepair(tasks, { isOfRepair, level }) : NO_EFFECT;
   const [damage] = effect.damage;
   if (isDropped || (hasPassed && damage === undefined)) return putQueue(change, ended);
-  const cure = level >= ONE_REPAIR_LEVEL ? findOutweighingCure(effect) : undefined;
+  const cure = applies('cureOutweighsDamage', state) ? findOutweighingCure(effect) : undefined;
   if (cure !== undefined) {
     const notice = `the repair stays despite its damage, because it has cured a more severe finding (${cure.id})`;
     return putQueue(change, ended, { notice });
@@ -129,8 +131,8 @@ function abandon(change: Change, id: string, reason: string): void {
   const record = change.state.tasks.get(id);
   if (record === undefined) return;
   const { last, phase, spec } = record;
-  // The report of a check must not outlast the repair. Below the level, only that of a single area could.
-  const hasReport = change.state.level >= CORRECTION_LEVEL ? isCheck(record) : hasArea(record);
+  // The report of a check must not outlast the repair. Without the rule, only that of a single area could.
+  const hasReport = applies('abandonAllChecks', change.state) ? isCheck(record) : hasArea(record);
   if (spec.role !== undefined && phase.state === 'completed' && !hasReport) return;
   if (spec.role !== undefined) return dismiss(change, { ...record, abandoned: true }, reason);
   const unmerged = last?.work === undefined ? last : { ...last, work: { ...last.work, merged: false } };

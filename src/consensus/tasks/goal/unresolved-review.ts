@@ -2,11 +2,9 @@
 
 import type { FullId } from '#base/values/ids.ts';
 import type { TaskSpec } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Change } from '../machine/change.ts';
 import type { TaskRecord } from '../task/task.ts';
-
-/** First level at which a reviewer's last request for changes goes to the planner. */
-const UNRESOLVED_REVIEW_LEVEL = 10;
 
 /**
  * Adds `unresolvedReview` to a task whose attempt has just ended, if a request for changes has stopped it: the request of the
@@ -17,7 +15,7 @@ export function withUnresolvedReview({ index, state }: Change, record: TaskRecor
   const latest = reviews.at(-1);
   // A pending review is one that has ended without a verdict.
   const isHeld = last?.work?.checks?.holds?.some(({ kind }) => kind === 'review') && pendingReview === undefined;
-  if (state.level < UNRESOLVED_REVIEW_LEVEL || !isHeld || latest?.verdict !== 'request-changes') return record;
+  if (!applies('replanUnresolvedReview', state) || !isHeld || latest?.verdict !== 'request-changes') return record;
   return { ...record, unresolvedReview: { index, prompt: spec.prompt ?? '', comments: latest.comments } };
 }
 

@@ -2,18 +2,16 @@
 
 import { MAX_CHAIN_LENGTH } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
+import { applies } from '../commands/level-rules.ts';
 import { type Change, putTask } from './change.ts';
-
-/** First level that orders ready tasks by their chains. */
-const CHAIN_LEVEL = 6;
 
 /**
  * Raises `chain` of the direct and indirect dependencies of these tasks. A value only grows, and stops at
  * `MAX_CHAIN_LENGTH`, so each dependency is visited a bounded number of times over all submissions.
  */
 export function extendChains(change: Change, taskIds: readonly FullId[]): void {
-  const { level, tasks } = change.state;
-  if (level < CHAIN_LEVEL) return;
+  if (!applies('longestChainFirst', change.state)) return;
+  const { tasks } = change.state;
   const raised = new Map<string, number>();
   const lengthOf = (id: string): number => raised.get(id) ?? tasks.get(id)?.chain ?? 0;
   // Dependents usually follow their dependencies, so in reverse one pass is enough. The set grows during the loop.

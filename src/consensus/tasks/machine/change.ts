@@ -4,10 +4,10 @@ import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { AccountHold, TaskFence } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Refusal } from '../commands/result.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunPhase, RunRecord } from '../run/run-record.ts';
-import { CAUSE_LEVEL } from '../task/cause.ts';
 import { type Note, withNote } from '../task/note.ts';
 import { type Lease, leaseOf, type TaskRecord, type TaskState, type WorkPhase, workPhaseOf } from '../task/task.ts';
 import type { RunningHash } from './hash.ts';
@@ -182,7 +182,7 @@ export function addNote(
   { agent, kind = 'remark', text: whole, ...rest }: Omit<Note, 'at' | 'index'>,
 ): void {
   const text = clip(whole, MAX_NOTE_CHARS);
-  const typed = change.state.level >= CAUSE_LEVEL && { kind };
+  const typed = applies('noteKinds', change.state) && { kind };
   const added = { at: change.at, index: change.index, agent, text, ...rest, ...typed };
   putTask(change, { ...record, notes: withNote(record.notes, added) });
   change.events.push({ type: 'note', taskId: record.id, agent, text });

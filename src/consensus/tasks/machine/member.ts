@@ -1,13 +1,14 @@
 import { MAX_INSTANCES } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { TaskResult } from '../commands/result.ts';
 import { forgetFaults, releaseQueuesOf } from '../queue/queue-lease.ts';
 import { loseLease, returnLease } from '../task/lease.ts';
 import { leaseOf } from '../task/task.ts';
 import { accept, type Change, dropInstance, type Held, putInstance, refuse } from './change.ts';
 import { releaseHeldBy } from './reservation.ts';
-import { HANDOVER_LEVEL, sitesOf } from './sites.ts';
+import { sitesOf } from './sites.ts';
 import { clearSite } from './stand-aside.ts';
 import type { Member } from './state.ts';
 
@@ -83,7 +84,7 @@ export function register(change: Change, command: CommandOf<'register'>): TaskRe
  */
 function exclusionsOf({ state }: Change, { declined, instanceId, life }: CommandOf<'register'>) {
   const known = state.instances.get(instanceId);
-  if (state.level < HANDOVER_LEVEL || known?.life !== life || known.declined === undefined) return declined;
+  if (!applies('lastingExclusions', state) || known?.life !== life || known.declined === undefined) return declined;
   return [...new Set([...known.declined, ...(declined ?? [])])];
 }
 

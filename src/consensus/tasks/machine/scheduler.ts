@@ -1,10 +1,11 @@
 import { MAX_BATCH } from '#base/limits/tasks.ts';
 import type { FullId, TaskId } from '#base/values/ids.ts';
 import type { CommandOf, NextTask, TaskFence } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Refusal, ResultValues, TaskResult } from '../commands/result.ts';
 import { grantCapacity } from '../queue/capacity.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
-import { budgetStageOf, RUN_LEVEL } from '../run/run.ts';
+import { budgetStageOf } from '../run/run.ts';
 import { grantLease } from '../task/lease.ts';
 import { AGENT_UNAVAILABLE } from '../task/named-agent.ts';
 import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord, usesWorkerModel } from '../task/task.ts';
@@ -365,8 +366,7 @@ function choose({ state, at }: Change, { taskId, claimant, runId }: CommandOf<'c
   if (record.spec.role !== undefined)
     return refuse('NOT_CLAIMABLE', `${id} is reserved for the run's ${record.spec.role.name}`);
   if (isCapable(claimant.capabilities, record.spec.requires)) return record;
-  // The wording is part of the state hash of earlier levels.
-  if (state.level < RUN_LEVEL) return refuse('NOT_CLAIMABLE', lacking(claimant.id, record));
+  if (!applies('nameMissingCapabilities', state)) return refuse('NOT_CLAIMABLE', lacking(claimant.id, record));
   const missing = record.spec.requires.filter((name) => !claimant.capabilities.includes(name));
   return refuse(
     'NOT_CLAIMABLE',

@@ -1,5 +1,6 @@
 import { MAX_SESSION_RESULTS, MAX_SESSIONS } from '#base/limits/tasks.ts';
 import type { CommandOf, SessionStamp } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, type Change, refuse } from './change.ts';
 import type { MachineState, Session } from './state.ts';
@@ -39,13 +40,13 @@ export function admit(change: Change, stamp: SessionStamp): Admission {
   if (answer !== undefined) return { kind: 'settled', result: answer };
   const { answers, refusedUpTo = 0 } = session;
   if (answers.size < MAX_SESSION_RESULTS && stamp.sequence > refusedUpTo) return { kind: 'fresh', session };
-  if (state.level >= EXACTLY_ONCE_LEVEL) session.refusedUpTo = Math.max(stamp.sequence, refusedUpTo);
+  if (applies('exactlyOnce', state)) session.refusedUpTo = Math.max(stamp.sequence, refusedUpTo);
   return { kind: 'settled', result: refuse('LIMIT_EXCEEDED', noRoom(state, stamp)) };
 }
 
-function noRoom({ level }: MachineState, { id, sequence }: SessionStamp): string {
+function noRoom(state: MachineState, { id, sequence }: SessionStamp): string {
   const limit = `${MAX_SESSION_RESULTS} answers it has not acknowledged`;
-  if (level < EXACTLY_ONCE_LEVEL) return `session ${id} has ${limit}; raise "ack"`;
+  if (!applies('exactlyOnce', state)) return `session ${id} has ${limit}; raise "ack"`;
   return `command ${sequence} of session ${id} will not be applied: the session had ${limit}; raise "ack" and send it as a new command`;
 }
 
@@ -79,9 +80,9 @@ export function expireSession(change: Change, command: CommandOf<'session-expire
  * session, or a first one whose session may have ended and been forgotten.
  */
 function openFirst(change: Change, { id, sequence, openedIndex }: SessionStamp): Session | undefined {
-  const { closedSessions, level } = change.state;
+  const { closedSessions } = change.state;
   if (sequence !== 1 || openedIndex !== undefined || closedSessions.has(id)) return undefined;
-  if (level >= EXACTLY_ONCE_LEVEL && closedSessions.isFull) return undefined;
+  if (applies('exactlyOnce', change.state) && closedSessions.isFull) return undefined;
   return open(change, id);
 }
 
@@ -91,7 +92,7 @@ function open({ state, index }: Change, id: string): Session {
     lastIndex: index,
     ack: 1,
     answers: new Map(),
-    ...(state.level < EXACTLY_ONCE_LEVEL ? {} : { openedIndex: index }),
+    ...(applies('exactlyOnce', state) && { openedIndex: index }),
   };
   state.sessions.set(id, session);
   const idlest = state.sessions.keys().next();
@@ -124,9 +125,9 @@ function acknowledge(session: Session, ack: number): void {
   session.ack = ack;
 }
 
-function unknownSession({ level }: MachineState, { id }: SessionStamp): Refusal {
+function unknownSession(state: MachineState, { id }: SessionStamp): Refusal {
   const message = `session ${id} is not open; whether its commands were applied is not known here`;
-  const advice = level < EXACTLY_ONCE_LEVEL ? '' : '. Open one under a new id with "session-open"';
+  const advice = applies('exactlyOnce', state) ? '. Open one under a new id with "session-open"' : '';
   return refuse('SESSION_EXPIRED', message + advice);
 }
 

@@ -1,4 +1,5 @@
 /** The accounts and sites of workers, and the holds on them. */
+import { applies } from '../commands/level-rules.ts';
 import { type TaskRecord, usesWorkerModel } from '../task/task.ts';
 import { RunningHash } from './hash.ts';
 import { isAccountPause } from './hold-code.ts';
@@ -6,8 +7,6 @@ import type { Instance, MachineState } from './state.ts';
 
 /** First level at which a task leaves a worker that is on hold or has failed it. */
 export const HANDOVER_LEVEL = 8;
-/** First level at which the account of a reviewer or a role has the `shortName` of its executor. */
-const SHORT_NAME_LEVEL = 9;
 
 /**
  * The name of an executor in accounts and sites. A command line becomes its prefix and a hash, as in `exec-3fa2c1`,
@@ -44,9 +43,9 @@ export function cloneName({ clone, machine = 'unnamed' }: Instance): string {
 }
 
 /** The account of the executor that a reviewer or a role names. Each machine has its own login. */
-export function namedAccount({ level }: MachineState, executor: string, machine: string | undefined): string {
-  const name = level < SHORT_NAME_LEVEL ? executor : shortName(executor);
-  return level < HANDOVER_LEVEL || machine === undefined ? name : `${name}@${machine}`;
+export function namedAccount(state: MachineState, executor: string, machine: string | undefined): string {
+  const name = applies('shortAccountNames', state) ? shortName(executor) : executor;
+  return machine !== undefined && applies('accountsPerMachine', state) ? `${name}@${machine}` : name;
 }
 
 /** The code of a hold that keeps `instance` from the next attempt at `record`; undefined if there is none at `at`. */
@@ -67,8 +66,8 @@ export function holdOn(
 function accountsFor(state: MachineState, instance: Instance, { pendingReview, spec }: TaskRecord): readonly string[] {
   const own = usesWorkerModel(spec) && instance.account !== undefined ? [instance.account] : [];
   const named = pendingReview === undefined ? spec.role?.executor : spec.worktree?.review?.executor;
-  // Below this level the task itself waits for such an account.
-  if (named === undefined || state.level < HANDOVER_LEVEL) return own;
+  // Without this rule, the task itself waits for such an account.
+  if (named === undefined || !applies('accountsPerMachine', state)) return own;
   return [...own, namedAccount(state, named, instance.machine)];
 }
 

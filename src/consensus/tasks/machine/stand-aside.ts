@@ -2,24 +2,24 @@
  * A worker that cannot work stands aside, and a hold shows why. A site that fails different tasks in a row pauses while
  * others can work. A helper that is unfit for a run is excluded from it, even if no other worker is left.
  */
+
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import { vacate } from '../queue/queue-lease.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { isExcluded } from '../run/sharing.ts';
 import { bareId } from '../task/task-id.ts';
 import type { Change, Held } from './change.ts';
 import { dropHold, putHold } from './holds.ts';
-import { cloneName, HANDOVER_LEVEL, siteOf, standsAside } from './sites.ts';
+import { cloneName, siteOf, standsAside } from './sites.ts';
 import type { Instance } from './state.ts';
 import { takersElsewhere } from './takers.ts';
 
 /** Two broken tasks in a row are common enough on a healthy worker. */
 const MAX_FAILED_TASKS = 3;
-/** First level at which one failure is enough if the account has no credit. */
-const NO_CREDIT_LEVEL = 9;
 /** Short, because the tasks may be at fault. It doubles with each further task that the site fails. */
 const FIRST_PAUSE_MS: Millis = 2 * 60_000;
 const MAX_DOUBLINGS = 5;
@@ -34,7 +34,7 @@ export function countFailure(change: Change, { lease, record }: Held, { code, re
   const { at, state } = change;
   const instance = state.instances.get(lease.holder);
   // A task that has failed before says little about this worker.
-  if (instance === undefined || state.level < HANDOVER_LEVEL || record.failures > 0 || record.failedOn) return;
+  if (instance === undefined || !applies('standAside', state) || record.failures > 0 || record.failedOn) return;
   const site = siteOf(instance, record);
   const others = takersElsewhere(state, instance, record);
   if (others.length === 0 || standsAside(state, site, at)) return;
@@ -43,7 +43,7 @@ export function countFailure(change: Change, { lease, record }: Held, { code, re
   const failed = [...state.instances.values()].flatMap((one) => one.failed ?? []).filter((one) => one.site === site);
   const count = new Set(failed.map(({ taskId }) => taskId)).size;
   const isOnHold = at < (state.holds.get(site)?.until ?? 0);
-  const isEmpty = code === 'BILLING' && state.level >= NO_CREDIT_LEVEL;
+  const isEmpty = code === 'BILLING' && applies('standAsideWithoutCredit', state);
   const limit = isEmpty ? 1 : MAX_FAILED_TASKS;
   if (count < limit || isOnHold || others.every((one) => standsAside(state, siteOf(one, record), at))) return;
   const cause = isEmpty
@@ -59,7 +59,7 @@ export function countFailure(change: Change, { lease, record }: Held, { code, re
 /** A completed task shows that the site of its worker works. */
 export function countSuccess(change: Change, { lease, record }: Held): void {
   const instance = change.state.instances.get(lease.holder);
-  if (instance !== undefined && change.state.level >= HANDOVER_LEVEL) clearSite(change, siteOf(instance, record));
+  if (instance !== undefined && applies('standAside', change.state)) clearSite(change, siteOf(instance, record));
 }
 
 /** Forgets the failures of a site, and ends its pause. */
@@ -96,7 +96,7 @@ export function keepExclusions(change: Change, run: RunRecord, fence: number): v
 
 /** Lets all helpers try the run again. */
 export function endExclusions(change: Change, run: RunRecord): void {
-  if (change.state.level >= HANDOVER_LEVEL) replaceExclusions(change, run, []);
+  if (applies('lastingExclusions', change.state)) replaceExclusions(change, run, []);
 }
 
 function replaceExclusions(change: Change, run: RunRecord, fences: readonly number[]): void {

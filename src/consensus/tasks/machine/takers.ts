@@ -1,12 +1,12 @@
 /** Which instances may take a task, whether or not they are free. */
+
 import type { CommandOf } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import { worksFor } from '../run/sharing.ts';
 import { needsOf, type TaskRecord, WORKTREE_WORK, withLast } from '../task/task.ts';
-import { HANDOVER_LEVEL, holdOn, siteOf, standsAside } from './sites.ts';
+import { holdOn, siteOf, standsAside } from './sites.ts';
 import type { Instance, MachineState } from './state.ts';
 
-/** First level at which a task whose model call has failed for good does not wait for the login of another client. */
-const TRIED_LEVEL = 9;
 /** The codes with which a worker offers such a task to other clients. */
 const FAILED_CALLS = ['API_KEY', 'BAD_REQUEST', 'BILLING', 'BROKEN_ANSWER', 'CONTEXT_FULL', 'UNKNOWN_MODEL'];
 
@@ -74,9 +74,9 @@ function failedSites({ instances }: MachineState, record: TaskRecord): readonly 
 
 /** Whether the task waits for another worker, even a busy one. Once the others have left, this one gets it again. */
 export function leavesToOthers(state: MachineState, instance: Instance, record: TaskRecord, at: number): boolean {
-  const rank = state.level < HANDOVER_LEVEL ? RANK.none : rankOf(state, instance, record, at);
+  const rank = applies('handover', state) ? rankOf(state, instance, record, at) : RANK.none;
   if (rank === RANK.none) return false;
-  const hasTried = state.level >= TRIED_LEVEL && record.failedOn?.includes(siteOf(instance, record)) === true;
+  const hasTried = applies('failedCallIsTried', state) && record.failedOn?.includes(siteOf(instance, record)) === true;
   const isUnable = rank === RANK.declined && !hasTried;
   const isWorthWaiting = (other: Instance): boolean => {
     const hold = holdOn(state, other, record, at);
@@ -111,12 +111,12 @@ export function takersElsewhere(state: MachineState, instance: Instance, record:
 
 /** Records that `site` leaves the task to others. A site whose model call has failed for good is in both lists. */
 export function withDecline(
-  { level }: MachineState,
+  state: MachineState,
   record: TaskRecord,
   { code = '', next, site }: Pick<CommandOf<'fail'>, 'code' | 'next'> & { readonly site: string },
 ): TaskRecord {
   const withSite = (sites: readonly string[] = []): readonly string[] => [...new Set([...sites, site])];
-  const hasTried = next === 'retry' || (level >= TRIED_LEVEL && FAILED_CALLS.includes(code));
+  const hasTried = next === 'retry' || (applies('failedCallIsTried', state) && FAILED_CALLS.includes(code));
   return {
     ...record,
     ...(next !== 'retry' && { declinedBy: withSite(record.declinedBy) }),

@@ -2,12 +2,13 @@
  * Distinguishes a check that fails on one machine from a base or work that fails everywhere, and so decides which machines
  * may hold the merge queue of a shared run. Without a failure, all may.
  */
+
 import { awaitedMachineReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import type { MachineState } from '../machine/state.ts';
 import { worksFor } from '../run/sharing.ts';
-import { SANDBOX_PATHS_LEVEL } from '../task/sandbox.ts';
 import { bareId } from '../task/task-id.ts';
 import { checkKey } from './check-key.ts';
 import { baseFailureNotice, type MachineChecks, type MachineFailure, type QueueRecord } from './queue-record.ts';
@@ -34,16 +35,16 @@ function machinesOf(state: MachineState, { lease, name }: QueueRecord): readonly
 
 /** Undefined unless the holder is a worker of a shared run. The verdicts of other holders are final. */
 export function machineOfHolder(state: MachineState, queue: QueueRecord, holder = queue.lease?.holder) {
-  if (state.level < MACHINE_CHECKS_LEVEL || state.runs.get(queue.name)?.plan.sharing === undefined) return undefined;
+  if (!applies('checksPerMachine', state) || state.runs.get(queue.name)?.plan.sharing === undefined) return undefined;
   return state.instances.get(holder ?? '')?.machine;
 }
 
 /** Undefined if the task is gone or has no `verify`. */
-function checkKeyOf({ level, tasks }: MachineState, taskId: string | undefined): string | undefined {
-  const spec = tasks.get(taskId ?? '')?.spec;
+function checkKeyOf(state: MachineState, taskId: string | undefined): string | undefined {
+  const spec = state.tasks.get(taskId ?? '')?.spec;
   if (spec?.worktree?.verify === undefined) return undefined;
-  // At lower levels, `off` and `auto` verify alike.
-  const mode = level < SANDBOX_PATHS_LEVEL && spec.sandbox === 'off' && ({ sandbox: 'auto' } as const);
+  // Without this rule, `off` and `auto` verify alike.
+  const mode = !applies('separateUnconfinedChecks', state) && spec.sandbox === 'off' && ({ sandbox: 'auto' } as const);
   return checkKey({ ...spec, ...mode, taskId: spec.id, worktree: spec.worktree });
 }
 

@@ -1,24 +1,19 @@
 /** The commands that create a merge queue and give it a holder. */
+
 import { isOutageReason, sandboxObstacleIn } from '#base/errors/reasons.ts';
 import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { BaseOutcome, QueueFence } from '../commands/queue-command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, type Change, findHeld, putQueue, putTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { isExcluded } from '../run/sharing.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
-import {
-  afterBaseFailure,
-  afterBasePass,
-  MACHINE_CHECKS_LEVEL,
-  machineOfHolder,
-  mustHandOver,
-  preferredTo,
-} from './machines.ts';
+import { afterBaseFailure, afterBasePass, machineOfHolder, mustHandOver, preferredTo } from './machines.ts';
 import { baseFailureNotice, isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
 
 export type LeasedQueue = QueueRecord & Required<Pick<QueueRecord, 'lease'>>;
@@ -45,7 +40,7 @@ export function takeQueue(change: Change, command: CommandOf<'take-queue'>): Tas
     return refuse('RESERVED', `the merge queue of ${name} is held by ${queue.lease.holder}`);
   }
   const [instance, run] = [state.instances.get(holder), state.runs.get(name)];
-  if (state.level >= MACHINE_CHECKS_LEVEL && instance && run && isExcluded(instance, run)) {
+  if (applies('queueRefusesExcluded', state) && instance && run && isExcluded(instance, run)) {
     return refuse('RESERVED', `${holder} is excluded from run ${name}`);
   }
   const { lease: _earlier, ...vacant } = queue;

@@ -4,6 +4,7 @@ import { isOutageReason, outageCause } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { shortened } from '#base/values/text.ts';
 import type { AccountHold, TaskCommand } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import { type Change, putRun } from '../machine/change.ts';
 import { isAccountPause } from '../machine/hold-code.ts';
 import type { MachineState } from '../machine/state.ts';
@@ -21,7 +22,7 @@ const SAME_OUTAGE_MS: Millis = 60_000;
 /** Adds an incident to a run, or puts it in the place of `replaced`. Does nothing for a task without a run. */
 export function noteIncident(change: Change, runId: string | undefined, incident: Incident, replaced?: Incident): void {
   const run = change.state.runs.get(runId ?? '');
-  if (run === undefined || change.state.level < INCIDENT_LEVEL) return;
+  if (run === undefined || !applies('incidents', change.state)) return;
   const others = (run.incidents ?? []).filter((one) => one !== replaced);
   const dropped = others.filter(({ kind }) => kind === incident.kind).at(-MAX_INCIDENTS);
   putRun(change, { ...run, incidents: [...others.filter((one) => one !== dropped), incident] });
@@ -50,7 +51,7 @@ export function noteHold(
 /** Begins and ends the outages of the runs. Runs after every command. */
 export function trackOutages(change: Change, command: TaskCommand): void {
   const { at, state } = change;
-  if (state.level < INCIDENT_LEVEL) return;
+  if (!applies('incidents', state)) return;
   const mayBegin = 'waitsFor' in command || command.kind === 'report-run';
   for (const run of state.runs.values()) {
     const latest = run.incidents?.findLast((one) => one.kind === 'outage');

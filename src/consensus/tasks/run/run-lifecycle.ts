@@ -5,6 +5,7 @@ import { MAX_ENDED_RUN_CHARS, MAX_ENDED_RUN_TASKS, MAX_ENDED_RUNS, MAX_UNFINISHE
 import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { dueCheck, listDueRemovals } from '../goal/due-steps.ts';
 import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, unknownRun } from '../machine/change.ts';
@@ -23,7 +24,7 @@ import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
 import { canProgressAt, isActive, isFinal } from './completion.ts';
 import { budgetStageOf, goalOfRun, hasEnded, restFactsOf, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
-import { type LandedPart, TARGET_LEVEL } from './run-result.ts';
+import type { LandedPart } from './run-result.ts';
 
 /** Creates a run, or resumes the one with this key under a new fence. Accounts on hold are tried again. */
 export function startRun(change: Change, command: CommandOf<'start-run'>): TaskResult<'start-run'> {
@@ -197,7 +198,7 @@ export function landRun(change: Change, { hostFence, result, runId }: CommandOf<
   if (hostFence !== undefined && run.phase === 'cancelled' && result.error !== undefined) return accept({ runId });
   const landedPart = result.part && { ...result.part, ...present({ machine: result.machine }) };
   const [url, commit] = [result.pullRequest, change.state.queues.get(runId)?.head];
-  const proposal = change.state.level >= TARGET_LEVEL && url && commit ? { url, commit } : undefined;
+  const proposal = applies('keepProposal', change.state) && url && commit ? { url, commit } : undefined;
   putRun(change, { ...run, result, ...present({ landedPart, proposal }) }, 'landed');
   if (result.part !== undefined) markLanded(change, runId, result.part);
   return accept({ runId });

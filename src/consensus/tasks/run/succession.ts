@@ -48,23 +48,18 @@ export interface Succession {
 
 interface Swarm {
   readonly instances: ReadonlyMap<string, Instance>;
-  readonly level: number;
 }
 
-/**
- * Whether `successionOf` can tell what an instance is to do. An instance that has just started is not registered yet, or has
- * registered without its machine, because it had not read the level of the log.
- */
-export function isSuccessionKnown({ instances, level }: Swarm, instanceId: string): boolean {
-  const self = instances.get(instanceId);
-  return self !== undefined && (self.machine !== undefined || level < SUCCESSION_LEVEL);
+/** Whether `successionOf` can tell what an instance is to do. An instance that has just started is not registered yet. */
+export function isSuccessionKnown({ instances }: Swarm, instanceId: string): boolean {
+  return instances.get(instanceId)?.machine !== undefined;
 }
 
 /** Undefined if the candidate has nothing to do for the run. The starting machine has the first turn. */
 export function successionOf(swarm: Swarm, run: RunRecord, candidate: Candidate): Succession | undefined {
   const { fence, phase, plan } = run;
   const self = swarm.instances.get(candidate.instanceId);
-  if (swarm.level < SUCCESSION_LEVEL || plan.sharing === undefined || self === undefined) return undefined;
+  if (plan.sharing === undefined || self === undefined) return undefined;
   const isStarter = candidate.hasStarted && self.machine === startingMachineOf(plan.sharing);
   const isReturning = isStarter && plan.sharing.standsInFor !== undefined;
   if (phase === 'finished') {

@@ -2,6 +2,7 @@
 
 import { MAX_KEPT_STATE_BYTES, MAX_NAMED_BLOB_BYTES } from '#base/limits/tasks.ts';
 import type { TaskSpec } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import { type Change, putTask } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { isFinished, type TaskRecord } from './task.ts';
@@ -14,18 +15,23 @@ export function withoutConversation({ saved: _dropped, ...record }: TaskRecord):
 }
 
 /** Whether a retry of a finished task continues its conversation. One that the model has refused would be refused again. */
-export function resumesAfterEnd({ level }: MachineState, { last, phase }: TaskRecord): boolean {
-  return level >= LONG_WORK_LEVEL && phase.state !== 'completed' && last?.code !== 'REFUSED';
+export function resumesAfterEnd(state: MachineState, { last, phase }: TaskRecord): boolean {
+  return applies('lastingConversations', state) && phase.state !== 'completed' && last?.code !== 'REFUSED';
 }
 
 /** Whether a task continues its conversation with the `revised` spec: it has the same work, and no second pass is removed. */
 export function resumesAfterRevision(
-  { level }: MachineState,
+  state: MachineState,
   { authorWork, spec }: TaskRecord,
   revised: TaskSpec,
 ): boolean {
   const isSameAgent = authorWork === undefined || revised.worktree?.secondPass === true;
-  return level >= LONG_WORK_LEVEL && isSameAgent && spec.prompt === revised.prompt && spec.goal === revised.goal;
+  return (
+    applies('lastingConversations', state) &&
+    isSameAgent &&
+    spec.prompt === revised.prompt &&
+    spec.goal === revised.goal
+  );
 }
 
 /** Drops conversations of finished tasks, oldest first, while more than half of the room for them is used. Open tasks need it. */

@@ -2,26 +2,23 @@ import { MAX_LINE_CHARS, MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { AccountHold, AttemptResult, CommandOf } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { TaskResult } from '../commands/result.ts';
 import { withResultFindings } from '../findings/log.ts';
 import { accept, addNote, type Change, dropQueue, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { releaseUnder, renewReservation } from '../machine/reservation.ts';
-import { HANDOVER_LEVEL, holdOn, siteOf } from '../machine/sites.ts';
+import { holdOn, siteOf } from '../machine/sites.ts';
 import { demandOf, leavesToOthers, mayTake, withDecline, withoutDeclines } from '../machine/takers.ts';
 import { requestersOf } from '../queue/queue-lease.ts';
-import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
+import { isDecided, isInQueue, isMergeable } from '../queue/queue-record.ts';
 import type { Attempt } from './attempt-record.ts';
-import { CAUSE_LEVEL } from './cause.ts';
 import { evictConversations, resumesAfterEnd, withoutConversation } from './conversation.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { POST_HOOK_MISSED, postHookFate } from './post-hook.ts';
 import { type Lease, type TaskPhase, type TaskRecord, withLast, withoutPendingReview, withoutRequest } from './task.ts';
 import type { Usage } from './usage.ts';
-
-/** First level at which a task keeps its earlier attempts. */
-const HISTORY_LEVEL = 5;
 
 /** Grants the lease on a ready task. An assigned worker starts later; a claimant has started already. */
 export function grantLease(
@@ -35,11 +32,11 @@ export function grantLease(
   const lease: Lease = { fence: index, renewedAt: index, holder, durationMs, ...present({ machine }) };
   const phase: TaskPhase =
     grant.as === 'running' ? { state: 'running', lease, startedAt: at } : { state: 'assigned', lease };
-  const earlier = change.state.level < HISTORY_LEVEL ? undefined : withLast(record);
+  const earlier = applies('attemptHistory', change.state) ? withLast(record) : undefined;
   const history = earlier === undefined ? {} : { earlier };
   const { merge } = record;
   const revising = merge === undefined || isDecided(merge) ? {} : { merge: { ...merge, status: 'revising' as const } };
-  const hasStages = change.state.level >= QUEUE_LEVEL && record.spec.worktree !== undefined;
+  const hasStages = applies('attemptStages', change.state) && record.spec.worktree !== undefined;
   const stage = hasStages ? { stage: 'setup' as const } : {};
   putTask(change, { ...record, ...history, ...revising, ...stage, phase, attempts: record.attempts + 1, reason: '' });
 }
@@ -108,7 +105,7 @@ export function returnLease(
   const code = hold === undefined ? {} : { code: hold.code };
   const ended = endLease(change, held, { outcome: 'released', ...code, ...(usage === undefined ? {} : { usage }) });
   const { at, state } = change;
-  const instance = state.level < HANDOVER_LEVEL ? undefined : state.instances.get(held.lease.holder);
+  const instance = applies('handover', state) ? state.instances.get(held.lease.holder) : undefined;
   // The task need not wait if the hold keeps it from returning to this worker. A claimant has no account to hold.
   const mayMove = instance !== undefined && holdOn(state, instance, ended, at) !== undefined;
   if (!outlivesAttempt(change, ended)) requeue(change, ended, { notBefore: mayMove ? 0 : (hold?.until ?? 0), reason });
@@ -214,12 +211,12 @@ export function allowedAttempts({ spec }: TaskRecord, settings: { readonly attem
 /** Counts a failed attempt, and queues the task again after a delay or ends it. */
 export function failLease(change: Change, held: Held, failure: Failure): 'queued' | 'failed' | 'parked' {
   // A claimant may be of a release without `cause`, whatever the level of the log.
-  const statesCauses = change.state.level >= CAUSE_LEVEL && change.state.instances.has(held.lease.holder);
+  const statesCauses = applies('statedCauses', change.state) && change.state.instances.has(held.lease.holder);
   const { cause = statesCauses ? null : undefined, code, result } = failure;
   const ended = endLease(change, held, { outcome: 'failed', result, ...present({ code, cause }) });
   if (isDecided(ended.merge) && outlivesAttempt(change, ended)) return 'queued';
   // Without a reviewer, `pendingReview` comes from `withFinishedWork`, and this attempt has now checked that commit.
-  const isJudged = change.state.level >= HANDOVER_LEVEL && result.work && !ended.spec.worktree?.review;
+  const isJudged = applies('failureEndsPendingReview', change.state) && result.work && !ended.spec.worktree?.review;
   const judged = isJudged ? withoutPendingReview(ended) : ended;
   const record = { ...withoutDeclines(withoutRequest(judged)), failures: ended.failures + 1 };
   const allowed = allowedAttempts(record, change.state.settings);

@@ -8,19 +8,19 @@ import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf, TaskFence, TaskSpec } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { holdAccount } from '../machine/holds.ts';
 import { grantedBefore, grantNext } from '../machine/scheduler.ts';
-import { HANDOVER_LEVEL } from '../machine/sites.ts';
 import { countFailure, countSuccess, excludeFromRun, UNFIT_FOR_RUN } from '../machine/stand-aside.ts';
 import type { MachineState } from '../machine/state.ts';
 import { withoutDeclines } from '../machine/takers.ts';
 import { whyDecided } from '../queue/merge-request.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
 import { noteHold } from '../run/incidents.ts';
-import { hasEnded, RUN_LEVEL } from '../run/run.ts';
+import { hasEnded } from '../run/run.ts';
 import { refuseMixed } from '../run/strict-results.ts';
 import type { Attempt } from './attempt-record.ts';
 import { resumesAfterRevision, withoutConversation } from './conversation.ts';
@@ -33,7 +33,6 @@ import { hasMessageAfter } from './note.ts';
 import { withReviewsFor } from './review.ts';
 import { leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
 import { isNothing } from './usage.ts';
-import { VERSION_LEVEL } from './version.ts';
 import type { WorktreeResult } from './worktree.ts';
 
 // Commands that change the state of a task, from its worker or from users.
@@ -66,7 +65,7 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   if (endedAs(change.state, command, 'completed')) return accept({ ...done, ...grantedBefore(change.state, command) });
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
-  if (change.state.level >= RUN_LEVEL && !isDelivered(change.state, held.record, command.work)) {
+  if (applies('completeOnlyDelivered', change.state) && !isDelivered(change.state, held.record, command.work)) {
     const remedy = 'complete it with "raft-manager task complete", task_update or SwarmClient of the current release';
     return refuse(
       'WRONG_STATE',
@@ -131,7 +130,7 @@ export function release(change: Change, command: CommandOf<'release'>): TaskResu
   const { holder } = held.lease;
   const account = hold && holdAccount(change, held, hold);
   if (hold !== undefined && account !== undefined) noteHold(change, held.record.runId, { ...hold, account });
-  const prefix = account === undefined || change.state.level < HANDOVER_LEVEL ? '' : `${account} is paused: `;
+  const prefix = account !== undefined && applies('namePausedAccount', change.state) ? `${account} is paused: ` : '';
   const why = hold ? `${prefix}${hold.reason}` : `handed back by ${holder}${reason === '' ? '' : `: ${reason}`}`;
   returnLease(change, held, why, command);
   return accept(fenceOf(command));
@@ -184,7 +183,7 @@ function queueAgain(change: Change, { taskId, pausedUntil }: CommandOf<'retry'>)
     queueTask(change, record, { notBefore: 0, reason: record.reason });
     return accept({ taskIds: [taskId] });
   }
-  if (until > 0 && change.state.level >= RETRY_PAUSED_LEVEL) {
+  if (until > 0 && applies('retryEndsPause', change.state)) {
     queueTask(change, { ...record, failures: 0, losses: 0 }, { notBefore: 0, reason: 'queued again by hand' });
     return accept({ taskIds: [taskId] });
   }
@@ -231,9 +230,6 @@ function blockersOf(state: MachineState, record: TaskRecord): readonly TaskRecor
   return pending.filter((task) => task.phase.state !== 'blocked');
 }
 
-/** First level at which `revise` withdraws the approval of a commit, which would otherwise land instead of the new work. */
-const REVISED_APPROVAL_LEVEL = 8;
-
 /** Replaces the work of a task. An attempt at the former work ends, and the task is queued again. */
 export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResult<'revise'> {
   const record = change.state.tasks.get(task.id);
@@ -248,7 +244,7 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   if (lease !== undefined) returnLease(change, { ok: true, record, lease }, 'its work was changed');
   const former = withoutRequest(change.state.tasks.get(task.id) ?? record);
   const rest = resumesAfterRevision(change.state, former, task) ? former : withoutConversation(former);
-  const kept = change.state.level >= REVISED_APPROVAL_LEVEL ? withApprovalFor(task, rest) : rest;
+  const kept = applies('revisionWithdrawsApproval', change.state) ? withApprovalFor(task, rest) : rest;
   const revised = withSpec(change, withReviewsFor(task, withoutDeclines(kept)), task);
   const { phase } = revised;
   const isWaiting = phase.state === 'queued' || (phase.state === 'parked' && phase.cause === 'gate');
@@ -260,7 +256,7 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
 /** Replaces a task's spec. Changed work at a gate gets a new version, because opening the gate approves that work. */
 function withSpec({ index, state }: Change, record: TaskRecord, spec: TaskSpec<FullId>): TaskRecord {
   const isGated = record.phase.state === 'parked' && record.phase.cause === 'gate';
-  const isNew = isGated && state.level >= VERSION_LEVEL && !isSameWork(spec, record.spec);
+  const isNew = isGated && applies('revisionChangesVersion', state) && !isSameWork(spec, record.spec);
   return { ...record, spec, ...(isNew && { changedIndex: index }) };
 }
 

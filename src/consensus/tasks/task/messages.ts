@@ -1,18 +1,19 @@
 /** The commands with which a user sends a message to the agent of a task, and its attempt records the delivery. */
+
 import { MAX_UNDELIVERED_CHARS, MAX_UNDELIVERED_MESSAGES } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { returnForComments, whyDecided } from '../queue/merge-request.ts';
 import { isInQueue } from '../queue/queue-record.ts';
-import { RUN_LEVEL } from '../run/run.ts';
 import { isUndelivered, type MessageDelivery } from './note.ts';
 import { isPrompt, isSettled, leaseOf, type TaskRecord } from './task.ts';
 
 /** First level at which the delivery of messages is recorded, and a message can interrupt. */
-export const STEERING_LEVEL = RUN_LEVEL;
+export const STEERING_LEVEL = 6;
 
 export function comment(change: Change, command: CommandOf<'comment'>): TaskResult<'comment'> {
   const { state } = change;
@@ -25,7 +26,7 @@ export function comment(change: Change, command: CommandOf<'comment'>): TaskResu
   if (refusal !== undefined) return refusal;
   addMessage(change, record, command);
   returnForComments(change, state.tasks.get(taskId) ?? record);
-  return accept(state.level < STEERING_LEVEL ? { taskId } : { taskId, delivery: deliveryOf(state, record) });
+  return accept(applies('messageDelivery', state) ? { taskId, delivery: deliveryOf(state, record) } : { taskId });
 }
 
 /** Stores a record with another message of a user. */
@@ -35,7 +36,7 @@ export function addMessage(
   { by: agent, interrupt, text }: Omit<CommandOf<'comment'>, 'kind' | 'taskId'>,
   kind: 'message' | 'grant' = 'message',
 ): void {
-  const isTracked = change.state.level >= STEERING_LEVEL && isPrompt(record.spec);
+  const isTracked = applies('messageDelivery', change.state) && isPrompt(record.spec);
   const tracking = isTracked ? { ...present({ interrupt }), deliveredAt: null } : {};
   addNote(change, record, { agent, text, kind, isAnswer: true, ...tracking });
 }
@@ -65,9 +66,6 @@ function deliveryOf({ instances }: MachineState, record: TaskRecord): MessageDel
   return instance.steering === true ? 'next-request' : 'after-turn';
 }
 
-/** First level at which the delivery of a message withdraws the approval of a commit. */
-const SUPERSEDED_APPROVAL_LEVEL = 9;
-
 /**
  * Marks messages as delivered. Repeating it has no effect.
  *
@@ -83,7 +81,7 @@ export function recordDelivery(change: Change, command: CommandOf<'record-delive
   if (received.length === 0) return accept({ taskId, fence });
   const notes = record.notes.map((note) => (received.includes(note) ? { ...note, deliveredAt: change.at } : note));
   const { approvedCommit: _superseded, ...unapproved } = record;
-  putTask(change, { ...(change.state.level < SUPERSEDED_APPROVAL_LEVEL ? record : unapproved), notes });
+  putTask(change, { ...(applies('messageWithdrawsApproval', change.state) ? unapproved : record), notes });
   // `putTask` hashes only the last note.
   change.hash.value({ delivered: received.map(({ index }) => index), at: change.at });
   change.events.push({ type: 'delivered', taskId });

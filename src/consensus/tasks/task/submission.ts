@@ -2,11 +2,11 @@ import { MAX_LIVE_TASKS } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { extendChains } from '../machine/chain.ts';
 import { accept, type Change, forgetTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
-import { RUN_LEVEL } from '../run/run.ts';
 import { whySealed } from '../run/run-lifecycle.ts';
 import { refuseMixed } from '../run/strict-results.ts';
 import { cyclesIn } from './cycles.ts';
@@ -38,7 +38,7 @@ export function submit(change: Change, { key, tasks }: CommandOf<'submit'>): Tas
 }
 
 export function newRecord({ state, index, at }: Change, spec: TaskSpec<FullId>): TaskRecord {
-  const runId = state.level < RUN_LEVEL ? undefined : splitTaskId(spec.id).run;
+  const runId = applies('tasksInRuns', state) ? splitTaskId(spec.id).run : undefined;
   return {
     id: spec.id,
     spec,
@@ -59,7 +59,7 @@ export function newRecord({ state, index, at }: Change, spec: TaskSpec<FullId>):
 
 /** A run must accept tasks, and dependencies stay within it, so that it can be removed as a whole. */
 function findRunFault(state: MachineState, tasks: readonly TaskSpec<FullId>[]): Refusal | undefined {
-  if (state.level < RUN_LEVEL) return undefined;
+  if (!applies('tasksInRuns', state)) return undefined;
   for (const { dependsOn, id } of tasks) {
     const { run } = splitTaskId(id);
     const sealed = run === undefined ? undefined : whySealed(state, run);
@@ -97,13 +97,11 @@ function findFault(state: MachineState, tasks: readonly TaskSpec<FullId>[]): Ref
   return refuse('CYCLIC_DEPENDENCY', `tasks wait for each other: ${[...cycle, cycle[0]].join(' → ')}`);
 }
 
-/** First level at which the tasks of an abandoned submission can be replaced. */
-const ABANDONED_LEVEL = 5;
-
 /** True for a task that another submission may replace. */
-function isAbandoned({ level, tasks }: MachineState, id: string): boolean {
-  const record = tasks.get(id);
-  return level >= ABANDONED_LEVEL && record?.phase.state === 'cancelled' && submissionStatus(record) === 'abandoned';
+function isAbandoned(state: MachineState, id: string): boolean {
+  if (!applies('replaceAbandonedTasks', state)) return false;
+  const record = state.tasks.get(id);
+  return record?.phase.state === 'cancelled' && submissionStatus(record) === 'abandoned';
 }
 
 export interface IncompleteSubmission {

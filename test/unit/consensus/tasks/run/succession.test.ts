@@ -191,10 +191,6 @@ describe('a shared run', () => {
     const candidate = { follower: 'alpha', hasLostProcess: true, hasStarted: false, instanceId };
     expect(run && successionOf(machine, run, candidate)?.duty).toBe(duty);
   });
-
-  test('waits for a user in a swarm with members of an earlier release', () => {
-    expect(new Swarm({ level: SUCCESSION_LEVEL - 1 }).loseHost().duties()).toEqual([]);
-  });
 });
 
 describe('take-run', () => {
@@ -232,12 +228,11 @@ describe('take-run', () => {
 });
 
 test.each([
-  { why: 'known once it has named its machine', id: 'alpha', level: SUCCESSION_LEVEL, isKnown: true },
-  { why: 'unknown before it registers', id: 'absent', level: SUCCESSION_LEVEL, isKnown: false },
-  { why: 'unknown while its registration lacks the machine', id: 'early', level: SUCCESSION_LEVEL, isKnown: false },
-  { why: 'known at a level without succession', id: 'early', level: SUCCESSION_LEVEL - 1, isKnown: true },
-])('the duty of an instance is $why', ({ id, isKnown, level }) => {
-  const swarm = new Swarm({ level });
+  { why: 'known once it has named its machine', id: 'alpha', isKnown: true },
+  { why: 'unknown before it registers', id: 'absent', isKnown: false },
+  { why: 'unknown while its registration lacks the machine', id: 'early', isKnown: false },
+])('the duty of an instance is $why', ({ id, isKnown }) => {
+  const swarm = new Swarm();
   swarm.register('early', { capabilities: [WORKTREE_WORK] });
   expect(isSuccessionKnown(swarm.machine, id)).toBe(isKnown);
 });
