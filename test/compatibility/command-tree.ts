@@ -2,7 +2,7 @@ import type { Argument, Command, Option } from 'commander';
 
 /** The syntax of a command: its names, arguments and options, without descriptions. */
 export interface CommandTree {
-  /** Including hidden ones, which are often former names. */
+  /** The name and its aliases. */
   readonly names: readonly string[];
   readonly arguments: readonly Accepts[];
   readonly options: readonly (Accepts & { readonly flags: readonly string[] })[];
@@ -63,9 +63,7 @@ export function missingCommands(then: CommandTree, now: CommandTree, path = ''):
   const options = then.options.flatMap((option) => {
     const what = `${path} ${option.flags[0]}`;
     const same = now.options.find(({ flags }) => option.flags.every((flag) => flags.includes(flag)));
-    return same === undefined
-      ? [`"${what}" (${option.flags.join(', ')}) is gone: keep it, hidden if need be (Option.hideHelp)`]
-      : narrowed(what, option, same);
+    return same === undefined ? [`"${what}" (${option.flags.join(', ')}) is gone`] : narrowed(what, option, same);
   });
   const given = then.arguments.flatMap((argument, at) => {
     const what = `${path} <${argument.name}>`;
@@ -83,9 +81,7 @@ export function missingCommands(then: CommandTree, now: CommandTree, path = ''):
   const commands = then.commands.flatMap((command) => {
     const name = `${path} ${command.names[0]}`.trim();
     const same = now.commands.find(({ names }) => command.names.every((one) => names.includes(one)));
-    return same === undefined
-      ? [`"${name}" is gone: keep it as an alias, or as a hidden command`]
-      : missingCommands(command, same, name);
+    return same === undefined ? [`"${name}" is gone`] : missingCommands(command, same, name);
   });
   return [...options, ...given, ...demanded, ...commands];
 }

@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import ts from '@typescript/typescript6';
 import { Command, Option } from 'commander';
 import { expect, onTestFinished, test } from 'vitest';
+import { type Break, mismatches } from './breaks.ts';
 import { missingCommands, treeOf } from './command-tree.ts';
 import { missingFields, shapeOf } from './json-shape.ts';
 import { missingTools, type ToolList } from './tool-schema.ts';
 import { missingExports } from './type-differences.ts';
 
-/** Tests of the comparisons in `surface-checks.ts`: additions are allowed, and losses are named. */
+/** Tests of the comparisons in `surface.gate.test.ts`: additions are allowed, and losses are named. */
 
 const program = (...commands: readonly Command[]): Command =>
   commands.reduce((parent, command) => parent.addCommand(command), new Command('p'));
@@ -77,6 +78,16 @@ test('of a tool, missing arguments, new required ones and missing results are re
     'argument of t: b is gone',
     'result of t: out is gone',
   ]);
+});
+
+test.each([
+  { why: 'an intended break', comparison: 'commands', differences: ['"old" is gone'], reported: [] },
+  { why: 'another difference', comparison: 'commands', differences: ['"old" is gone', 'x'], reported: ['x'] },
+  { why: 'a break that is not needed', comparison: 'commands', differences: [], reported: ['remove it'] },
+  { why: 'a break of another comparison', comparison: 'tools', differences: ['"old" is gone'], reported: ['"old"'] },
+] as const)('the list of breaks is compared with the differences: $why', ({ comparison, differences, reported }) => {
+  const breaks: readonly Break[] = [{ name: '"old"', in: ['commands'], reason: 'It is now "new".' }];
+  expect(mismatches(comparison, differences, breaks)).toEqual(reported.map((text) => expect.stringContaining(text)));
 });
 
 const TYPES = `

@@ -21,6 +21,9 @@ export const RELEASES: readonly string[] = [
   'cf112258',
 ];
 
+/** The only release whose interface and output are recorded, as `surface`. */
+export const LATEST_RELEASE = RELEASES.at(-1) ?? '';
+
 /** The newest recording, whose stories with processes run in the gate. Those of the others run with `--full`. */
 export const PREVIOUS_RELEASE = RELEASES.slice(-1);
 export const OLDER_RELEASES = RELEASES.slice(0, -1);

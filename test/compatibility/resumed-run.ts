@@ -21,7 +21,7 @@ interface FinishOptions {
 
 /**
  * Finishes the run of `interrupted-run`, which is unpacked in `folder`. The answer resumes all tasks except the failed
- * one; `run --resume` tries that again as it is corrected in the task file. Recorded lines must not change.
+ * one; `run --resume` tries that again as it is corrected in the task file.
  */
 export async function finishRun(folder: string, { start }: FinishOptions): Promise<readonly Answered[]> {
   const reading = ['review --json', 'worktrees list --json', 'cost --json'];

@@ -1,7 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { type Comparison, mismatches, unintended } from './breaks.ts';
 import { type JsonShape, missingFields, shapeOf } from './json-shape.ts';
+import { LATEST_RELEASE } from './recording.ts';
 
 /** The result of one command line. */
 export interface Answered {
@@ -289,8 +291,25 @@ async function stopAfter(running: Running, last: string): Promise<void> {
   running.signal('SIGINT');
 }
 
+interface Answers {
+  /** The release whose data the commands ran on. */
+  readonly release: string;
+  readonly recorded: readonly Answered[];
+  readonly now: readonly Answered[];
+}
+
+/**
+ * The unintended differences between recorded answers and today's. On the data of an older release, which may lack
+ * fields, only the exit codes are compared: every command must still work on it.
+ */
+export function wrongAnswers(recording: Comparison, { release, recorded, now }: Answers): readonly string[] {
+  if (release === LATEST_RELEASE) return mismatches(recording, missingAnswers(recorded, now));
+  const exitCodes = recorded.map(({ line, exitCode }) => ({ line, exitCode }));
+  return unintended(recording, missingAnswers(exitCodes, now));
+}
+
 /** Parts of the answers of `then` that are missing in those of `now`. */
-export function missingAnswers(then: readonly Answered[], now: readonly Answered[]): readonly string[] {
+function missingAnswers(then: readonly Answered[], now: readonly Answered[]): readonly string[] {
   const today = new Map(now.map((answered) => [answered.line, answered]));
   return then.flatMap(({ exitCode, line, shape, words: said = [] }) => {
     const same = today.get(line);

@@ -35,7 +35,6 @@ import { type EtcdSwarmFacts, ROLE_FILE } from './etcd-swarm.ts';
 import { CODER_FILE, type ProjectRunsFacts } from './project-runs.ts';
 import { RECORDED_IN, readFacts, releasesSince, releasesWith, unpack } from './recording.ts';
 import type { InterruptedRunFacts } from './resumed-run.ts';
-import type { SurfaceFacts } from './surface.ts';
 
 /** Formats that other tests read from the recordings. */
 const READ_ELSEWHERE = {
@@ -158,7 +157,7 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
   const runId = 'ids' in run ? run.ids.interrupted : run.run;
   const live = swarmFolder(join(crashed.folder, 'live/swarm'));
   const repository = join(run.folder, 'repository');
-  const { formats = {} } = readFacts<SurfaceFacts>(release, 'surface');
+  const formats = readFacts<Readonly<Record<string, number>>>(release, 'formats');
   const hasRoles = (formats['swarm.json'] ?? 1) >= 3;
 
   const checks: Checks = {

@@ -25,16 +25,14 @@ export interface SurfaceFacts {
   /** Environment variables that users can set. */
   readonly variables: readonly string[];
   readonly session: readonly Answered[];
-  /** The commands that finish the recorded runs. Absent in a release without worktrees. */
-  readonly resumedRun?: readonly Answered[];
-  /** The commands on the recording `unattended-runs`. Absent before log level 7. */
-  readonly unattendedRuns?: readonly Answered[];
-  /** The commands on the recording `backlog-runs`. Absent before log level 12. */
-  readonly backlogRuns?: readonly Answered[];
-  /** The commands on the recording `unfinished-runs`. Absent before log level 13. */
-  readonly unfinishedRuns?: readonly Answered[];
-  /** The table of stored formats in docs/internals/storage.md: versions by name. Absent in a release without that table. */
-  readonly formats?: Readonly<Record<string, number>>;
+  /** The commands that finish the runs of the recording `project-runs`. */
+  readonly resumedRun: readonly Answered[];
+  /** The commands on the recording `unattended-runs`. */
+  readonly unattendedRuns: readonly Answered[];
+  /** The commands on the recording `backlog-runs`. */
+  readonly backlogRuns: readonly Answered[];
+  /** The commands on the recording `unfinished-runs`. */
+  readonly unfinishedRuns: readonly Answered[];
 }
 
 const VARIABLE = /\b(?:RAFT_MANAGER|CLAUDE|ANTHROPIC)_[A-Z_]*[A-Z]\b/g;
@@ -56,7 +54,6 @@ export async function recordSurface(release: Release, folder: string): Promise<S
     unattendedRuns: await inTemporaryFolder((to) => recordUnattendedSession(release, to)),
     backlogRuns: await inTemporaryFolder((to) => recordBacklogSession(release, to)),
     unfinishedRuns: await inTemporaryFolder((to) => recordUnfinishedSession(release, to)),
-    formats: formatsIn(readFileSync(join(release.folder, 'docs/internals/storage.md'), 'utf8')),
   };
 }
 
@@ -125,11 +122,6 @@ async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promis
   } finally {
     rmSync(folder, { recursive: true });
   }
-}
-
-function formatsIn(docs: string): Readonly<Record<string, number>> {
-  const rows = docs.slice(docs.indexOf('## Stored formats')).matchAll(/^\| ([^|]+) \| (\d+) \|/gm);
-  return Object.fromEntries([...rows].map(([, name = '', version]) => [name.replaceAll('`', ''), Number(version)]));
 }
 
 export function variablesIn(folder: string): readonly string[] {

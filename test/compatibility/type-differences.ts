@@ -25,7 +25,7 @@ export function missingExports(program: ts.Program, then: string, now: string): 
   const comparison = new Comparison(checker);
   const missing = [...before].flatMap(([name, symbol]) => {
     const same = after.get(name);
-    if (same === undefined) return [`${name} is not exported any more: keep it, marked @deprecated`];
+    if (same === undefined) return [`${name} is not exported any more`];
     return [...valuesIn(comparison, [symbol, same], name), ...typesIn(comparison, [symbol, same], name)];
   });
   return [...new Set(missing)];

@@ -12,11 +12,11 @@ import { holdBacklogSession, unpackBacklogRuns } from '../../compatibility/backl
 import type { BusySwarmFacts } from '../../compatibility/busy-swarm.ts';
 import { git } from '../../compatibility/git-repository.ts';
 import type { ProjectRunsFacts } from '../../compatibility/project-runs.ts';
-import { asStored, readFacts, releasesWith, unpack } from '../../compatibility/recording.ts';
+import { asStored, LATEST_RELEASE, readFacts, releasesWith, unpack } from '../../compatibility/recording.ts';
 import { detailsIn, replay } from '../../compatibility/replay.ts';
 import { finishRun, type InterruptedRunFacts } from '../../compatibility/resumed-run.ts';
 import { holdRunsSession } from '../../compatibility/runs-session.ts';
-import { holdSession, missingAnswers, type Running } from '../../compatibility/session.ts';
+import { holdSession, type Running, wrongAnswers } from '../../compatibility/session.ts';
 import type { SurfaceFacts } from '../../compatibility/surface.ts';
 import type { UnattendedRunsFacts } from '../../compatibility/unattended-runs.ts';
 import { holdUnattendedSession } from '../../compatibility/unattended-session.ts';
@@ -29,7 +29,7 @@ import { standingFolder } from '../../support/process/swarm-view.ts';
 /** Defines the stories with processes on the recordings of these releases. */
 export function testReleases(releases: readonly string[]): void {
   const having = (subject: string) => test.each(releasesWith(subject, releases));
-  having('busy-swarm')('the data of %s are all there, and its scripts work', openBusySwarm, SESSION_MS);
+  having('busy-swarm')('the data of %s are all there, and every command works on them', openBusySwarm, SESSION_MS);
   having('interrupted-run')('an interrupted run of %s is listed, reviewed, answered and resumed', finishInterruptedRun);
   having('project-runs')(
     'the finished, parked and interrupted runs of %s are listed, restored, resumed and landed',
@@ -52,6 +52,9 @@ export function testReleases(releases: readonly string[]): void {
     SESSION_MS,
   );
 }
+
+/** What the latest release answered on its own recordings. */
+const LATEST = readFacts<SurfaceFacts>(LATEST_RELEASE, 'surface');
 
 /** Some hundred commands: ten seconds on a machine that has nothing else to do. */
 const SESSION_MS = 600_000;
@@ -115,7 +118,6 @@ async function openBusySwarm(release: string): Promise<void> {
   // Without a mark, an unpacked archive is accepted only after a confirmation, as "up --adopt" gives it.
   if (!existsSync(join(project.state, 'mark.json')))
     await takeOverProject({ dir: project.state }, async () => undefined);
-  const { session } = readFacts<SurfaceFacts>(release, 'surface');
   const folder = standingFolder(project);
   const answers = await holdSession(project.folder, {
     start(args) {
@@ -133,7 +135,7 @@ async function openBusySwarm(release: string): Promise<void> {
         expect(readdirSync(folder.blobs(id as NodeId))).toEqual(facts.blobs);
     },
   });
-  const missing = missingAnswers(session, answers);
+  const missing = wrongAnswers('busy-swarm', { release, recorded: LATEST.session, now: answers });
   expect(missing, missing.join('\n')).toEqual([]);
 
   const restored = swarmFolder(join(project.folder, 'restored/swarm'));
@@ -144,7 +146,6 @@ async function openBusySwarm(release: string): Promise<void> {
 async function finishInterruptedRun(release: string): Promise<void> {
   const project = openProject({ RAFT_MANAGER_DIR: undefined });
   const { run, tasks } = unpack<InterruptedRunFacts>(release, 'interrupted-run', project.folder);
-  const { resumedRun = [] } = readFacts<SurfaceFacts>(release, 'surface');
   const cwd = join(project.folder, 'repository');
   const list = async () => JSON.parse((await project.run(['runs', 'list', '--json'], { cwd })).stdout);
   expect(await list()).toMatchObject([
@@ -158,7 +159,8 @@ async function finishInterruptedRun(release: string): Promise<void> {
       return command;
     },
   });
-  expect(missingAnswers(resumedRun, answers)).toEqual([]);
+  // The answer resumes the run, which ends with its failed task.
+  expect(answers.map(({ exitCode }) => exitCode)).toEqual([0, 0, 0, 1, 0, 0]);
 
   const recorded = (id: string) => asStored(tasks).find((task) => task.id === id);
   expect(JSON.parse(commands.get('review --json')?.stdout() ?? '')).toMatchObject([
@@ -184,7 +186,6 @@ async function finishProjectRuns(release: string): Promise<void> {
   // The tasks and `verify` look there for files of their earlier attempts.
   project.env.HOME = project.folder;
   const { ids, runs } = unpack<ProjectRunsFacts>(release, 'project-runs', project.folder);
-  const { resumedRun = [] } = readFacts<SurfaceFacts>(release, 'surface');
   const cwd = join(project.folder, 'repository');
   const start = (args: readonly string[]): Running => startOrCall(project, args, cwd);
   const listed = runs.map(({ id, result, state }) =>
@@ -201,7 +202,8 @@ async function finishProjectRuns(release: string): Promise<void> {
   }
   expect(git(cwd, 'worktree', 'list')).toMatch(new RegExp(`${ids.interrupted}/merge(\\+|--raft) `));
 
-  expect(missingAnswers(resumedRun, await holdRunsSession(project.folder, { ids, start }))).toEqual([]);
+  const answers = await holdRunsSession(project.folder, { ids, start });
+  expect(wrongAnswers('project-runs', { release, recorded: LATEST.resumedRun, now: answers })).toEqual([]);
   const names = git(cwd, 'ls-tree', '--name-only', 'main')
     .split('\n')
     .filter((name) => name.endsWith('.txt'));
@@ -222,13 +224,12 @@ async function finishUnattendedRuns(release: string): Promise<void> {
   const project = openProject({ RAFT_MANAGER_DIR: undefined });
   project.env.HOME = project.folder;
   const { ids, runs } = unpack<UnattendedRunsFacts>(release, 'unattended-runs', project.folder);
-  const { unattendedRuns = [] } = readFacts<SurfaceFacts>(release, 'surface');
   const cwd = join(project.folder, 'repository');
   const answers = await holdUnattendedSession(project.folder, {
     ids,
     start: (args, place) => startOrCall(project, args, place),
   });
-  expect(missingAnswers(unattendedRuns, answers)).toEqual([]);
+  expect(wrongAnswers('unattended-runs', { release, recorded: LATEST.unattendedRuns, now: answers })).toEqual([]);
 
   const shown = async (id: string) =>
     JSON.parse((await project.call(['runs', 'show', id, '--json'], { cwd })).stdout).run;
@@ -246,10 +247,9 @@ async function continueBacklogRuns(release: string): Promise<void> {
   const project = openProject({ RAFT_MANAGER_DIR: undefined });
   project.env.HOME = project.folder;
   const { ids } = unpackBacklogRuns(release, project.folder);
-  const { backlogRuns = [] } = readFacts<SurfaceFacts>(release, 'surface');
   const cwd = join(project.folder, 'repository');
   const answers = await holdBacklogSession(project.folder, { ids, start: (args) => startOrCall(project, args, cwd) });
-  expect(missingAnswers(backlogRuns, answers)).toEqual([]);
+  expect(wrongAnswers('backlog-runs', { release, recorded: LATEST.backlogRuns, now: answers })).toEqual([]);
   expect(git(cwd, 'show', 'main:CLAUDE.md')).toBe(INSTRUCTIONS.own);
   expect(git(cwd, 'ls-tree', '--name-only', 'main').match(/.*\.txt/g)).toEqual(['1.txt']);
 }
@@ -258,11 +258,10 @@ async function finishUnfinishedRuns(release: string): Promise<void> {
   const project = openProject({ RAFT_MANAGER_DIR: undefined });
   project.env.HOME = project.folder;
   const { run } = unpack<UnfinishedRunsFacts>(release, 'unfinished-runs', project.folder);
-  const { unfinishedRuns = [] } = readFacts<SurfaceFacts>(release, 'surface');
   const cwd = join(project.folder, 'repository');
   const part = git(cwd, 'rev-parse', 'main').trim();
   const answers = await holdUnfinishedSession(run.id, (args) => startOrCall(project, args, cwd));
-  expect(missingAnswers(unfinishedRuns, answers)).toEqual([]);
+  expect(wrongAnswers('unfinished-runs', { release, recorded: LATEST.unfinishedRuns, now: answers })).toEqual([]);
 
   expect(git(cwd, 'ls-tree', '--name-only', 'main').match(/.*\.txt/g)).toEqual(['logo.txt', 'manual.txt']);
   expect(git(cwd, 'show', 'main:logo.txt')).toBe('round\npurple\n');

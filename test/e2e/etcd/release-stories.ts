@@ -2,7 +2,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { stateInEtcd, unpackEtcdSwarm } from '../../compatibility/recorded-etcd.ts';
 import { releasesWith } from '../../compatibility/recording.ts';
-import { answerTo, missingAnswers } from '../../compatibility/session.ts';
+import { answerTo, wrongAnswers } from '../../compatibility/session.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { eventually, json, ok, openProject } from '../../support/process/harness.ts';
 
@@ -31,7 +31,7 @@ function testRelease(release: string): void {
     const listed = await json<readonly TaskJson[]>(project, ['task', 'list']);
     expect(tasks).toMatchObject(listed.map(({ attempts, fence, id, state }) => ({ attempts, fence, id, state })));
     const now = await Promise.all(answers.map(({ line }) => answerTo(line, project.start)));
-    expect(missingAnswers(answers, now)).toEqual([]);
+    expect(wrongAnswers('etcd-swarm', { release, recorded: answers, now })).toEqual([]);
     await ok(project, [
       'task',
       'complete',

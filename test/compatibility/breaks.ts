@@ -1,0 +1,45 @@
+/** A comparison with the latest release: a part of its interface, or the output of the commands on one of its recordings. */
+export type Comparison =
+  | 'commands'
+  | 'tools'
+  | 'variables'
+  | 'exports'
+  | 'busy-swarm'
+  | 'etcd-swarm'
+  | 'project-runs'
+  | 'unattended-runs'
+  | 'backlog-runs'
+  | 'unfinished-runs';
+
+export interface Break {
+  /** Text that occurs in the reported differences, such as `"hooks allow" is gone`. */
+  readonly name: string;
+  /** The comparisons that report it. Each of them fails if it does not. */
+  readonly in: readonly Comparison[];
+  readonly reason: string;
+}
+
+/**
+ * The intended differences from the latest release. Each has an upgrade step in the changelog. The list is emptied when
+ * the next release is recorded.
+ */
+const BREAKS: readonly Break[] = [];
+
+/** The `differences` that no break explains. */
+export function unintended(comparison: Comparison, differences: readonly string[], breaks = BREAKS): readonly string[] {
+  const names = namesIn(comparison, breaks);
+  return differences.filter((difference) => !names.some((name) => difference.includes(name)));
+}
+
+/** The `differences` that no break explains, and the breaks that explain none. */
+export function mismatches(comparison: Comparison, differences: readonly string[], breaks = BREAKS): readonly string[] {
+  const unused = namesIn(comparison, breaks).filter((name) => !differences.some((one) => one.includes(name)));
+  return [
+    ...unintended(comparison, differences, breaks),
+    ...unused.map((name) => `no difference in ${comparison} contains ${name}: remove it from breaks.ts`),
+  ];
+}
+
+function namesIn(comparison: Comparison, breaks: readonly Break[]): readonly string[] {
+  return breaks.filter((one) => one.in.includes(comparison)).map(({ name }) => name);
+}
