@@ -10,7 +10,7 @@ interface Placed {
 /** `4 agents on beta, 1 agent on gamma` */
 export function agentsByMachine(instances: readonly Placed[]): string {
   const counts = new Map<string, number>();
-  for (const { machine = 'an older release' } of instances) counts.set(machine, (counts.get(machine) ?? 0) + 1);
+  for (const { machine = 'an unknown machine' } of instances) counts.set(machine, (counts.get(machine) ?? 0) + 1);
   return [...counts]
     .sort(([one], [other]) => one.localeCompare(other))
     .map(([machine, count]) => `${count} ${count === 1 ? 'agent' : 'agents'} on ${machine}`)

@@ -42,8 +42,6 @@ export interface Work {
   readonly subjects?: ReadonlyMap<string, string>;
   /** What the planner has used before each of the runs. */
   readonly planning?: readonly Usage[];
-  /** Whether the level of the log admits a release that knows a description only by its headings. */
-  readonly hasEarlierReleases?: boolean;
   /** The pull request whose items alone are to be described. */
   readonly pull?: DescribedPull | undefined;
 }
@@ -96,9 +94,9 @@ export function bodyWithin(work: Work, maxChars: number, path?: string): string 
 
 type Page = { readonly markup: Markup; readonly room: Room };
 
-/** The closing message. For an earlier release, it stands between the headings by which that knows a description. */
+/** The closing message of a backlog. */
 function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room }: Page): readonly string[] {
-  const { goal, hasEarlierReleases, notices = [], pull, run, subjects, tasks } = work;
+  const { goal, notices = [], pull, run, subjects, tasks } = work;
   const usage = sumOf([...tasks.flatMap((task) => task.usage ?? []), ...(work.planning ?? [])]);
   const backlog = { goal, pull, run, subjects, tasks, usage };
   if (pull !== undefined) {
@@ -107,7 +105,10 @@ function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room 
   }
   const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined && !task.takesOut);
   const taskRows = listTaskBullets(merged, markup);
-  const listed = room.takeClosing(hasEarlierReleases ? taskRows : taskRows.filter(({ closes }) => closes), 0.2);
+  const listed = room.takeClosing(
+    taskRows.filter(({ closes }) => closes),
+    0.2,
+  );
   const warnings = [
     ...headedBlock('earlier commits that are not from this run', listBaseCommits(work, { markup, room })),
     ...headedBlock('merging', [
@@ -119,13 +120,7 @@ function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room 
     folded,
     message: [first, ...rest],
   } = describeBacklog(backlog, { markup, room });
-  return [
-    `${hasEarlierReleases ? '### Result' : MESSAGE_MARKER}\n${first}`,
-    ...warnings,
-    ...rest,
-    ...(hasEarlierReleases ? [['### Tasks', ...listed].join('\n')] : headedBlock('other issues', listed)),
-    ...folded,
-  ];
+  return [`${MESSAGE_MARKER}\n${first}`, ...warnings, ...rest, ...headedBlock('other issues', listed), ...folded];
 }
 
 function listTaskBullets(merged: readonly TaskJson[], markup: Markup): readonly ClosingRow[] {

@@ -1,6 +1,6 @@
 /** Connects the attempt of a claimant to its swarm, and to the settings of this machine. */
 
-import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { locateProject, type SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
@@ -132,8 +132,7 @@ async function variablesOf(
   { environment, swarm }: ClaimContext,
   { id }: TaskDetail,
 ): Promise<Pick<TaskSpec, 'env' | 'envFrom'>> {
-  // A node of an earlier release does not know this query.
-  const spec = (await swarm.query({ kind: 'spec', id }).catch(ifCode('MALFORMED'))) ?? { env: {}, envFrom: [] };
+  const spec = (await swarm.query({ kind: 'spec', id })) ?? { env: {}, envFrom: [] };
   const lacking = lackingVariable(environment, spec.envFrom ?? []);
   if (lacking === undefined) return spec;
   const unset = spec.envFrom?.find((name) => environment[name] === undefined);

@@ -7,7 +7,6 @@ import { tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import { resultAt } from '#consensus/tasks/commands/level.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { type TaskDetail, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -19,13 +18,7 @@ import { isHeld } from '#work/attempt/claim/remote-lease.ts';
 import { driveAttempt } from '#work/attempt/driver.ts';
 import { followUpOf } from '#work/attempt/lease/comments.ts';
 import type { ActiveAttempt } from '#work/attempt/open-attempt.ts';
-import {
-  type AttemptOutcome,
-  type CompletedAttempt,
-  completeCommand,
-  type FailedAttempt,
-  failCommand,
-} from '#work/attempt/outcome.ts';
+import { type CompletedAttempt, completeCommand, type FailedAttempt, failCommand } from '#work/attempt/outcome.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
 import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { enterDirectory } from '#work/worktree/files/directory.ts';
@@ -203,7 +196,7 @@ async function finish(
 }
 
 async function record({ swarm }: ClaimContext, claim: TaskFence, outcome: CompletedAttempt): Promise<void> {
-  await execute(swarm, completeCommand(claim, await compatible(swarm, outcome)));
+  await execute(swarm, completeCommand(claim, outcome));
 }
 
 async function fail<T extends FailedAttempt>(
@@ -212,14 +205,8 @@ async function fail<T extends FailedAttempt>(
   outcome: T,
 ): Promise<T & NewState> {
   const reason = clip(outcome.reason, MAX_LINE_CHARS);
-  const { state } = await execute(swarm, failCommand(claim, await compatible(swarm, { ...outcome, reason })));
+  const { state } = await execute(swarm, failCommand(claim, { ...outcome, reason }));
   return { ...outcome, state };
-}
-
-/** Returns `outcome` without the fields that a member of an earlier release does not know. */
-async function compatible<T extends AttemptOutcome>(swarm: ClaimSwarm, outcome: T): Promise<T> {
-  if (outcome.work === undefined && outcome.result === undefined && !('cause' in outcome)) return outcome;
-  return resultAt((await swarm.query({ kind: 'overview' })).level, outcome);
 }
 
 /** Returns `text` without the colours and control characters that a test runner prints. */

@@ -3,7 +3,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
 import { findPendingRevert, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import { isPrompt, PROMPT_WORK, type TaskJson } from '#consensus/tasks/task/task.ts';
@@ -51,7 +50,7 @@ export interface PlannedRevert {
  *
  * @throws SwarmError UNKNOWN_TASK; UNKNOWN_RUN; WRONG_STATE if the task is not merged, is already reverted, or its
  *   commit is gone, and if an item shares a commit; OWN_WORK if the caller is a task of the run; NOT_RUNNING or
- *   LEVEL_TOO_LOW for the swarm of a task without a run; the errors of planning a run.
+ *   the errors of planning a run.
  */
 export async function planRevert(project: Project, name: string, runName?: string): Promise<PlannedRevert> {
   const { context } = project;
@@ -141,11 +140,7 @@ function hasRunAgent({ embedWorkers, project }: RunContext, run: RunJson, spec: 
 }
 
 async function hasSwarmAgent(defaultRun: Run, task: TaskJson): Promise<boolean> {
-  const { instances, level } = await defaultRun.query({ kind: 'overview' });
-  if (level < QUEUE_LEVEL) {
-    const message = `reverting requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end`;
-    throw new SwarmError('LEVEL_TOO_LOW', message);
-  }
+  const { instances } = await defaultRun.query({ kind: 'overview' });
   const needs = [PROMPT_WORK, ...task.requires];
   return instances.some(
     ({ capabilities, capacity, runKey }) =>

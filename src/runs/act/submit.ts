@@ -17,7 +17,7 @@ export interface SubmitRequest extends Omit<AddRequest, 'input' | 'projectKeys'>
  *
  * @throws SwarmError BAD_INPUT for invalid tasks, or if several runs could be meant; NOT_RUNNING; UNKNOWN_RUN;
  *   WRONG_STATE if the run has ended; DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED;
- *   LEVEL_TOO_LOW; OWN_WORK if the caller is a task and loosens the checks; HOOK_DENIED if the project file is not allowed.
+ *   OWN_WORK if the caller is a task and loosens the checks; HOOK_DENIED if the project file is not allowed.
  */
 export async function submitTasks(project: Project, given: SubmitRequest): Promise<AddResult> {
   const request = withRunOfIds(given);

@@ -1,11 +1,10 @@
 /** Sends a user's message to the agent of a task, and says when the agent receives it. */
-import { SwarmError } from '#base/errors/errors.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import type { CommandOf } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import type { MessageDelivery } from '#consensus/tasks/task/note.ts';
-import { isFinished, isSettled, type TaskDetail } from '#consensus/tasks/task/task.ts';
+import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
 import { renameTask } from '#consensus/tasks/task/task-id.ts';
 import { idSeenFrom } from '#swarm/client/run-view.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
@@ -48,18 +47,17 @@ export async function tellTask(project: Project, name: string, request: TellRequ
   const { shown: before } = found;
   checkListening(before);
   const { result, stopped } = await applyToTask(found, async (client) => {
-    const isTracked = (await client.query({ kind: 'overview' })).level >= STEERING_LEVEL;
-    const command = { kind: 'comment', taskId: before.id, by, text, ...(interrupt && isTracked && { interrupt }) };
+    const command = { kind: 'comment', taskId: before.id, by, text, ...(interrupt && { interrupt }) };
     const { delivery } = await client.execute(parseCommand(command) as CommandOf<'comment'>);
+    invariant(delivery !== undefined, 'the log says when a message is delivered');
     return { delivery, task: { ...(await recordOf(client, before.id)), ...namesOf(before) } };
   });
   const { task } = result;
   const isStopped = stopped !== undefined && !stopped.resumed && result.delivery !== 'on-resume';
-  const delivery = isStopped ? 'on-resume' : (result.delivery ?? untrackedDelivery(task));
+  const delivery = isStopped ? 'on-resume' : result.delivery;
   const interrupts = interrupt && delivery === 'next-request';
   const parts = [
     isStopped ? stoppedText(task, stopped.runId) : deliveryText(task, delivery, interrupts),
-    ...(result.delivery === undefined ? [OLD_SWARM] : []),
     ...(interrupt && !interrupts ? [notInterruptedText(task, delivery)] : []),
   ];
   return { task, delivery, interrupts, message: parts.join('; ') };
@@ -74,8 +72,6 @@ export async function tellTaskOfRun(
   const told = await tellTask(project, fullIdInRun(runId, name), request);
   return { ...told, task: renameTask(told.task, idSeenFrom(runId)) };
 }
-
-const OLD_SWARM = `the swarm is below log level ${STEERING_LEVEL}, so it cannot deliver messages sooner or record their delivery until all members are upgraded`;
 
 /** The ids in a task's record. They replace the bare ids that a client returns when it is scoped to a run. */
 function namesOf({ dependsOn, id }: TaskDetail): Pick<TaskDetail, 'dependsOn' | 'id'> {
@@ -101,11 +97,6 @@ function checkListening({ id, isPrompt, state }: TaskDetail): void {
   if (!isFinished(state)) return;
   const message = `${id} is ${state}, so no agent would receive the message; to continue its conversation, run: raft-manager task follow-up ${id} TEXT`;
   throw new SwarmError('WRONG_STATE', message);
-}
-
-function untrackedDelivery({ state }: TaskDetail): MessageDelivery {
-  if (state === 'running') return 'after-turn';
-  return isSettled(state) && state !== 'blocked' ? 'on-resume' : 'at-start';
 }
 
 function stoppedText({ id }: TaskDetail, runId: string): string {

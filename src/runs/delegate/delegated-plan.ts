@@ -6,7 +6,6 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
@@ -28,14 +27,12 @@ import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster } from '#swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, workforceFrom } from '#swarm/hosting/bootstrap.ts';
-import type { Swarm } from '#swarm/port.ts';
 import { configuresAgent } from '#work/executors/variables.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { overridesSecondPass } from '../config/restrictions.ts';
 import { whyNoSecondPass } from '../planning/plan-checks.ts';
 import type { PlanOptions } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
-import { settledLevel } from '../record/unattended-keys.ts';
 import type { AttachmentContext, TaskWithAttachments } from '../submit/attachments.ts';
 
 /** A model's request for a run. It has either `tasks` or `file`; the other fields are those of `raft-manager run`. */
@@ -129,23 +126,6 @@ function swarmWorkers(project: ProjectFolder): Partial<PlanOptions> {
     maxTurns: roster.maxTurns,
     requireHooks: roster.requireHooks ? (true as const) : undefined,
   });
-}
-
-/**
- * Removes `reviewWhen` from the plan, with a warning, if the swarm is at log level 6. The packaged skill always passes
- * the option, so it must not fail there. Below that level, a run gets its own swarm.
- */
-export async function withSupportedReview(
-  plan: DelegatedPlan,
-  swarm: Pick<Swarm, 'query'>,
-  warn: (text: string) => void,
-): Promise<DelegatedPlan> {
-  const { reviewWhen, ...supported } = plan;
-  if (reviewWhen === undefined || (await settledLevel(swarm)) !== RUN_LEVEL) return plan;
-  warn(
-    'ignoring `reviewWhen`, which requires log level 7; upgrade all members of the swarm, or set `review` to review every task',
-  );
-  return supported;
 }
 
 /** Applies `reviewWhen` if the plan has work to review. */

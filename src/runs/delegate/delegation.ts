@@ -3,7 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { hasEnded, RUN_LEVEL, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
@@ -49,7 +49,6 @@ import {
   withAllowedSecondPass,
   withDefaultReview,
   withPromptExecutor,
-  withSupportedReview,
 } from './delegated-plan.ts';
 
 /** The session on whose behalf runs are started. */
@@ -90,9 +89,7 @@ export class DelegatedRuns {
   }
 
   async #withinLimits(planned: PlannedRun): Promise<PlannedRun> {
-    const overview = await this.#checkSwarm();
-    checkBudgetLeft('the swarm', overview);
-    checkSharedBudget(overview);
+    checkBudgetLeft('the swarm', await this.#checkSwarm());
     return { ...planned, settings: { ...planned.settings, sharesBudget: true } };
   }
 
@@ -132,15 +129,13 @@ export class DelegatedRuns {
   async revert(name: string): Promise<Revert> {
     const plan = await planRevert(this.#project, name);
     const { newRun, run } = plan;
-    const overview = await this.#checkSwarm();
-    checkBudgetLeft('the swarm', overview);
+    checkBudgetLeft('the swarm', await this.#checkSwarm());
     if (run === undefined || run.state === 'running') return startRevert(this.#project, plan);
     if (newRun === undefined) {
       await this.#planResume(run);
       return startRevert(this.#project, plan);
     }
     checkBudgetLeft(`run ${run.id}`, run);
-    checkSharedBudget(overview);
     const merged = (await this.#project.tasks({ run: run.key })).filter((task) => task.merged);
     if (newRun.into !== undefined || newRun.settings.worktrees?.pullRequest !== undefined) {
       checkNotWorker('land', merged, this.#delegate.names);
@@ -154,9 +149,7 @@ export class DelegatedRuns {
   /** Follows the pull request of a run, detached. The repairs share the swarm's budget. */
   async follow(name: string): Promise<RunJson> {
     const run = await this.#project.run(name);
-    const overview = await this.#checkSwarm();
-    checkBudgetLeft('the swarm', overview);
-    checkSharedBudget(overview);
+    checkBudgetLeft('the swarm', await this.#checkSwarm());
     return detachFollower(run, { sharesBudget: true });
   }
 
@@ -188,8 +181,7 @@ export class DelegatedRuns {
     const { cwd, project, warn } = this.#context;
     const keys = (await loadProjectFile(this.#context))?.keys;
     const source = sourceOf(plan, cwd, keys);
-    const supported = await withSupportedReview(plan, this.#delegate.swarm, warn);
-    const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, supported, keys);
+    const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, plan, keys);
     const complete = await withPromptExecutor(options, source, keys);
     const allowed = await withAllowedSecondPass(complete, source, { ...this.#context, keys });
     const limits = present({
@@ -254,13 +246,6 @@ function checkEditedSecondPasses({ changed, settings }: PlannedRun, run: RunJson
   checkSecondPassKept('the task file', { chosen: settingsOf(project, run).defaults, keys: settings.defaults });
   const saved = new Map(readRunOrder(runFolderOf(project, run.key))?.tasks.map(({ id, worktree }) => [id, worktree]));
   for (const { id, worktree: keys } of changed) checkSecondPassKept(`task ${id}`, { chosen: saved.get(id), keys });
-}
-
-function checkSharedBudget({ budget, level }: Overview): void {
-  if (level >= RUN_LEVEL || (budget.maxCostUsd ?? budget.maxTokens) === null) return;
-  const message =
-    'the swarm has a budget, and a member of an older release cannot apply it to runs; upgrade all members';
-  throw new SwarmError('LEVEL_TOO_LOW', message);
 }
 
 function checkNotPaused(name: string, { paused }: Pick<Overview, 'paused'>): void {

@@ -4,6 +4,7 @@ import { hasCode, hasKind, ifSwarmError, isTransient, messageOf, SwarmError } fr
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { PullRequestState } from '#integrations/forge.ts';
 import { NO_TRIES } from '../record/follow-journal.ts';
 import { fetchPullBase, fetchPullBranch } from '../result/pull-branch.ts';
@@ -214,7 +215,7 @@ export class PullRequestFollower {
     this.#rounds.checkBudget();
     const range = { head: pull.head, base };
     const { items, planned, work } = await planRepairRun({ facts, forge, range, remote, run, work: assessment.work });
-    const used = { tokens: 0, costMicros: 0 };
+    const used = { usage: NO_USAGE };
     const round = { runKey: planned.key, ...range, items, counters: countersOfRound(work), used };
     const keys = new Set(items.map(({ key }) => key));
     const answers = Object.fromEntries(Object.entries(journal.answers).filter(([key]) => !keys.has(key)));

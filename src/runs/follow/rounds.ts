@@ -5,8 +5,8 @@ import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { isLeftOut } from '#consensus/tasks/goal/item.ts';
-import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
-import { exhaustion, limitsLeft, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { hasEnded, limitsOfRun } from '#consensus/tasks/run/run.ts';
+import { exhaustion, limitsLeft, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Answer, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
 import { isAncestor, type RunPlace } from '#work/git/place.ts';
 import { cancelRun } from '../act/cancel.ts';
@@ -85,7 +85,7 @@ export class Rounds {
     );
     this.#tried.hosting.add(planned.key);
     // `settle` records the usage too, but is not called again if the follower stops or the pull request has ended.
-    await this.#update({ runKey: planned.key }, { used: usedBy(report.run) }).catch(ifSwarmError);
+    await this.#update({ runKey: planned.key }, { used: { usage: report.run.usage } }).catch(ifSwarmError);
   }
 
   /** What the other runs have left of the budget. */
@@ -117,7 +117,7 @@ export class Rounds {
       const repair = await this.#runOf(round);
       // The repair run was never started, or the user has deleted it.
       if (repair === undefined) await this.#drop(round);
-      else if (repair.record.state === 'running') await this.#update(round, { used: usedBy(repair.record) });
+      else if (repair.record.state === 'running') await this.#update(round, { used: { usage: repair.record.usage } });
       else if (await this.#settle(round, repair, pull)) return true;
     }
     return false;
@@ -150,7 +150,7 @@ export class Rounds {
   async #settle(round: RepairRound, repair: NamedRun, pull: PullRequestState): Promise<boolean> {
     const { id, key, queue, result, state } = repair.record;
     const { place } = this.#options;
-    const used = usedBy(repair.record);
+    const used = { usage: repair.record.usage };
     const head = queue?.head ?? round.head;
     const isRecorded = state === 'finished' && result?.pullRequest != null;
     const isDelivered = isRecorded || head === round.head || (await isAncestor(place, head, pull.head));
@@ -264,7 +264,7 @@ export class Rounds {
     if (this.#tried.delivery.get(key) === pull.head) {
       if (!(await isAncestor(place, pull.head, queue?.head ?? round.head))) {
         context.warn(`run ${id} does not fit the new commits of ${pull.branch}, so its work is done again on them`);
-        return this.#drop(round, usedBy(repair.record));
+        return this.#drop(round, { usage: repair.record.usage });
       }
       const cause = result?.error ?? 'its work was not pushed';
       throw new SwarmError('WRONG_STATE', `run ${id}: ${cause}\nto discard that run: raft-manager runs delete ${id}`);
@@ -284,10 +284,6 @@ export class Rounds {
     const rounds = ledger.journal.rounds.map((round) => (round.runKey === runKey ? { ...round, ...change } : round));
     return ledger.save({ journal: { ...journal, rounds } });
   }
-}
-
-function usedBy({ usage }: RunJson): RepairRound['used'] {
-  return { tokens: tokensOf(usage), costMicros: usage.costMicros, usage };
 }
 
 function answerOf({ outcome, revision }: Reply): Answer {

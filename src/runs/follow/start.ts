@@ -33,7 +33,6 @@ import { isCommentKey, type Journal, journalOf, NO_TRIES } from '../record/follo
 import { checkOutsideRun } from '../record/own-work.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import { noteInterrupt, watchStopRequest } from '../record/stop-request.ts';
-import { checkUnattendedKeys } from '../record/unattended-keys.ts';
 import { followInTurns, isOutage, PullRequestFollower } from './follower.ts';
 import { LedgerBook, type LedgerEntry } from './ledger.ts';
 import { assess, bareFacts } from './policy.ts';
@@ -104,7 +103,7 @@ export async function runToFollow(run: NamedRun): Promise<NamedRun> {
  * Follows each pull request of a run until it is merged or closed, following must stop for review, or it is stopped. Returns
  * the last status. After a stop for review, this counts as the user's decision to try again.
  *
- * @throws SwarmError as `runToFollow`; ALREADY_RUNNING; LEVEL_TOO_LOW; as `runGh` if the first reading fails; STALE_VERSION if
+ * @throws SwarmError as `runToFollow`; ALREADY_RUNNING; as `runGh` if the first reading fails; STALE_VERSION if
  *   another machine has taken over.
  */
 export async function followPullRequest(
@@ -196,8 +195,7 @@ async function recordStart(run: NamedRun, options: FollowOptions, host: FollowHo
     read.push(await readAtStart(run, { host, options, remote, repository, settings, url: one }));
   checkNoToken(await mergedSpecs(run));
   const book = new LedgerBook(run, read, host.onStatus);
-  if (run.kind === 'archive') await book.write();
-  else await run.connect((client) => checkUnattendedKeys(client, [{ follow: true }]).then(() => book.write()));
+  await book.write();
   const pulls = read.map(({ forge }, at) => ({ forge, ledger: book.ledger(at) }));
   return { book, intervalMs, place: { repository, root, run: record.id }, pulls, run };
 }

@@ -2,7 +2,6 @@
 
 import { ifCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { DIGEST_LEVEL } from '#consensus/tasks/goal/digest.ts';
 import { isCheck } from '#consensus/tasks/goal/round.ts';
 import { canProgress } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -30,7 +29,7 @@ export async function writeDueDigest({ askWriter, client, signal, store, warn }:
   if (goal?.items === undefined || last === undefined || canProgress(tasks) || !hasBudget(run)) return;
   const remarks = listRemarks(goal, tasks);
   if (hasFewFindings(remarks) || testers.some((one) => one.digest?.verdict === verdict)) return;
-  const tester = (await store.level()) < DIGEST_LEVEL ? null : await store.spec(last.id);
+  const tester = await store.spec(last.id);
   if (tester === null || signal.aborted) return;
   const { askForRows } = await import('./digest-question.ts');
   const { message, read } = askForRows(remarks, goal.items);

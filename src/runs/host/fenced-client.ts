@@ -2,16 +2,15 @@
 
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import type { RunFence, TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { HOST_COMMANDS, HOST_FENCE_LEVEL, whyFenced } from '#consensus/tasks/run/host-fence.ts';
+import { HOST_COMMANDS, whyFenced } from '#consensus/tasks/run/host-fence.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
 
 /**
- * Adds the fence `held` to the `HOST_COMMANDS`. Below the level at which the log checks it, the client compares it just before
- * it sends. `onReplaced` is called before a command fails with STALE_FENCE because of another host.
+ * Adds the fence `held` to the `HOST_COMMANDS`. `onReplaced` is called before a command fails with STALE_FENCE because
+ * of another host.
  */
 export function fencedClient(client: TaskClient, held: RunFence, onReplaced: () => void): TaskClient {
-  let level = 0;
   const checkFence = async ({ kind }: TaskCommand, options: ExecuteOptions | undefined): Promise<void> => {
     const [run] = await client.query({ kind: 'runs', runId: held.runId }, options);
     if (run !== undefined && run.fence !== held.fence) onReplaced();
@@ -22,8 +21,6 @@ export function fencedClient(client: TaskClient, held: RunFence, onReplaced: () 
     query: (query, options) => client.query(query, options),
     async execute(command, options) {
       if (!HOST_COMMANDS.has(command.kind)) return client.execute(command, options);
-      if (level < HOST_FENCE_LEVEL) ({ level } = await client.query({ kind: 'overview' }, options));
-      if (level < HOST_FENCE_LEVEL) return checkFence(command, options).then(() => client.execute(command, options));
       try {
         return await client.execute<typeof command>({ ...command, hostFence: held }, options);
       } catch (error) {

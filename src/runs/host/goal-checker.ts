@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
 import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { dueCheck, listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
-import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { checkRounds } from '#consensus/tasks/goal/round.ts';
 import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
@@ -13,7 +12,6 @@ import { pullRequestOf } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import { describeReading } from '#views/fixed-issues.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
@@ -41,14 +39,11 @@ async function planOf(store: RunStore, saved: readonly TaskSpec[]): Promise<read
   return specs;
 }
 
-/**
- * Reads the issues of the goal again, and records what has changed. Below log level 13, which cannot store that, `warn`
- * receives it.
- */
+/** Reads the issues of the goal again, and records what has changed. */
 export async function recordIssueChanges(
   { client, readIssues, store }: CheckAccess,
   planned: PlannedRun,
-  { held, warn }: { readonly held: RunFence; warn(text: string): void },
+  held: RunFence,
 ): Promise<void> {
   if (!planned.goal?.criteria.some(({ item }) => item?.source !== undefined)) return;
   const run = await store.run();
@@ -60,10 +55,6 @@ export async function recordIssueChanges(
   if (read === undefined) return;
   const issues = read.error === undefined ? read : { ...read, ...goal?.issues, error: read.error };
   if (isDeepStrictEqual(issues, goal?.issues)) return;
-  if ((await store.level()) < SKIP_LEVEL) {
-    for (const text of describeReading(issues)) warn(text);
-    return;
-  }
   // The run may have been cancelled.
   await client
     .execute({ kind: 'report-run', ...held, reason, issues }, LONG_TIMEOUT)
@@ -93,7 +84,7 @@ export async function startDueCheck(
   if (goal?.tester === undefined) return;
   const tasks = await store.tasks();
   const run = await store.run();
-  const due = dueCheck(run, tasks, await store.level());
+  const due = dueCheck(run, tasks);
   if (due === undefined) return;
   const addRound = async (): Promise<unknown> => {
     const check = await planCheck(unusedId('check', tasks), { planned: await planOf(store, planned), run, settings });

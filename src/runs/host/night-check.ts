@@ -7,10 +7,9 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { clip } from '#base/values/text.ts';
-import { INCIDENT_LEVEL } from '#consensus/tasks/run/incidents.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { helps } from '#consensus/tasks/run/sharing.ts';
-import { READINESS_NAMESPACE, SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
+import { READINESS_NAMESPACE } from '#consensus/tasks/run/succession.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
 import type { RunContext } from '../record/context.ts';
@@ -75,13 +74,10 @@ export async function nightWarning(
   { settings, signal, timeoutMs = REPORT_TIMEOUT_MS }: WarningOptions,
 ): Promise<string | undefined> {
   if (run.sharing === undefined || addsToPullRequest(settings)) return undefined;
-  const { instances, level } = await client.query({ kind: 'overview' });
+  const { instances } = await client.query({ kind: 'overview' });
   const helpers = instances.filter((one) => one.capacity !== 0 && helps(one, run));
   const machines = new Set(helpers.map(({ machine }) => machine).filter((name) => name !== run.sharing?.host));
   if (machines.size === 0) return undefined;
-  if (level < SUCCESSION_LEVEL) return `${NO_HOST}: that requires log level ${SUCCESSION_LEVEL}; upgrade all members`;
-  // Members of earlier releases do not report.
-  if (level < INCIDENT_LEVEL) return undefined;
   for (const end = performance.now() + timeoutMs; !signal.aborted; await sleep(POLL_MS, signal)) {
     const records = await client.query({ kind: 'records', namespace: READINESS_NAMESPACE });
     const reports = records

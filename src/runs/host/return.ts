@@ -15,10 +15,10 @@ export function returnSteps(planned: PlannedRun, options: HostLoopOptions): Retu
   const { clock, onEvent, port, random } = options;
   // The running swarm is asked, because the files of a stopped one may be behind the other machines.
   const find = (): Promise<FoundRun> =>
-    port.visit(planned.key, async ({ client, folder, runId }) => {
-      const { level } = await client.query({ kind: 'overview' });
-      return { folder, level, run: await logStore(client, runId).run() };
-    });
+    port.visit(planned.key, async ({ client, folder, runId }) => ({
+      folder,
+      run: await logStore(client, runId).run(),
+    }));
   const wait = { ...hostWaitOptions(options), clock, limitMs: outageLimitOf(planned.settings), random };
   return {
     find,

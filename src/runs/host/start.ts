@@ -13,9 +13,7 @@ import { executeOnVersion } from '#swarm/client/task-requests.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
-import { supportedGoal } from '../record/unattended-keys.ts';
 import type { Admission, HostClient, Workplace } from './port.ts';
-import { withSupportedSpecification } from './specification.ts';
 
 /** Review decisions by bare task id, and the name of the user who made them. */
 export interface UserDecisions {
@@ -24,7 +22,7 @@ export interface UserDecisions {
 }
 
 /** The limits that the start of a run records. Only a new run takes those of its roster. */
-export function limitsAtStart(run: PlannedRun, budget: UsageLimits): UsageLimits {
+function limitsAtStart(run: PlannedRun, budget: UsageLimits): UsageLimits {
   const { hardBudget, resumedIn, settings, storedLimits } = run;
   const changed = { ...present({ hardBudget }), ...limitsOf(budget) };
   if (storedLimits !== undefined) return hardByDefault(changed, storedLimits);
@@ -35,26 +33,27 @@ export function limitsAtStart(run: PlannedRun, budget: UsageLimits): UsageLimits
  * The planning that this start adds to the budget of the run; undefined unless the start makes that budget hard. A run whose
  * budget is hard already keeps what it counts.
  */
-export function planningAtStart(run: PlannedRun, budget: UsageLimits): Usage | undefined {
+function planningAtStart(run: PlannedRun, budget: UsageLimits): Usage | undefined {
   return limitsAtStart(run, budget).hardBudget && !run.storedLimits?.hardBudget ? run.settings.planning : undefined;
 }
 
-export interface RunStartOptions {
+interface RunStartOptions {
   readonly admission: Admission;
   readonly budget: UsageLimits;
-  warn(text: string): void;
 }
 
 /** The command with which a user starts or resumes a run. */
-export function startCommand(run: PlannedRun, admission: Admission): CommandOf<'start-run'> {
+function startCommand(run: PlannedRun, { admission, budget }: RunStartOptions): CommandOf<'start-run'> {
   const { attachments, base, file, goal, into, key, name, settings } = run;
   const { adopt, sharing, taken } = admission;
+  const planning = planningAtStart(run, budget);
   const plan = {
     settings: admission.settings,
     leaseMs: settings.roster.leaseMs,
-    ...present({ attachments, base, file, goal, into, sharesBudget: settings.sharesBudget, sharing }),
+    ...present({ attachments, base, file, goal, into, planning, sharesBudget: settings.sharesBudget, sharing }),
   };
-  return { kind: 'start-run', key, name, taken, plan, adopt };
+  const paused = present({ paused: whyStartsPaused(run) });
+  return { kind: 'start-run', key, name, taken, plan, adopt, ...limitsAtStart(run, budget), ...paused };
 }
 
 /** The command with which a host takes over a shared run. Undefined for a run that a user starts or resumes. */
@@ -85,14 +84,7 @@ export function whyStartsPaused({ changed, duty, goal, resumedIn }: PlannedRun):
 
 /** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
 export async function recordStart(client: HostClient, run: PlannedRun, options: RunStartOptions): Promise<RunFence> {
-  const { admission, budget, warn } = options;
-  const limits = limitsAtStart(run, budget);
-  const paused = present({ paused: whyStartsPaused(run) });
-  const passed = await withSupportedSpecification(client, run, { warn });
-  const goal = present({ goal: passed.goal && (await supportedGoal(client, passed.goal, { warn })) });
-  const start = startCommand({ ...passed, ...goal }, admission);
-  const plan = { ...start.plan, ...present({ planning: planningAtStart(run, budget) }) };
-  const command = takeCommand(run, admission) ?? { ...start, plan, ...limits, ...paused };
+  const command = takeCommand(run, options.admission) ?? startCommand(run, options);
   const held = await client.execute(command, LONG_TIMEOUT);
   client.scopeTo(held.runId);
   return held;

@@ -23,8 +23,6 @@ interface ClosedRun {
 /** The run as a host finds it on its return. */
 export interface FoundRun {
   readonly run: Pick<RunJson, 'endedAt' | 'fence' | 'id' | 'paused' | 'sharing'>;
-  /** The level of the log. */
-  readonly level: number;
   /** The directory of the swarm. */
   readonly folder: SwarmFolder;
 }

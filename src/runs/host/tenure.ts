@@ -6,13 +6,11 @@ import type { OutageWaitOptions } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { logStore, type RunStore } from '../read/run-store.ts';
 import type { RunEvent } from '../record/events.ts';
 import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
-import { withLevelFallbacks } from '../record/level-fallback.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { writeDueDigest } from './digest.ts';
@@ -97,18 +95,18 @@ export class Tenure implements TenureSteps {
   }
 
   async start(): Result<'start'> {
-    const { budget, clock, signal, warn } = this.#options;
+    const { budget, clock, signal } = this.#options;
     const interrupt = (): void => this.#alarm({ kind: 'interrupted' });
     if (signal.aborted) interrupt();
     else signal.addEventListener('abort', interrupt, { signal: this.#over.signal });
     const { folder, held, sharing, unfenced } = await this.#workplace.start(async (log, admission) => ({
       ...admission,
       unfenced: log,
-      held: await recordStart(log, this.#run, { admission, budget, warn }),
+      held: await recordStart(log, this.#run, { admission, budget }),
     }));
     const { runId } = held;
     const isShared = sharing !== undefined;
-    const client = fencedClient(withLevelFallbacks(unfenced, warn), held, () => this.#alarm({ kind: 'replaced' }));
+    const client = fencedClient(unfenced, held, () => this.#alarm({ kind: 'replaced' }));
     this.#hold = { client, folder, held, runId, store: logStore(client, runId, clock) };
     const { leaseMs } = this.#run.settings.roster;
     const onSilence = (): void => this.#alarm({ kind: 'cut-off' });
@@ -156,7 +154,7 @@ export class Tenure implements TenureSteps {
       await client.execute({ kind: command, ...held }, LONG_TIMEOUT);
     }
     const stored = await store.run();
-    // Below level 7 the log has no reasons.
+    // The log lacks the reason if the attempt to record it has failed.
     const run = hasEnded(stored.state) ? stored : { ...stored, ...present({ reason: this.#stopReason }) };
     await this.#workplace.archive(run);
     return { run, swarm: run.key, exhausted: run.budget.exhausted, ...delivery };
@@ -219,8 +217,6 @@ export class Tenure implements TenureSteps {
   async #recordReason(reason: string | undefined): Promise<void> {
     if (this.#hold === undefined || reason === undefined) return;
     const { client, held } = this.#hold;
-    const overview = await client.query({ kind: 'overview' }).catch(ifSwarmError);
-    if (overview === undefined || overview.level < UNATTENDED_LEVEL) return;
     await client.execute({ kind: 'report-run', ...held, reason }).catch(ifSwarmError);
   }
 
@@ -247,7 +243,7 @@ export class Tenure implements TenureSteps {
   async #prepareLanding(settled: AbortSignal): Promise<void> {
     const signal = AbortSignal.any([this.#stopping.signal, settled]);
     await this.#workplace.readTarget(signal);
-    await recordIssueChanges(this.#checkAccess, this.#run, { held: this.#log.held, warn: this.#options.warn });
+    await recordIssueChanges(this.#checkAccess, this.#run, this.#log.held);
     const task = (await planDueRemoval(this.#checkAccess, this.#run)) ?? (await this.#workplace.updateResult(signal));
     if (task !== undefined) return this.#addLandingTask(task);
     await startDueCheck(this.#checkAccess, this.#run);

@@ -1,13 +1,12 @@
 /** Imports the items of a source into the default run or a run. */
 
-import { dirname } from 'node:path';
 import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '#consensus/tasks/task/directory.ts';
 import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import { checkSpecOf, overlay, replaceKeys, withChecks, worktreeStepsOf } from '#definitions/task-file/checks.ts';
+import { overlay, replaceKeys, withChecks, worktreeStepsOf } from '#definitions/task-file/checks.ts';
 import {
   CHECK_KEYS,
   EXECUTION_KEYS,
@@ -37,9 +36,7 @@ import { receivingRun } from '../act/submit.ts';
 import { Project } from '../project/project.ts';
 import { readProposedIssues } from '../read/issue-records.ts';
 import type { RunContext } from '../record/context.ts';
-import { withLevelFallbacks } from '../record/level-fallback.ts';
 import {
-  checkLevelForChecks,
   checkNotLoosened,
   defaultsFor,
   isFromTask,
@@ -175,7 +172,7 @@ async function importInto(target: SubmitTarget, job: Import): Promise<ImportResu
   );
   const earlier = [...tasksFrom(parsed.origin, tasks).values()];
   const base = { target: 'swarm', parsed, warnings: [], ...present({ runId: run?.id }) } as const;
-  if (isOnlyFollowed(target, job, earlier)) {
+  if (isOnlyFollowed(target, request, earlier)) {
     return { ...base, plan: { ...(await planForSwarm(client, parsed)), added: [], changed: [] } };
   }
   const { isChosen, notes, placement } = await placementOf(target, job, earlier.at(-1));
@@ -186,9 +183,7 @@ async function importInto(target: SubmitTarget, job: Import): Promise<ImportResu
   if (isFromTask(context)) {
     checkNotLoosened([...planned.added, ...planned.changed], await defaultsFor(target, context, projectKeys), context);
   }
-  const aboutLevel: string[] = [];
-  const submitter = withLevelFallbacks(client, (text) => aboutLevel.push(text));
-  const plan = request.dryRun ? planned : await applyImport(submitter, parsed, placement, planned);
+  const plan = request.dryRun ? planned : await applyImport(client, parsed, placement, planned);
   const touched = [...plan.added, ...plan.changed];
   const branch = touched.find(({ worktree }) => worktree !== undefined)?.worktree?.run;
   const isShared = !isChosen && placement.ofNew === undefined && plan.added.length > 0;
@@ -196,7 +191,6 @@ async function importInto(target: SubmitTarget, job: Import): Promise<ImportResu
     ...(branch === undefined ? [] : [...notes, ...placed]),
     ...(isShared ? [sharedCheckoutWarning(context.cwd)] : []),
     ...(plan.added.some(({ worktree }) => worktree?.verify === undefined) ? [unverifiedWarning(source)] : []),
-    ...aboutLevel,
     ...unusedKeyWarnings(projectKeys, plan.added),
     ...(await otherRunWarnings(context, plan.added, run?.id)),
     ...(request.dryRun ? [secretWarning(touched) ?? []].flat() : await warningsAbout(touched, target, context)),
@@ -208,23 +202,10 @@ async function importInto(target: SubmitTarget, job: Import): Promise<ImportResu
 /**
  * Whether the import only follows a run. A run of a file from `--to` may contain the user's edits, which an import would
  * undo, so it is changed only if the user names it.
- *
- * @throws SwarmError BAD_INPUT for a run of a release before runs were in the log, which takes no imports.
  */
-function isOnlyFollowed(
-  { folder, run }: SubmitTarget,
-  { context, request }: Import,
-  earlier: readonly TaskJson[],
-): boolean {
-  const { dryRun, writeBack } = request;
-  if (run !== undefined) {
-    return writeBack !== undefined && earlier.length > 0 && (request.run === undefined || hasEnded(run.state));
-  }
-  if (dryRun || dirname(folder.root) !== context.project.runs) return false;
-  if (writeBack !== undefined) return true;
-  const message =
-    'cannot import tasks into a run that an older release is executing; start a swarm with "raft-manager up"';
-  throw new SwarmError('BAD_INPUT', message);
+function isOnlyFollowed({ run }: SubmitTarget, request: Import['request'], earlier: readonly TaskJson[]): boolean {
+  if (run === undefined || request.writeBack === undefined || earlier.length === 0) return false;
+  return request.run === undefined || hasEnded(run.state);
 }
 
 /**
@@ -250,7 +231,6 @@ async function placementOf(
   if (workspace !== 'worktree') checkNoWorktrees({ ...given, ...checks });
   const givenFields = importedFieldsOf(request);
   const fieldsOfNew = { ...importedFieldsOf(previous ?? {}), ...importedFieldsOf(defaults), ...givenFields };
-  await checkLevelForChecks(target, [{ ...checkSpecOf(checks), ...givenFields }, pickFields(['setupInputs'], keys)]);
   const branches =
     workspace === 'worktree'
       ? await planBranches(target, {

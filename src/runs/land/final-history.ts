@@ -10,7 +10,6 @@ import {
   type WorkCommit,
 } from '#consensus/tasks/goal/folds.ts';
 import { hasEnded, pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
-import { FOLD_LEVEL } from '#consensus/tasks/task/division.ts';
 import { namesText } from '#views/evidence-text.ts';
 import type { LogEntry } from '#work/worktree/record/task-commits.ts';
 import { type FoldOrder, foldCommits, listUndelivered } from '#work/worktree/result/fold.ts';
@@ -39,8 +38,6 @@ export async function foldResult(result: HeldResult, store: RunStore): Promise<v
   if (fallback !== undefined && !hasEnded(run.state)) return;
   const order = await planFold(result, { backlog, head, remote, run });
   if (order === undefined) return;
-  if ((await store.level()) < FOLD_LEVEL)
-    return result.notify(`${UNFOLDED}: a node of the swarm has an earlier release`);
   const history = await foldCommits(result.place, order).catch((error: unknown) => {
     if (!(error instanceof SwarmError) || isTransient(error)) throw error;
     return result.notify(`${UNFOLDED}: ${messageOf(error)}`);

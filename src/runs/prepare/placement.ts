@@ -9,14 +9,11 @@ import { renameSync, rmSync } from '#base/shell/files.ts';
 import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
-import { withClient } from '#swarm/client/client.ts';
 import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
 import { votersDownElsewhere } from '#swarm/client/status.ts';
 import { hasLiveNode, isJoined, joinedSwarmOf, outlineOf, standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { saveRetention } from '#swarm/data-dir/etcd-retention.ts';
-import { isLeftDown, memberIdOf, standingOf } from '#swarm/data-dir/identity.ts';
+import { isLeftDown, standingOf } from '#swarm/data-dir/identity.ts';
 import { isLoopback } from '#swarm/data-dir/link-credentials.ts';
 import { checkAddress } from '#swarm/data-dir/own-address.ts';
 import {
@@ -36,7 +33,6 @@ import { finishReplacement } from '#swarm/hosting/replace-swarm.ts';
 import { isImplicit, isInUse, markImplicit, reshapeSwarm } from '#swarm/hosting/reshape.ts';
 import { hasGuests } from '#swarm/hosting/run-helper.ts';
 import type { RunContext } from '../record/context.ts';
-import { settledLevel } from '../record/unattended-keys.ts';
 import { idleText, isShared, memberSwarmFor } from '../submit/sharing.ts';
 import type { PlannedRun } from './plan.ts';
 
@@ -137,9 +133,7 @@ async function findConflict(run: PlannedRun, context: RunContext): Promise<strin
     if (flag !== undefined) return `${flag} conflicts with the project's swarm`;
     return supervisorOf(folder) === undefined
       ? await whyNotStart(run, context, current)
-      : ((await whyNotWait(run, context, current)) ??
-          (await whyNotJoin(context, current)) ??
-          (await whyNoGoal(run, context)));
+      : await whyNotWait(run, context, current);
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     return `the project's swarm is unavailable (${error.message})`;
@@ -163,7 +157,6 @@ function conflictingFlag(
 }
 
 const LEFT_DOWN = "an instance of the project's swarm is removed or quarantined";
-const OLDER_LEVEL = "a member of the project's swarm may run an older release, or a task of one is in progress";
 
 /**
  * Why the run should not depend on the voters that the project's swarm has elsewhere, if it should not. A run that
@@ -181,26 +174,6 @@ async function whyNotWait(
   if (!quorum && missing.length > 0) return `the project's swarm has no quorum without ${missing.join(', ')}`;
   const hasVote = nodes.some(({ agent, voter }) => voter && agent !== null);
   return hasVote || engine !== null ? undefined : "all votes of the project's swarm are on other machines";
-}
-
-async function whyNotJoin({ identity, project }: RunContext, { level = 1 }: Roster): Promise<string | undefined> {
-  if (level >= RUN_LEVEL) return undefined;
-  const folder = standingSwarm(project);
-  const overview = await withClient({ ...identity, folder }, (client) => client.query({ kind: 'overview' }));
-  return overview.level < RUN_LEVEL ? OLDER_LEVEL : undefined;
-}
-
-/**
- * Why the project's swarm cannot take the run's goal, if it cannot. `plan` writes a goal unasked, and must keep working
- * at level 6. A run that shares the swarm's budget cannot leave the swarm, so it gets no reason.
- */
-async function whyNoGoal(
-  { goal, settings }: PlannedRun,
-  { identity, project }: RunContext,
-): Promise<string | undefined> {
-  if (goal === undefined || settings.sharesBudget) return undefined;
-  const level = await withClient({ ...identity, folder: standingSwarm(project) }, (client) => settledLevel(client));
-  return level < UNATTENDED_LEVEL ? OLDER_LEVEL : undefined;
 }
 
 /**
@@ -226,17 +199,10 @@ async function whyNotStartAlone(project: ProjectFolder, roster: Roster): Promise
   const names = roster.nodes.map(({ id }) => id as NodeId);
   // Live nodes are the instances of a supervisor that has just died. A swarm without a log has never started.
   if (hasLiveNode(folder) || !names.some((name) => existsSync(folder.wal(name)))) return undefined;
-  const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('#swarm/data-dir/surviving-data.ts');
+  const { findSurvivingData, hasMajority } = await import('#swarm/data-dir/surviving-data.ts');
   const data = await findSurvivingData({ ...project, joined: '' });
   if (!hasMajority(data)) return "the project's swarm is stopped and needs voters that run elsewhere";
-  if (names.some((name) => isFormerMember(folder, name, members(data.configuration)))) return LEFT_DOWN;
-  const own = new Set(names.map((name) => memberIdOf(folder, name)));
-  const isAlone = members(data.configuration).every((id) => own.has(id));
-  if ((roster.level ?? 1) >= RUN_LEVEL) return undefined;
-  if (!isAlone) return OLDER_LEVEL;
-  // A claim outlives its swarm, and keeps the log at its level.
-  const machine = await readStoppedSwarm(folder);
-  return machine !== undefined && machine.level < RUN_LEVEL && machine.leased().length > 0 ? OLDER_LEVEL : undefined;
+  return names.some((name) => isFormerMember(folder, name, members(data.configuration))) ? LEFT_DOWN : undefined;
 }
 
 /**

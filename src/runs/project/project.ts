@@ -117,11 +117,11 @@ export class Project {
   }
 
   /**
-   * The default run of every swarm, running or stopped, that of the project's swarm first. A private swarm has tasks in it
-   * while an earlier release hosts its run. A swarm that the latest read has skipped for lack of a quorum is left out.
+   * The default run of the project's swarm, running or stopped. It is left out if the latest read has skipped that swarm for
+   * lack of a quorum.
    */
   defaultRuns(): readonly Run[] {
-    const logs = this.#catalog.logs().filter((log) => log.kind !== 'archive' && !this.#catalog.isCutOff(log));
+    const logs = this.#catalog.logs().filter((log) => log.kind === 'project' && !this.#catalog.isCutOff(log));
     return logs.map((log) => new Run(this.context, log, undefined));
   }
 

@@ -21,7 +21,6 @@ import { withReverts } from '../read/later-reverts.ts';
 import type { SwarmLog } from '../read/log-reader.ts';
 import { withOwnPendingReverts } from '../read/pending-reverts.ts';
 import { pollRun, type RunChange, type RunWaitOptions, subscribe, type WatchEnd, watchRun } from '../read/watch.ts';
-import { checkUnattendedKeys } from '../record/unattended-keys.ts';
 import type { AddRequest, AddResult } from '../submit/add.ts';
 import { targetOf } from '../submit/submit-target.ts';
 
@@ -156,10 +155,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   /** Validates a command, and executes it on a client from `connect`. */
   async execute<C extends TaskCommand>(command: C, options?: ExecuteOptions): Promise<ResultValues[C['kind']]> {
     const valid = parseCommand(command) as C;
-    return this.connect(async (client) => {
-      if (valid.kind === 'configure') await checkUnattendedKeys(client, [valid]);
-      return client.execute(valid, options);
-    });
+    return this.connect((client) => client.execute(valid, options));
   }
 
   /** Sends a query on a client from `connect`. */

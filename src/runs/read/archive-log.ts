@@ -1,7 +1,6 @@
 import { MAX_QUEUE_NOTICES } from '#base/limits/tasks.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { listItemCommits } from '#consensus/tasks/goal/collect-items.ts';
 import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
 import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
@@ -30,7 +29,6 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
   // The record in an archive of an earlier release lacks them.
   const revertedTasks = revertedAmong(markReverted(stored.tasks.map(({ detail }) => detail)));
   return {
-    level: async () => LATEST_LEVEL,
     runs: async () => [{ ...archive.run, ...present({ revertedTasks }) }],
     tasks: async () => archive.tasks.map(({ detail }) => detail),
     task: async (name) => find(name)?.detail ?? null,

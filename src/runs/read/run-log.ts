@@ -6,9 +6,8 @@ import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
 import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
 import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { type RunResult, TARGET_LEVEL, type TargetReading } from '#consensus/tasks/run/run-result.ts';
+import type { RunResult, TargetReading } from '#consensus/tasks/run/run-result.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import { queryRuns } from '#swarm/client/run-scope.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
@@ -34,8 +33,6 @@ export interface HeldQueue {
 
 /** Reads and writes the runs of a log, through a swarm or in an archive. Task ids in results are full ids. */
 export interface RunLog {
-  /** The log level, which limits the commands that may be sent. */
-  level(): Promise<number>;
   /** Reads the run `runId`, or by default all runs, newest first. */
   runs(runId?: string): Promise<readonly RunJson[]>;
   /** Reads the tasks of the run `runId`, or by default all tasks. */
@@ -59,7 +56,6 @@ export interface RunLog {
   /** Holds the merge queue of a run until `use` ends. @throws SwarmError RESERVED while a worker holds the queue. */
   hold<T>(runId: string, use: (queue: HeldQueue) => Promise<T>): Promise<T>;
   recordResult(runId: string, result: RunResult): Promise<void>;
-  /** Does nothing below `TARGET_LEVEL`. */
   recordTarget(runId: string, reading: TargetReading): Promise<void>;
   recordPulls(runId: string, pulls: readonly ItemPull[]): Promise<void>;
   /**
@@ -82,9 +78,7 @@ const HOLDER = 'landing';
 /** `clock` times the renewals of `hold`. Default: the system clock. */
 export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Clock): RunLog {
   const execute = async (command: TaskCommand): Promise<void> => void (await client.execute(command, options));
-  const level = async (): Promise<number> => (await client.query({ kind: 'overview' }, options)).level;
   return {
-    level,
     runs: (runId) => (runId === undefined ? queryRuns(client) : client.query({ kind: 'runs', runId }, options)),
     tasks: (runId) => client.query({ kind: 'tasks', ...present({ runId }) }, options),
     task: (id) => client.query({ kind: 'task', id }, options),
@@ -109,13 +103,8 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Cl
             decideLanding: (fields) => execute({ kind: 'decide-landing', ...hold.fence, ...fields }),
           }),
       ),
-    async recordResult(runId, { setup, ...result }) {
-      const keepsSetup = setup !== undefined && (await level()) >= UNATTENDED_LEVEL;
-      await execute({ kind: 'land-run', runId, result: keepsSetup ? { ...result, setup } : result });
-    },
-    async recordTarget(runId, reading) {
-      if ((await level()) >= TARGET_LEVEL) await execute({ kind: 'record-target', runId, reading });
-    },
+    recordResult: (runId, result) => execute({ kind: 'land-run', runId, result }),
+    recordTarget: (runId, reading) => execute({ kind: 'record-target', runId, reading }),
     recordPulls: (runId, pulls) => execute({ kind: 'record-pulls', runId, pulls }),
     recordFollow: (runId, follow) => execute({ kind: 'follow-run', runId, follow }),
   };

@@ -23,7 +23,6 @@ export function storeOf(log: RunLog, runId: string) {
     run: async (): Promise<RunJson> => findRun(await log.runs(runId), runId),
     tasks: async () => markReverted(await tasks()),
     spec,
-    level: (): Promise<number> => log.level(),
     queue: (): Promise<QueueRecord | undefined> => log.queue(runId),
     startQueue: (head: string): Promise<void> => log.startQueue(runId, head),
     hold: <T>(use: (queue: HeldQueue) => Promise<T>): Promise<T> => log.hold(runId, use),

@@ -6,7 +6,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { priced, sumOf, type WholeCost } from '#views/whole-cost.ts';
-import { journalOf, listRounds, usageOfRound } from '../record/follow-journal.ts';
+import { journalOf, listRounds } from '../record/follow-journal.ts';
 
 const withPlanning = z.object({ planning: storedUsage });
 
@@ -17,7 +17,7 @@ const withPlanning = z.object({ planning: storedUsage });
 export function wholeCostOf(run: RunJson): WholeCost {
   const planning = orElse(() => planningOf(run), ifSwarmError) ?? NO_USAGE;
   const journal = orElse(() => journalOf(run), ifSwarmError);
-  const repairs = sumOf(journal === undefined ? [] : listRounds(journal).map(usageOfRound));
+  const repairs = sumOf(journal === undefined ? [] : listRounds(journal).map(({ used }) => used.usage));
   return { planning: priced(planning), repairs: priced(repairs), total: priced(sumOf([run.usage, planning, repairs])) };
 }
 

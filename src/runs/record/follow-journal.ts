@@ -19,6 +19,14 @@ const item = z.object({
   number: z.exactOptional(z.int()),
 });
 
+/** The usage of a round as releases before 0.6.0 stored it. */
+const storedSums = z.pipe(
+  z.object({ tokens: z.int(), costMicros: z.int() }),
+  z.transform(({ costMicros, tokens }): { usage: Usage } => ({
+    usage: { ...NO_USAGE, inputTokens: tokens, costMicros },
+  })),
+);
+
 /** One repair run. It is recorded before that run starts. */
 const round = z.object({
   runKey: z.string(),
@@ -30,11 +38,8 @@ const round = z.object({
   items: z.readonly(z.array(item)),
   /** The keys of the counts in `tries` that this round has yet to raise. */
   counters: z.exactOptional(z.readonly(z.array(z.string()))),
-  /**
-   * What the run has used, because the log may forget it before the pull request is merged. Releases before 0.6.0 require
-   * the two sums, and write no `usage`.
-   */
-  used: z.object({ tokens: z.int(), costMicros: z.int(), usage: z.exactOptional(storedUsage) }),
+  /** What the run has used, because the log may forget it before the pull request is merged. */
+  used: z.union([z.object({ usage: storedUsage }), storedSums]),
 });
 
 const answer = z.object({ revision: z.string(), outcome: z.enum(['addressed', 'answered', 'needs-decision']) });
@@ -73,8 +78,6 @@ const pullJournal = z.object({
   /** The latest outcome of each item, by its key. */
   answers: z.record(z.string(), answer),
   tries: z._default(tries, NO_TRIES),
-  /** The counts of release 0.4.0, which may take over on another machine and requires them. They are only passed on. */
-  streaks: z.exactOptional(z.record(z.string(), z.unknown())),
 });
 
 const schema = z.extend(pullJournal, {
@@ -117,7 +120,7 @@ export function buildRevision(build: { readonly head: string; readonly isBaseFai
 
 /** The usage of the run and these rounds together. One budget covers them. */
 export function usageWith(run: RunJson, rounds: readonly RepairRound[]): Usage {
-  return rounds.map(usageOfRound).reduce(addUsage, budgetedUsage(run));
+  return rounds.map(({ used }) => used.usage).reduce(addUsage, budgetedUsage(run));
 }
 
 /** The rounds of all pull requests of a run. */
@@ -125,12 +128,8 @@ export function listRounds({ pulls = [], rounds }: Journal): readonly RepairRoun
   return [...rounds, ...pulls.flatMap(({ journal }) => journal.rounds)];
 }
 
-export function usageOfRound({ used: { costMicros, tokens, usage } }: RepairRound): Usage {
-  return usage ?? { ...NO_USAGE, inputTokens: tokens, costMicros };
-}
-
 export function encodeJournal(journal: Journal): string {
-  return JSON.stringify({ format: 1, streaks: {}, ...journal });
+  return JSON.stringify({ format: 1, ...journal });
 }
 
 /**

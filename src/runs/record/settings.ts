@@ -81,10 +81,7 @@ const projectKeys = storedFields<ProjectKeys>(Object.fromEntries(PROJECT_KEYS.ma
 
 const schema = z.object({
   roster: z.unknown(),
-  /**
-   * The `roleFiles` of the roster. They are stored apart, because members with an earlier release reject a roster with
-   * unknown keys.
-   */
+  /** The `roleFiles` of the roster, which the stored format keeps apart from it. */
   roleFiles: z.exactOptional(z.record(z.string(), z.string())),
   /** The `runs` directory of the project that stored these settings, as `besideGit` gives it. */
   storedIn: z.string(),

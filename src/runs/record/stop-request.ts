@@ -44,7 +44,7 @@ export async function stopHost(folder: SwarmFolder): Promise<void> {
   for (const deadline = performance.now() + TIMEOUT_MS; hostOf(folder) === pid; await delay(POLL_MS)) {
     if (performance.now() > deadline) {
       const problem = `process ${pid}, which hosts the run in ${folder.root}, did not stop within ${TIMEOUT_MS / 1_000} s`;
-      throw new SwarmError('TIMEOUT', `${problem}; it may be of an earlier release; stop it with "kill ${pid}"`);
+      throw new SwarmError('TIMEOUT', `${problem}; stop it with "kill ${pid}"`);
     }
   }
   rmSync(path, { force: true });

@@ -3,7 +3,6 @@
 import { otherMachine } from '#base/shell/machine-name.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
-import { DIGEST_LEVEL } from '#consensus/tasks/goal/digest.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
@@ -98,7 +97,6 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
     ...{ goal, run, tasks: marked, verify: [...verify], notices: run.queue?.notices },
     subjects: await readItemSubjects(context, run, goal),
     planning: [run, ...earlier.map((entry) => entry.run)].map((one) => wholeCostOf(one).planning.usage),
-    hasEarlierReleases: (await store.level()) < DIGEST_LEVEL,
   };
 }
 

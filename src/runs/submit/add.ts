@@ -19,14 +19,7 @@ import { isLarge, keyOf } from '#swarm/client/large-submission.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { checkSecondPassKept, checkTasksWithin } from '../config/restrictions.ts';
-import { withLevelFallbacks } from '../record/level-fallback.ts';
-import {
-  checkLevelForChecks,
-  checkNotLoosened,
-  defaultsFor,
-  unusedKeyWarnings,
-  withKnownHints,
-} from './submit-checks.ts';
+import { checkNotLoosened, defaultsFor, unusedKeyWarnings } from './submit-checks.ts';
 import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
 import { checkPlacement, planBranches } from './submit-worktrees.ts';
@@ -94,10 +87,6 @@ export async function addTasks(target: SubmitTarget, request: AddRequest, contex
   const admitted = admitFor(request, input, { otherwise: defaults, known });
   const { tasks } = admitted.origin;
   const file = isInline(request.tasks) ? undefined : input.name;
-  await checkLevelForChecks(
-    target,
-    tasks.map(({ spec, steps }) => ({ ...spec, ...(steps ?? spec.worktree) })),
-  );
   const merging = { ...mergeOptionsOf(projectKeys), ...mergeOptionsOf(admitted), ...mergeOptionsOf(request) };
   const joined = request.renewsBase ? tasks.find(({ spec }) => spec.worktree !== undefined)?.spec.worktree : undefined;
   const remote = request.remote ?? (target.run === undefined ? (admitted.remote ?? projectKeys.remote) : undefined);
@@ -114,19 +103,16 @@ export async function addTasks(target: SubmitTarget, request: AddRequest, contex
   });
   checkNotLoosened(specs, defaults, context);
   if (request.isDelegated) checkDelegated(specs, { defaults, projectKeys });
-  const command = commandOf(await withKnownHints(target, specs), request.key);
+  const command = commandOf(specs, request.key);
   const notes = await checkPlacement(target, context, command.tasks);
   const aboutAgents = await checkAgents(target, context, command.tasks);
-  const aboutLevel: string[] = [];
-  const client = withLevelFallbacks(target.client, (text) => aboutLevel.push(text));
-  const { repeated, taskIds } = await client.execute(command);
+  const { repeated, taskIds } = await target.client.execute(command);
   const warnings = [
     ...admitted.warnings,
     ...unusedKeyWarnings(projectKeys, specs),
     ...(branches?.notes ?? []),
     ...notes,
     ...aboutAgents,
-    ...aboutLevel,
     ...ignoredKeyWarnings(admitted, target),
     ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
   ];

@@ -6,7 +6,6 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
@@ -20,7 +19,6 @@ import { checkExecutor, createWorkforce, type Workforce } from '#work/executors/
 import { hasGitHook } from '#work/git/git-hooks.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunSettings } from '../record/settings.ts';
-import { settledLevel } from '../record/unattended-keys.ts';
 import { voteNotices } from './votes.ts';
 import { remoteOf, type WorktreeOptions } from './worktree-plan.ts';
 
@@ -164,8 +162,6 @@ interface Start {
 /**
  * What the log must know to let members work for a run that starts. Tells the user who helps it or stays idle, and which
  * machines must stay on.
- *
- * @throws SwarmError LEVEL_TOO_LOW if the run would have no workers.
  */
 export async function chooseSharing(client: ClusterClient, start: Start): Promise<Sharing | undefined> {
   const { isMember, settings, swarm, warn } = start;
@@ -173,12 +169,6 @@ export async function chooseSharing(client: ClusterClient, start: Start): Promis
   if (settings.pushUnfinished) {
     const what = `agents' uncommitted changes are pushed to ${settings.worktrees.remote} every few minutes`;
     warn(`${what}, except ignored and held-back files; \`pushUnfinished: false\` turns this off`);
-  }
-  if (isShared(settings) && (await settledLevel(client)) < UNATTENDED_LEVEL) {
-    const cause = `other machines work for a run from log level ${UNATTENDED_LEVEL}; upgrade all members and let their running tasks end`;
-    if (isMember) throw new SwarmError('LEVEL_TOO_LOW', cause);
-    warn(`this run stays on this machine: ${cause}`);
-    return undefined;
   }
   const { instances } = await client.query({ kind: 'overview' });
   const text = staffText(instances, start);

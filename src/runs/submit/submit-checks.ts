@@ -1,19 +1,12 @@
-/** Rejects submitted tasks whose checks the swarm cannot apply, or the caller may not choose. */
+/** Rejects submitted tasks whose checks the caller may not choose. */
 
 import { sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
-import { addedPaths, type SandboxSpec, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
-import {
-  type CheckSpec,
-  checkSpecOf,
-  loosensSetupInputs,
-  replaceKeys,
-  WAIVER_KEYS,
-} from '#definitions/task-file/checks.ts';
+import { addedPaths, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import { checkSpecOf, loosensSetupInputs, replaceKeys, WAIVER_KEYS } from '#definitions/task-file/checks.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
 import { CHECK_KEYS, pickFields, SHARED_KEYS } from '#definitions/task-file/fields.ts';
 import {
@@ -26,7 +19,6 @@ import { WORK_VARIABLE } from '#work/executors/port.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import { isInsideTask } from '../record/own-work.ts';
 import { settingsOf } from '../record/settings.ts';
-import { checkUnattendedKeys, type UnattendedKeys } from '../record/unattended-keys.ts';
 import type { SubmitContext, SubmitTarget } from './submit-target.ts';
 import { defaultsOf } from './submit-worktrees.ts';
 
@@ -131,36 +123,4 @@ function loosenedStep({ worktree }: TaskSpec, defaults: TaskDefaults): string | 
   if (verify !== undefined && worktree.verify !== verify) return 'verify';
   if (loosensSetupInputs(worktree, defaults)) return 'setupInputs';
   return worktree.maxFileBytes === maxFileBytes ? undefined : 'maxFileSize';
-}
-
-/**
- * Checks that the swarm's log level supports the keys of the tasks.
- *
- * @throws SwarmError LEVEL_TOO_LOW if a task has a key that a member of the swarm would not apply.
- */
-export async function checkLevelForChecks(
-  target: SubmitTarget,
-  specs: readonly ((CheckSpec & SandboxSpec & UnattendedKeys) | undefined)[],
-): Promise<void> {
-  await checkUnattendedKeys(target.client, specs);
-  const keys = [...CHECK_KEYS, 'sandbox', 'sandboxHosts'] as const;
-  const key = keys.find((name) => specs.some((spec) => spec?.[name] !== undefined));
-  const level = key === undefined ? undefined : await olderLevelOf(target);
-  if (level === undefined) return;
-  const message = `\`${key}\` requires log level ${RUN_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
-  throw new SwarmError('LEVEL_TOO_LOW', message);
-}
-
-/** Removes the hints `goal` and `files` if a member of the swarm would not know them. */
-export async function withKnownHints(target: SubmitTarget, specs: readonly TaskSpec[]): Promise<readonly TaskSpec[]> {
-  const hasHints = specs.some(({ files, goal }) => (goal ?? files) !== undefined);
-  if (!hasHints || (await olderLevelOf(target)) === undefined) return specs;
-  return specs.map(({ files: _files, goal: _goal, ...spec }) => spec);
-}
-
-/** The swarm's log level, if it is below that of runs. */
-async function olderLevelOf({ client, run }: SubmitTarget): Promise<number | undefined> {
-  if (run !== undefined) return undefined;
-  const { level } = await client.query({ kind: 'overview' });
-  return level < RUN_LEVEL ? level : undefined;
 }

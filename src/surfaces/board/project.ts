@@ -248,13 +248,10 @@ export class BoardRuns implements ShownRuns {
     return orElse(() => settingsOf(this.#options.context.project, run), ifSwarmError);
   }
 
-  /** The project's swarm. A run that an earlier release is executing has no record, so it takes that place. */
+  /** The project's swarm. */
   #defaultPlace(): RunPlace {
-    const candidates = this.#defaultRuns.filter(
-      ({ folder, kind }) => kind === 'project' || !this.#runs.some((run) => run.folder.root === folder.root),
-    );
-    const up = candidates.find(({ folder }) => this.#isUp(folder));
-    return { run: up ?? candidates.find(({ kind }) => kind === 'project'), isUp: up !== undefined };
+    const up = this.#defaultRuns.find(({ folder }) => this.#isUp(folder));
+    return { run: up ?? this.#defaultRuns[0], isUp: up !== undefined };
   }
 
   #isUp(folder: SwarmFolder): boolean {

@@ -33,14 +33,14 @@ const bodyFor = (log: BacklogLog, more = {}, before = '') =>
   bodyOf({ goal: log.goal, run: log.run('r'), tasks: log.tasks, verify: [], ...more }, 'acme/app', before);
 
 /** Lets the host ask a writer, which gets a function from words to the id of their note. Returns the warnings and the number of calls. */
-async function write(log: BacklogLog, answer, { level = 14, run = {} } = {}) {
+async function write(log: BacklogLog, answer, { run = {} } = {}) {
   const seen = { calls: 0, warnings: [] };
   await writeDueDigest({
     signal: new AbortController().signal,
     warn: (text) => seen.warnings.push(text),
     client: { execute: async (command) => log.ok(command) },
     store: {
-      ...{ run: async () => ({ ...log.run('r'), ...run }), tasks: async () => log.tasks, level: async () => level },
+      ...{ run: async () => ({ ...log.run('r'), ...run }), tasks: async () => log.tasks },
       spec: async (id) => log.task(id).spec,
     },
     askWriter: async ({ message }) => {
@@ -132,7 +132,6 @@ test.each([
 
 test.each([
   { why: 'has few findings', concerns: CONCERNS.slice(2) },
-  { why: 'is below level 14', level: 13 },
   { why: 'has used up its budget', run: { budget: { exhausted: '$5 of $5' } } },
 ])('no model is asked in a run that $why', async ({ concerns, ...options }) => {
   expect((await write(checked(concerns), merging, options)).calls).toBe(0);
@@ -191,11 +190,10 @@ test('no text of an agent links, mentions, closes or leaves its cell', () => {
   expect(/^\| #3 .*/m.exec(body)[0].match(/(?<!\\)\|/g)).toHaveLength(5);
 });
 
-test.each([false, true])('a description is updated and read back, with earlier releases: %s', (hasEarlierReleases) => {
+test('a description is updated and read back', () => {
   const log = checked([], { i3: { outcome: { is: 'open', reason: 'Is `a_b` or a|b right?' } } });
-  const body = bodyFor(log, { hasEarlierReleases });
-  expect(bodyFor(log, { hasEarlierReleases }, `Above\n${body}\nBelow`)).toBe(`Above\n${body}\nBelow`);
-  expect(/^<!-- raft-manager -->\n### Result\n.*\n### Tasks/s.test(body)).toBe(hasEarlierReleases);
+  const body = bodyFor(log);
+  expect(bodyFor(log, {}, `Above\n${body}\nBelow`)).toBe(`Above\n${body}\nBelow`);
   expect(listDescribedAttempts({ body, createdAt: 0, url: '' }, 'acme/app')).toMatchObject([
     { source: 'acme/app#1', outcome: 'fixed', commits: [expect.stringMatching(/^\w{8}$/)] },
     { source: 'acme/app#2', outcome: 'fixed' },

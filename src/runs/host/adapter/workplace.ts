@@ -19,7 +19,6 @@ import { readRunOrder, removeRun, runFolderOf, saveRunOrder, upgradeReleasedRun 
 import { wasReplaced } from '#swarm/data-dir/running-record.ts';
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import { type Host, openHost } from '#swarm/hosting/host.ts';
-import { supervisorOf } from '#swarm/hosting/launch.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
 import { withoutRepeatedWarnings } from '#swarm/hosting/supervisor.ts';
 import { pushBase } from '#work/worktree/result/later-base.ts';
@@ -57,10 +56,10 @@ import type { RunOptions } from '../run-options.ts';
 import { whyOtherLogin } from '../stand-in.ts';
 import { tasksInRun } from '../start.ts';
 import { recordWaits } from '../wait-recorder.ts';
-import { admissionOf, checkRunLevel, takenNames } from './admission.ts';
+import { admissionOf, takenNames } from './admission.ts';
 
 /** What the process of a host provides for all its tenures. */
-export interface HostResources extends Pick<RunOptions, 'budget' | 'keep' | 'notify' | 'reportFile'> {
+export interface HostResources extends Pick<RunOptions, 'keep' | 'notify' | 'reportFile'> {
   readonly context: RunContext;
   /** Resolves when the workers are to be killed without a grace period. */
   readonly halted: Promise<void>;
@@ -101,20 +100,18 @@ export class RealWorkplace implements Workplace {
   }
 
   start<T>(enter: (client: HostClient, admission: Admission) => Promise<T>): Promise<T> {
-    const { budget, context, failure } = this.#options;
+    const { context, failure } = this.#options;
     const { project, warn } = context;
     const run = this.#run;
     return withStartLock(project, async () => {
       const placement = await placeRun(run, context);
       const swarm = placement.folder;
       const isMember = memberSwarmFor(project, run.settings, { isStandIn: this.#isStandIn })?.root === swarm.root;
-      const startsSwarm = !isMember && supervisorOf(swarm) === undefined;
       const taken = await takenNames(run, swarm.root, context);
       const { client } = await this.#startWorkers(placement, { isMember });
       const admit = async (): Promise<T> => {
         await client.watch(LONG_TIMEOUT.timeoutMs);
         const admission = admissionOf(run, project, { folder: swarm, taken });
-        await checkRunLevel(client, run, { admission, budget, startsSwarm });
         const sharing = await chooseSharing(client, { isMember, settings: run.settings, swarm, warn });
         // From here on the log may have the run, so its tasks must be on disk. Edits are saved once the log has them.
         const saveOrder = (): void => this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);

@@ -22,7 +22,6 @@ import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { isRetriable } from '#base/time/request-retry.ts';
 import { clip } from '#base/values/text.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
-import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
 import type { FoundRun, HostStepValue } from '../steps.ts';
 import type {
   Alarm,
@@ -148,12 +147,11 @@ function stepStopping(state: HostState, { held, outcome }: Stopping): HostTransi
 
 function stepLost(state: HostState, { error, fence }: Lost, done: HostStepValue): HostTransition {
   const found = valueIn(done, 'awaitLog');
-  const { level, run } = found;
+  const { run } = found;
   const standsInFor = run.sharing?.standsInFor;
   // Without a fence, the run has ended just before a user could resume it, which matters only if a stand-in has ended it.
   if (fence === undefined)
     return standsInFor === undefined ? end(state, { kind: 'error', error }) : reclaim(state, found);
-  if (level < SUCCESSION_LEVEL) return end(state, { kind: 'error', error });
   if (run.fence === fence || standsInFor === state.machine) return reclaim(state, found);
   return end(state, { kind: 'error', error: replacedError({ runId: run.id, fence }) });
 }

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { unattendedKeyOf } from '#runs/record/unattended-keys.ts';
 
 function tasksOf(inputs: string, keys = '') {
   const text = `workspace: worktree\nsetup: make\nsetupInputs: ${inputs}\ntasks: [{id: a, run: x, ${keys}}]`;
@@ -25,5 +24,4 @@ test.each(['[]', 'true', 'a', '[../a]', '[/a]', '["!a"]', '["{a,b}"]'])('setupIn
 test.each(['[a]', 'false'])('setupInputs %s requires level 7', (inputs) => {
   const tasks = tasksOf(inputs);
   expect(levelOf({ kind: 'submit', key: 'k', tasks })).toBe(7);
-  expect(unattendedKeyOf(tasks[0]?.worktree)).toBe('setupInputs');
 });

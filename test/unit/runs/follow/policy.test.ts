@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Author, Comment, PullRequestState } from '#integrations/forge.ts';
 import { assess, bareFacts, earlierComments, hasWork, isRoundDue } from '#runs/follow/policy.ts';
 import { observationOf } from '#runs/follow/status.ts';
@@ -20,9 +21,7 @@ function factsOf(pull: Partial<PullRequestState>, journal: Partial<Journal> = {}
 }
 
 const sent = (key: string) => ({
-  rounds: [
-    { runKey: 'k', head: HEAD, items: [{ key, revision: 'r1', taskId: 't' }], used: { tokens: 0, costMicros: 0 } },
-  ],
+  rounds: [{ runKey: 'k', head: HEAD, items: [{ key, revision: 'r1', taskId: 't' }], used: { usage: NO_USAGE } }],
 });
 const answered = (key: string, revision: string, outcome: 'answered' | 'needs-decision' = 'needs-decision') => ({
   answers: { [key]: { revision, outcome } },
@@ -239,11 +238,10 @@ describe('rounds are counted for each item', () => {
   });
 });
 
-test('the journal of an earlier release is continued, and that release can read ours', () => {
+test('the journal of an earlier release is continued', () => {
   const { tries: _tries, ...rest } = JOURNAL;
   const journal = JSON.stringify({ format: 1, ...rest, streaks: { checks: { fewest: 1, rounds: 2, names: ['a'] } } });
   expect(journalOf({ id: 'r', follower: { version: 1, journal } } as RunJson)).toMatchObject(JOURNAL);
-  expect(JSON.parse(encodeJournal(JOURNAL))).toMatchObject({ format: 1, ...rest, streaks: {} });
 });
 
 test('the record of a pull request at the limit fits into a command, with its most urgent items as plain text', () => {

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
-import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
 import { begin, next } from '#runs/host/machine/next.ts';
 import type { Alarm, HostOrigin, HostRole, HostStep, HostStepEnd } from '#runs/host/machine/state.ts';
 
@@ -13,7 +12,7 @@ const REPLACED = { kind: 'replaced' } as const;
 const OBSTRUCTED = { kind: 'obstructed', reason: 'outage' } as const;
 
 const WORK = 'start queue watch';
-const found = (run: object, level = SUCCESSION_LEVEL) => ({ level, run: { id: 'r', endedAt: null, fence: 5, ...run } });
+const found = (run: object) => ({ run: { id: 'r', endedAt: null, fence: 5, ...run } });
 const standIn = (standsInFor: string) => ({ fence: 9, sharing: { standsInFor } });
 
 interface Row {
@@ -131,12 +130,6 @@ test.each<Row>([
     role: 'shared',
     results: { watch: CUT_OFF },
     steps: `${WORK} explain shutDown awaitLog ${WORK} close land finish-run shutDown: report`,
-  },
-  {
-    why: 'an old log has no takeover',
-    role: 'shared',
-    results: { watch: CUT_OFF, awaitLog: found({}, SUCCESSION_LEVEL - 1) },
-    steps: `${WORK} explain shutDown awaitLog: TIMEOUT`,
   },
   {
     why: 'a log that stays silent leaves the first error',

@@ -17,7 +17,6 @@ interface Evening {
   readonly why: string;
   /** By machine. Null: it has reported only for an earlier run. */
   readonly members: Readonly<Record<string, Pick<Readiness, 'obstacle'> | null>>;
-  readonly level?: number;
   readonly branch?: string;
   readonly warning?: RegExp;
 }
@@ -43,10 +42,9 @@ test.each<Evening>([
     warning: /no other one will open or follow the pull request: no trust; another login$/,
   },
   { why: 'nothing for a repair', members: { beta: { obstacle: UNTRUSTED } }, branch: 'topic' },
-  { why: 'that old members do not stand in', members: { beta: null }, level: 7, warning: /upgrade all members$/ },
-])('the start of a shared run says $why', async ({ branch, level = LATEST_LEVEL, members, warning }) => {
+])('the start of a shared run says $why', async ({ branch, members, warning }) => {
   const log = new RunLog();
-  log.ok({ kind: 'raise-level', level });
+  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   const { fence } = log.start('r', { plan: { ...PLAN, sharing: { host: 'alpha', helpers: 'all' } } });
   log.register('alpha', { machine: 'alpha' });
   for (const [machine, report] of Object.entries(members)) {

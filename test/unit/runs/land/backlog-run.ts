@@ -79,7 +79,7 @@ export class BacklogRun {
   async #judge(): Promise<void> {
     const { store, swarm } = this.run;
     const [record, tasks] = [await store.run(), await store.tasks()];
-    if (dueCheck(record, tasks, await store.level()) === undefined) return;
+    if (dueCheck(record, tasks) === undefined) return;
     const { criteria: due } = narrowGoal(record.plannedGoal, tasks);
     const taskId = `r1/check-${this.judged.push(due.map(({ id }) => id).join(' '))}`;
     swarm.log.submit({ id: taskId, prompt: 'Check', role: { name: 'tester' }, worktree: this.run.worktree() });

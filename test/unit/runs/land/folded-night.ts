@@ -123,7 +123,7 @@ export class FoldedNight {
           write(cwd, { 'notes.md': ['notes\n', ...kept.map((id) => `${id} added\n`)].join('') });
         };
         await run.work(spec, this.#plan.isShared ? sharing(kept, remove) : () => ({ outcome: 'failed' }));
-      } else if (dueCheck(record, tasks, await run.store.level()) === undefined) return;
+      } else if (dueCheck(record, tasks) === undefined) return;
       else await this.#judge(unusedId('check', tasks), narrowGoal(record.plannedGoal, tasks).criteria);
     }
   }

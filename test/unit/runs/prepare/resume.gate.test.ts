@@ -164,7 +164,7 @@ test('after the death of its host a run is interrupted; its next workers wait fo
     // All that a host has done when it dies just after its start. It holds no lock.
     const run = await planResume({}, {}, context);
     const admission = admissionOf(run, context.project, { folder: standingSwarm(context.project), taken: [] });
-    const stale = await recordStart(client, run, { admission, budget: {}, warn: context.warn });
+    const stale = await recordStart(client, run, { admission, budget: {} });
     await client.execute({ kind: 'retry', taskId: 'a' });
     expect(statesOf(await (await project.services.run(stale.runId)).read())).toEqual({
       run: 'interrupted',

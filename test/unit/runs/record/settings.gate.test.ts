@@ -107,7 +107,7 @@ test.each<Row>([
     besides: { given: {}, otherwise: {} },
     worktrees,
   });
-  expect(JSON.parse(settings).roster, 'an earlier release would reject the key').not.toHaveProperty('roleFiles');
+  expect(JSON.parse(settings).roster).not.toHaveProperty('roleFiles');
   const run = { id: 'r1', key: 'r1', state: 'interrupted', base, file: at(start, 'plan.yaml'), settings } as RunJson;
 
   for (const [action, from, to = ''] of change) {

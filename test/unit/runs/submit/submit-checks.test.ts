@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
-import { checkLevelForChecks, checkNotLoosened, defaultsFor, withKnownHints } from '#runs/submit/submit-checks.ts';
+import { checkNotLoosened, defaultsFor } from '#runs/submit/submit-checks.ts';
 import type { SubmitContext, SubmitTarget } from '#runs/submit/submit-target.ts';
 
 const SCRIPT = { RAFT_MANAGER_DIR: '/project/state/swarm', FENCE: '7', TASK_ID: 'parent' };
@@ -60,13 +60,6 @@ test('a task passes its second pass on, and cannot avoid it', async () => {
   expect(submit(undefined, AGENT, defaults)).toThrow('`workspace`');
 });
 
-test('a swarm below log level 6 rejects a reviewer', async () => {
-  const specs = [undefined, { review: {} }];
-  await expect(checkLevelForChecks(targetOf({ level: 5 }), specs)).rejects.toThrow('`review` requires log level 6');
-  await expect(checkLevelForChecks(targetOf({ level: 6 }), specs)).resolves.toBeUndefined();
-  await expect(checkLevelForChecks(targetOf({ level: 5 }), [{}])).resolves.toBeUndefined();
-});
-
 test('a task passes its sandbox on, and cannot widen it', async () => {
   const own = { sandbox: 'strict', sandboxHosts: ['a.example', 'b.example'], sandboxPaths: ['~/.a'] };
   const defaults = await defaultsFor(targetOf(own), contextOf(AGENT));
@@ -78,12 +71,4 @@ test('a task passes its sandbox on, and cannot widen it', async () => {
   expect(add({ sandbox: undefined })).toThrow('`sandbox`');
   expect(add({ sandboxHosts: ['c.example'] })).toThrow('`sandboxHosts`');
   expect(add({ sandboxPaths: ['~/.a', '~/.b'] })).toThrow('`sandboxPaths`');
-});
-
-test('a swarm below log level 6 rejects a sandbox, and takes tasks without their hints', async () => {
-  const [older, latest] = [targetOf({ level: 5 }), targetOf({ level: 6 })];
-  await expect(checkLevelForChecks(older, [{ sandbox: 'strict' }])).rejects.toThrow('`sandbox` requires log level 6');
-  const specs = [{ id: 'a', goal: 'g', files: ['x'] }] as unknown as TaskSpec[];
-  expect(await withKnownHints(older, specs)).toEqual([{ id: 'a' }]);
-  expect(await withKnownHints(latest, specs)).toEqual(specs);
 });

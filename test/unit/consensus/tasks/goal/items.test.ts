@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
-import { goalAt, levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
-import { supportedGoal } from '#runs/record/unattended-keys.ts';
 import { isWorkDone } from '#views/run-result.ts';
 import { BacklogLog } from '../../../../support/tasks/backlog-log.ts';
 import { restored } from '../../../../support/tasks/log.ts';
@@ -110,19 +109,10 @@ test('a snapshot keeps claims and verdicts', () => {
   expect(copy.describeRuns('r')[0].goal).toEqual(log.goal);
 });
 
-test('below level 12, items are plain criteria with a warning, and no claim is sent', async () => {
-  const goal = new BacklogLog().run('r').plannedGoal;
-  const warnings: string[] = [];
-  const atLevel11 = (one) =>
-    supportedGoal({ query: async () => ({ level: 11 }) }, one, { waitMs: 0, warn: (text) => warnings.push(text) });
-  expect([goal, await atLevel11(goal)].map((one) => levelOf({ kind: 'start-run', plan: { goal: one } }))).toEqual([
-    12, 9,
-  ]);
-  expect(warnings).toEqual([expect.stringContaining('items are plain criteria')]);
-  expect(goalAt(12, goal)).toEqual(goal);
-  await expect(atLevel11({ ...goal, criteria: Array(51).fill(goal.criteria[0]) })).rejects.toThrow('plan fewer items');
+test('items and the claims about them belong to level 12', () => {
+  expect(levelOf({ kind: 'start-run', plan: { goal: new BacklogLog().run('r').plannedGoal } })).toBe(12);
   const report = { kind: 'complete', result: { status: 'done', summary: '', items: [OPEN] } };
-  expect([report, resultAt(11, report)].map(levelOf)).toEqual([12, 6]);
+  expect(levelOf(report)).toBe(12);
   expect(levelOf({ kind: 'record-pass', author: report })).toBe(12);
 });
 

@@ -16,7 +16,6 @@ import { repairMessage } from '#prompts/repair.ts';
 import { followUpSpec } from '#runs/act/follow-up-task.ts';
 import { selectWork } from '#runs/act/revert-target.ts';
 import { planRemoval } from '#runs/host/removal-task.ts';
-import { supportedGoal } from '#runs/record/unattended-keys.ts';
 import { goalDoubt } from '#views/landing-text.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
 import { CommandWatch } from '#work/executors/calls/command-watch.ts';
@@ -486,17 +485,6 @@ test.each([
   { kind: 'land-run', result: { part: {} } },
 ])('$kind with the new fields belongs to level 13', (command) => {
   expect(levelOf(command)).toBe(13);
-});
-
-test('below level 13 the key is dropped with a warning, and the items stay', async () => {
-  const [warnings, goal] = [[], { criteria: CRITERIA, assumptions: [] }];
-  const log = { query: async () => ({ level: SKIP_LEVEL - 1 }) };
-  const supported = await supportedGoal(
-    log,
-    { ...goal, unfinished: 'skip' },
-    { waitMs: 0, warn: (text) => warnings.push(text) },
-  );
-  expect([supported, warnings]).toEqual([goal, [expect.stringContaining('`unfinished: skip` requires log level 13')]]);
 });
 
 /** The commits that the revert of a task or an item would undo, or why it is refused. */

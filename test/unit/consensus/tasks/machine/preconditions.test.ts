@@ -1,11 +1,10 @@
-/** The version of a decision and the fence of a host: checked by the log, and below level 10 by the sender. */
+/** The version of a decision and the fence of a host, which the log checks. */
 
 import { assert, describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { HOST_COMMANDS } from '#consensus/tasks/run/host-fence.ts';
-import { ITEM_PULL_LEVEL } from '#consensus/tasks/run/item-pulls.ts';
-import { TARGET_LEVEL } from '#consensus/tasks/run/run-result.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { versionOf } from '#consensus/tasks/task/version.ts';
@@ -63,7 +62,7 @@ function park(log: GoalLog, name: string): void {
   });
 }
 
-describe.each([9, 10])('at level %i', (level) => {
+describe('a command with a precondition', () => {
   test.each<Decision>([
     { choice: 'approve' },
     { choice: 'grant', commands: ['make'], scope: 'run' },
@@ -71,7 +70,7 @@ describe.each([9, 10])('at level %i', (level) => {
     { choice: 'retry' },
     { choice: 'drop' },
   ])('$choice is rejected for a task that has parked again, and applies to its new version', async (decision) => {
-    const log = logAt(level);
+    const log = logAt(LATEST_LEVEL);
     park(log, 'a');
     const version = shown(log, 'r/a');
     park(log, 'a');
@@ -93,7 +92,7 @@ describe.each([9, 10])('at level %i', (level) => {
     { why: 'other work was parked', id: 'r/check', event: (log) => park(log, 'a'), code: 'ok' },
     { why: 'other work was merged', id: 'r/check', event: (log) => log.work('b'), code: 'STALE_VERSION' },
   ])('the approval of $id after $why: $code', async ({ code, event, id }) => {
-    const log = logAt(level);
+    const log = logAt(LATEST_LEVEL);
     log.check(1);
     park(log, 'a');
     const version = shown(log, id);
@@ -102,7 +101,7 @@ describe.each([9, 10])('at level %i', (level) => {
   });
 
   test('an outdated decision does not discard the others of its review', async () => {
-    const log = logAt(level);
+    const log = logAt(LATEST_LEVEL);
     for (const name of ['a', 'b']) park(log, name);
     const approve = (id: string): Decision => ({ choice: 'approve', version: shown(log, id) });
     const decisions = { 'r/a': approve('r/a'), 'r/b': approve('r/b') };
@@ -128,7 +127,7 @@ describe.each([9, 10])('at level %i', (level) => {
   }
 
   test.each([...HOST_COMMANDS])('%s is rejected from a replaced host, which learns of that', async (kind) => {
-    const log = logAt({ 'record-target': TARGET_LEVEL, 'record-pulls': ITEM_PULL_LEVEL }[kind] ?? level);
+    const log = logAt(LATEST_LEVEL);
     park(log, 'a');
     const alarms: string[] = [];
     const first = fencedClient(clientOf(log), log.hosted, () => alarms.push('first'));
@@ -139,7 +138,7 @@ describe.each([9, 10])('at level %i', (level) => {
   });
 
   test('only a user lands a cancelled run', async () => {
-    const log = logAt(level);
+    const log = logAt(LATEST_LEVEL);
     park(log, 'a');
     log.ok({ kind: 'cancel-run', runId: 'r' });
     const host = fencedClient(clientOf(log), log.hosted, expect.unreachable);
