@@ -23,7 +23,7 @@ import { AttemptHistory } from '#swarm/data-dir/attempt-history.ts';
 import { BlobStore } from '#swarm/data-dir/blob-store.ts';
 import { registryIn } from '#swarm/data-dir/endpoints.ts';
 import { noteQuarantine, quarantined } from '#swarm/data-dir/identity.ts';
-import { foundingLevel, type Roster, type RosterNode } from '#swarm/data-dir/roster.ts';
+import type { Roster, RosterNode } from '#swarm/data-dir/roster.ts';
 import { TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
 import { enterSwarm } from '#swarm/members/membership.ts';
 import { Callers, isNeeded } from '#swarm/server/demand.ts';
@@ -126,7 +126,6 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
       ...(tracer === undefined ? [] : [tracer.plugin]),
       security.plugin,
     ],
-    levelOf: (peer) => log.levelOf?.(peer) ?? server.levelOf(peer) ?? foundingLevel(roster, peer),
     connect: (peer) => {
       const url = addresses.find(peer as NodeId);
       return url === undefined ? undefined : new ClusterClient({ folder, name: memberId, version, url });
@@ -155,6 +154,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     blobs,
     version,
     snapshots: log.snapshots,
+    barrier: instance.barrier,
     watchers: instance.watchers,
     requests: instance.requests,
     onQuarantined: (why) => {

@@ -6,7 +6,6 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { systemClock } from '#base/time/clock.ts';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
 import { accessTo } from '#consensus/etcd/engine.ts';
-import type { EtcdNode } from '#consensus/etcd/node.ts';
 import { createNode } from '#consensus/node/node.ts';
 import type { NodeListener } from '#consensus/node/port.ts';
 import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
@@ -47,8 +46,6 @@ interface LogParts {
 export interface OpenLog {
   readonly snapshots: SnapshotStore;
   start(parts: LogParts): ReplicatedLog<ApplyResult>;
-  /** The command level that a member understands, where the log says so. */
-  levelOf?(member: NodeId): number | undefined;
 }
 
 /** Opens the log of an instance with the engine that the roster names, and loads its state into the machine. */
@@ -87,7 +84,7 @@ async function openLogInEtcd({
 }: LogPlace): Promise<OpenLog> {
   // Most swarms keep their log themselves, and start sooner without this.
   const { openEtcdLog, readCopy } = await import('#consensus/etcd/open.ts');
-  const { EtcdNode: OpenedNode } = await import('#consensus/etcd/node.ts');
+  const { EtcdNode } = await import('#consensus/etcd/node.ts');
   const retentionMs = loadRetention(folder, roster);
   const place = folder.wal(name);
   mkdirSync(place, { recursive: true, mode: 0o700 });
@@ -113,14 +110,9 @@ async function openLogInEtcd({
       await copies.close();
       unlock();
     };
-    let node: EtcdNode<ApplyResult> | undefined;
     return {
       snapshots: copies,
-      levelOf: (id) => node?.levelOf(id),
-      start({ life, listener }) {
-        node = new OpenedNode<ApplyResult>({ ...settings, life, listener, retentionMs, close });
-        return node;
-      },
+      start: ({ life, listener }) => new EtcdNode<ApplyResult>({ ...settings, life, listener, retentionMs, close }),
     };
   } catch (error) {
     unlock();

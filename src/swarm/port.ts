@@ -61,13 +61,8 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
   readonly queues?: readonly QueueJson[];
   /** The reason of an attempt that waits out an outage, if there is one. */
   readonly outage?: string;
-  /** The command level that every member understands. */
+  /** The level of the log. */
   readonly level: number;
-  /**
-   * A higher level that every member supports. It `waitsFor` the operations in flight, such as `task ID`. No task starts
-   * while `isDraining`.
-   */
-  readonly upgrade?: { readonly level: number; readonly isDraining: boolean; readonly waitsFor: readonly string[] };
   readonly appliedIndex: number;
   readonly stateHash: string;
 }

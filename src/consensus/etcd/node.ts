@@ -13,8 +13,8 @@ import type { Clock } from '#base/time/clock.ts';
 import { pause, systemClock } from '#base/time/clock.ts';
 import type { ClusterId, LogIndex, Millis, NodeId, Term } from '#base/values/ids.ts';
 import type { Applied, NodeListener, PeerStatus, StateMachine } from '../node/port.ts';
-import { inBatches, notAppended, type Proposal, Proposals, refusalOfCommand } from '../node/proposal-queue.ts';
-import type { AppendCondition, ReplicatedLog } from '../node/replicated-log.ts';
+import { inBatches, type Proposal, Proposals, refusalOfCommand } from '../node/proposal-queue.ts';
+import type { ReplicatedLog } from '../node/replicated-log.ts';
 import {
   encodeConfiguration,
   leaveJoint,
@@ -28,7 +28,7 @@ import { LogFollower } from './follower.ts';
 import type { EtcdGateway } from './gateway.ts';
 import type { EtcdNodeStatus } from './port.ts';
 import { ReadBarriers } from './reads.ts';
-import type { EtcdStore, LogState, Revision } from './store.ts';
+import type { EtcdStore, LogState } from './store.ts';
 import { Upkeep } from './upkeep.ts';
 
 export interface EtcdNodeOptions<Result> {
@@ -147,21 +147,6 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     this.#clock.defer(() => this.#run(() => this.#sendAll()));
   }
 
-  proposeIf(command: Uint8Array, condition: AppendCondition, done: (outcome: Outcome<unknown>) => void): void {
-    // Deferred, because the revision lags behind the state machine while a value is being applied.
-    const append = async (): Promise<void> => {
-      const { isLeading, leader } = this.#election;
-      const isAllowed = !this.#isStopped && isLeading && leader !== undefined && condition([]);
-      const seen = this.#log.state.revision;
-      const error = isAllowed ? await this.#record('command', command, leader.term, seen) : notAppended();
-      // Another value came first, so the condition decides again.
-      const isOvertaken = isAllowed && error?.code === 'PROPOSAL_DROPPED' && this.#log.state.revision > seen;
-      if (isOvertaken) return this.proposeIf(command, condition, done);
-      done(error === undefined ? { ok: true, value: undefined } : { ok: false, error });
-    };
-    this.#clock.defer(() => this.#run(append));
-  }
-
   readBarrier(done: (outcome: Outcome<LogIndex>) => void): void {
     const error = this.#stoppedError;
     if (error !== undefined) return done({ ok: false, error });
@@ -230,11 +215,6 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
       repairing: undefined,
       ...(isLeading && { etcd: this.#upkeep.report }),
     };
-  }
-
-  /** The command level that a member understands; undefined while it is not present. */
-  levelOf(id: NodeId): number | undefined {
-    return this.#election.presenceOf(id)?.level;
   }
 
   committed(from: LogIndex, limit: number): readonly Entry[] {
@@ -344,20 +324,19 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   }
 
   /** Writes an entry of the leader itself, and resolves when it is applied here, or with the error. */
-  async #record(kind: EntryKind, data: Uint8Array, term: Term, seen?: Revision): Promise<SwarmError | undefined> {
+  async #record(kind: EntryKind, data: Uint8Array, term: Term): Promise<SwarmError | undefined> {
     const name = this.#nextName();
     const deadline = this.#deadline();
     const restorations = this.#restorations;
     const isApplied = (): boolean => !this.#sent.has(name);
-    const refusal = (): SwarmError => (seen === undefined ? this.#notLeader() : notAppended());
     this.#sent.set(name, 0);
     while (!isApplied()) {
       const { segment } = this.#log;
       try {
-        const appended = await this.#options.store.append({ name, records: [[kind, data]] }, { seen, segment, term });
+        const appended = await this.#options.store.append({ name, records: [[kind, data]] }, { segment, term });
         if (appended === 'refused' && !isApplied()) {
           this.#sent.delete(name);
-          return refusal();
+          return this.#notLeader();
         }
         await this.#log.until(() => isApplied() || this.#log.segment > segment);
       } catch (error) {

@@ -228,13 +228,12 @@ export class EtcdStore {
 
   /**
    * Writes a value, once, however often it is repeated. `term`: only while the key of the coordinator has this revision.
-   * `seen`: only if no value was written after this revision.
    *
    * @throws SwarmError `OUTCOME_UNKNOWN`: to be repeated with the same arguments.
    */
   async append(
     { name, records }: Pick<LogValue, 'name' | 'records'>,
-    { seen, segment, term }: { readonly segment: Revision; readonly term?: Term; readonly seen?: Revision | undefined },
+    { segment, term }: { readonly segment: Revision; readonly term?: Term },
   ): Promise<Appended> {
     const key = this.key(`log/${padded(segment)}/${name}`);
     const leads = { key: this.key('control/leader'), target: 'MOD', mod_revision: String(term) };
@@ -244,9 +243,6 @@ export class EtcdStore {
         { key, target: 'CREATE', create_revision: '0' },
         { key: this.key('log/segment'), target: 'MOD', mod_revision: String(segment) },
         ...(term === undefined ? [] : [leads]),
-        ...(seen === undefined
-          ? []
-          : [{ key: this.key('head'), target: 'MOD', result: 'LESS', mod_revision: String(seen + 1) }]),
       ],
       success: [
         { request_put: { key, value: toBase64(packr.pack(records)) } },

@@ -17,9 +17,9 @@ import { MembershipWatch } from './membership.ts';
 import { Outbox } from './outbox.ts';
 import { PhaseTimer } from './phases.ts';
 import type { Applied, NodeListener, NodeStatus, StateMachine } from './port.ts';
-import { busy, notAppended, ProposalQueue, refusalOfCommand } from './proposal-queue.ts';
+import { busy, ProposalQueue, refusalOfCommand } from './proposal-queue.ts';
 import { ReadBarriers } from './reads.ts';
-import type { AppendCondition, ReplicatedLog } from './replicated-log.ts';
+import type { ReplicatedLog } from './replicated-log.ts';
 import { Snapshots } from './snapshots.ts';
 import { AppliedState } from './state-machine.ts';
 import { leaderOf, roleChanged, roleView, statusOf } from './status.ts';
@@ -187,19 +187,6 @@ class Node<Result> implements ReplicatedLog<Result> {
     if (this.phases.isUsed) this.phases.onProposed();
     this.#proposals.pending.add(command, this.#requestDeadline(), done);
     this.#scheduleTurn();
-  }
-
-  proposeIf(command: Uint8Array, condition: AppendCondition, done: (outcome: Outcome<unknown>) => void): void {
-    this.#accept(() => {
-      if (this.#stopped) return done({ ok: false, error: stoppedError(this.id) });
-      const { log } = this.#raft.core;
-      // An entry is committed only with the entries that precede it in the log of its leader. §5.3
-      const entries = log.range((this.#state.index + 1) as LogIndex, log.lastIndex);
-      const unapplied = entries.filter(({ kind }) => kind === 'command').map(({ data }) => data);
-      if (!condition(unapplied)) return done({ ok: false, error: notAppended() });
-      this.#proposals.appendNow(command, this.#requestDeadline(), done);
-      this.#scheduleTurn();
-    });
   }
 
   readBarrier(done: (outcome: Outcome<LogIndex>) => void, trust: ReadTrust = 'quorum'): void {

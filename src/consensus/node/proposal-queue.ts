@@ -96,13 +96,6 @@ export class ProposalQueue<Result> {
     }
   }
 
-  /** Appends to this node's own log, or fails: the command is neither forwarded nor tried again. */
-  appendNow(command: Uint8Array, deadline: Millis, done: Done<Result>): void {
-    const reply = this.#options.append([command]);
-    if (reply?.kind !== 'appended') return done({ ok: false, error: notAppended() });
-    this.pending.place([this.pending.track(command, deadline, done)], reply.firstIndex, this.#options.core.term);
-  }
-
   /** Called batch by batch, so that uncommitted entries stay within their limit. */
   #append(proposals: readonly Proposal<Result>[]): void {
     const reply = this.#options.append(proposals.map(({ command }) => command));
@@ -240,16 +233,11 @@ export class Proposals<Result> {
   }
 
   add(command: Uint8Array, deadline: Millis, done: Done<Result>): void {
-    this.#waiting.push(this.track(command, deadline, done));
-  }
-
-  /** Registers a pending command that the caller places itself. Unlike `add`, it does not queue the command. */
-  track(command: Uint8Array, deadline: Millis, done: Done<Result>): Proposal<Result> {
     const proposal: Proposal<Result> = { command, deadline, done, stage: 'waiting' };
     this.#size += 1;
     this.#bytes += command.byteLength;
     this.#byAge.push(proposal);
-    return proposal;
+    this.#waiting.push(proposal);
   }
 
   takeWaiting(): readonly Proposal<Result>[] {
@@ -401,11 +389,6 @@ export function refusalOfCommand(
   const { size, bytes } = underWay;
   if (size < MAX_PENDING_PROPOSALS && bytes < MAX_PENDING_PROPOSAL_BYTES) return undefined;
   return busy(`${size} commands (${bytes} bytes) are pending`);
-}
-
-/** The refusal of `proposeIf`. */
-export function notAppended(): SwarmError {
-  return new SwarmError('PROPOSAL_DROPPED', 'the command was not appended: the log or its leader has changed');
 }
 
 export function busy(why: string): SwarmError {

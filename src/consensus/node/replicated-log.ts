@@ -6,9 +6,6 @@ import type { MembershipChange } from '../raft/membership.ts';
 import type { PhaseTimer } from './phases.ts';
 import type { Applied, NodeStatus } from './port.ts';
 
-/** Decides from the member's state machine, and from the commands in the log that it has not applied yet. */
-export type AppendCondition = (unapplied: readonly Uint8Array[]) => boolean;
-
 /**
  * The replicated log as an instance sees it: one member's view of it, with the state machine that it leads to. Callbacks
  * are called exactly once, and get an error when the member stops.
@@ -27,11 +24,6 @@ export interface ReplicatedLog<Result> {
    * - `BUSY`, `DISK_FULL` (`details.retryAfterMs`), `PROPOSAL_TOO_LARGE`, `STOPPED`: nothing was proposed.
    */
   propose(command: Uint8Array, done: (outcome: Outcome<Applied<Result>>) => void): void;
-  /**
-   * Leader only: appends a small command directly behind the entries that `condition` has accepted, or not at all. Calls
-   * back when it is applied. Errors: `PROPOSAL_DROPPED` if it was not appended, and those of `propose`.
-   */
-  proposeIf(command: Uint8Array, condition: AppendCondition, done: (outcome: Outcome<unknown>) => void): void;
   /**
    * Linearizable read: calls back once the local state machine has applied everything committed before the call. §8
    *

@@ -5,9 +5,7 @@ import { members } from '#base/protocol/state.ts';
 import { every, wallTimeOf } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { RECORD_LEVEL } from '#consensus/tasks/machine/records.ts';
 import { REQUEST } from '#swarm/client/wire.ts';
 import { QUARANTINE_POLICY } from '#swarm/data-dir/identity.ts';
 import { askMember, type InstancePlugin, type PluginFactory, type PluginHost } from '#swarm/server/instance-plugin.ts';
@@ -60,10 +58,6 @@ class PeerMonitor implements InstancePlugin {
     this.#isRunning = false;
     this.onNotLeading();
     this.#cancelWrite?.();
-  }
-
-  onApplied(_index: number, events: readonly TaskEvent[]): void {
-    if (events.some(({ type }) => type === 'level')) this.#schedule();
   }
 
   onMisconduct(misconduct: Misconduct): void {
@@ -151,9 +145,7 @@ class PeerMonitor implements InstancePlugin {
   }
 
   async #write(): Promise<void> {
-    const { clock, id: by, machine, onTrouble } = this.#host;
-    // Not all members support records yet; the write is retried when the level of the log rises.
-    if (machine.level < RECORD_LEVEL) return;
+    const { clock, id: by, onTrouble } = this.#host;
     const counted = this.#events.takeDue(clock.now());
     this.#isWriting = true;
     try {

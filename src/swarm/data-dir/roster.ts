@@ -45,7 +45,7 @@ const rosterSchema = z.strictObject({
   name: id,
   clusterId: z.string().check(z.minLength(1)),
   createdAt: z.string(),
-  /** `LATEST_LEVEL` of the release that created the swarm. */
+  /** Unused; stored by releases up to 0.11.0. */
   level: z.exactOptional(z.int().check(z.minimum(1))),
   /** Where tasks run. */
   workspace: z.string(),
@@ -97,14 +97,6 @@ export function executorOf({ executor }: Pick<Roster, 'executor'>, node: Pick<Ro
 export function voterCount(size: number): number {
   if (size < 3) return 1;
   return size < 5 ? 3 : 5;
-}
-
-/**
- * The least level that a founding member understands, before it has connected: it runs the release with which the swarm
- * was made, or a later one. Undefined for other members.
- */
-export function foundingLevel({ level, nodes, seeds }: Roster, member: NodeId): number | undefined {
-  return seeds === undefined && nodes.some((node) => node.id === member) ? level : undefined;
 }
 
 /** Empty for an instance that joined: it learns the members from the log. */

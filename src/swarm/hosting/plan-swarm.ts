@@ -2,7 +2,6 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
 import { MAX_LEASE_MS, MIN_LEASE_MS } from '#base/limits/tasks.ts';
 import type { Standing } from '#base/protocol/state.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { type AgentDefinition, electionTraits } from '#definitions/agents/definition.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
@@ -84,7 +83,6 @@ export function planSwarm(plan: FoundingPlan): Roster {
     name: plan.name,
     clusterId: newClusterId(),
     createdAt: new Date().toISOString(),
-    level: LATEST_LEVEL,
     workspace: plan.workspace,
     ...(plan.work ?? { executor: 'command' }),
     requireHooks: plan.requireHooks,

@@ -37,13 +37,13 @@ export function saveWantedRoster(folder: SwarmFolder, wanted: Roster): void {
     return;
   }
   updateRoster({ ...folder, roster: folder.wanted }, wanted);
-  const { engine: _engine, host: _host, level: _level, ...settings } = wanted;
-  const { clusterId, createdAt, engine, host, level } = current;
+  const { engine: _engine, host: _host, ...settings } = wanted;
+  const { clusterId, createdAt, engine, host } = current;
   const nodes = current.nodes.map((node, at) => {
     const worker = wanted.nodes[at % wanted.nodes.length] ?? node;
     return withWorker(node, worker, worker.executor);
   });
-  updateRoster(folder, { ...settings, clusterId, createdAt, nodes, ...present({ engine, host, level }) });
+  updateRoster(folder, { ...settings, clusterId, createdAt, nodes, ...present({ engine, host }) });
 }
 
 /** Gives the swarm the members of its pending roster, if that is safe. The caller must hold the start lock. */

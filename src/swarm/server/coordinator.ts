@@ -3,18 +3,18 @@ import type { Clock } from '#base/time/clock.ts';
 import { systemClock, wallTimeOf } from '#base/time/clock.ts';
 import type { FullId, Millis } from '#base/values/ids.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL, USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { helps, hostLeaseMs } from '#consensus/tasks/run/sharing.ts';
-import { RETRY_PAUSED_LEVEL } from '#consensus/tasks/task/lifecycle.ts';
 import { ABANDONED, submissionOfGate } from '#consensus/tasks/task/submission-gate.ts';
 import { hasOpenTasks, leaseOf } from '#consensus/tasks/task/task.ts';
 import { hasLimits, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
-import { LevelRaiser, type LevelRaiserOptions } from './level-raiser.ts';
 
-export interface CoordinatorOptions extends LevelRaiserOptions {
+export interface CoordinatorOptions {
+  readonly machine: TaskMachine;
+  /** Proposes one command; false when that failed. Not repeated, because the next sweep decides again. */
+  propose(command: TaskCommand): Promise<boolean>;
   /** Duration of leases according to the roster. */
   readonly leaseMs: Millis;
   /** Budget of all tasks according to the roster. */
@@ -45,7 +45,7 @@ const INSTANCE_SILENCE_MS = 10_000;
  * have slept too.
  */
 const LONG_SLEEP_MS = 10_000;
-/** Pause before planning again, after a failed proposal or while waiting for the level to be raised. */
+/** Pause before planning again after a failed proposal. */
 const PAUSE_MS = 100;
 
 /**
@@ -61,8 +61,6 @@ export class Coordinator {
   #submissions: IncompleteSubmissions | undefined;
   #planning = false;
   #planAgain = false;
-  /** Undefined at the latest level. */
-  #raiser: LevelRaiser | undefined;
   #absent: ReadonlySet<string> = new Set();
   /** No task and no reservation was open at the last sweep. */
   #isIdle = false;
@@ -73,20 +71,18 @@ export class Coordinator {
     this.#clock = options.clock ?? systemClock;
   }
 
-  /** Starts coordinating. Call it when this node becomes leader. */
+  /** Starts coordinating. Call it when this node leads a log that has the latest level. */
   begin(): void {
     this.end();
     this.#leadership = new AbortController();
     this.#submissions = new IncompleteSubmissions(this.#options.machine);
     this.#absent = new Set();
-    if (this.#options.machine.level < LATEST_LEVEL) this.#raiser = new LevelRaiser(this.#options, () => this.plan());
     const watch = new IdleWatch();
     this.#hasSlept();
     const sweep = (): void => {
       if (this.#hasSlept()) return this.begin();
       cancel = this.#sweepSoon(sweep);
       this.#configureLeases();
-      if (this.#raiser !== undefined) this.plan();
       this.#configureBudget();
       this.#expire(watch);
       this.#updateAbsent();
@@ -118,7 +114,6 @@ export class Coordinator {
     this.#leadership?.abort();
     this.#leadership = undefined;
     this.#submissions = undefined;
-    this.#raiser = undefined;
     this.#cancelWakeUp?.();
   }
 
@@ -139,7 +134,6 @@ export class Coordinator {
       return;
     }
     this.#cancelWakeUp?.();
-    if (this.#waitsForLevel()) return this.#planIn(PAUSE_MS);
     const { machine } = this.#options;
     const now = wallTimeOf(this.#clock);
     const assignments = machine.plan(now, this.#absent);
@@ -177,19 +171,8 @@ export class Coordinator {
   /** Copies the budget of the roster into the log, unless a command has set or lifted a limit. */
   #configureBudget(): void {
     const { machine, propose, budget } = this.#options;
-    const { settings, level } = machine;
     const limits = limitsOf(budget);
-    const isOurs = hasLimits(limits) && !hasLimits(limitsOf(settings));
-    if (isOurs && level >= USAGE_LEVEL) void propose({ kind: 'configure', ...limits });
-  }
-
-  /** Whether assignments wait for the next level of the log. */
-  #waitsForLevel(): boolean {
-    if (this.#raiser?.isFinished !== true) return this.#raiser?.advance(this.#clock.now()) === 'hold';
-    this.#raiser = undefined;
-    // The budget needs the level, and must precede the first assignment.
-    this.#configureBudget();
-    return false;
+    if (hasLimits(limits) && !hasLimits(limitsOf(machine.settings))) void propose({ kind: 'configure', ...limits });
   }
 
   /** Ends leases, reservations, sessions, pauses and abandoned submissions that are over on this clock. */
@@ -229,7 +212,6 @@ export class Coordinator {
     yield* this.#runsWithoutWorkers();
     yield* this.#hostsOfSharedRuns();
     if (this.#submissions !== undefined) yield* this.#submissions.open();
-    if (machine.level < RETRY_PAUSED_LEVEL) return;
     // The log has pauses after failures in the time of the worker that reported them, which may be hours ahead.
     for (const { id, notBefore, pauseMs: allowedMs } of machine.pausedTasks()) {
       const command = { kind: 'retry', taskId: id, pausedUntil: notBefore } as const;

@@ -1,4 +1,4 @@
-import { ifSwarmError, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { invariant, type Outcome, SwarmError } from '#base/errors/errors.ts';
 import type { Ballot, Misconduct } from '#base/protocol/message.ts';
 import { type Configuration, members } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
@@ -7,14 +7,12 @@ import { every, systemClock, wallTimeOf } from '#base/time/clock.ts';
 import { settled, tolerate } from '#base/time/request-retry.ts';
 import type { FullId, Millis, NodeId } from '#base/values/ids.ts';
 import type { Applied, NodeListener, NodeStatus } from '#consensus/node/port.ts';
-import type { AppendCondition, ReplicatedLog } from '#consensus/node/replicated-log.ts';
+import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { ANNOUNCE_LEVEL, LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskResult } from '#consensus/tasks/commands/result.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { admitDuringUpgrade } from '#consensus/tasks/machine/upgrade.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { InstanceServices } from '#work/attempt/worker/attempt-options.ts';
 import type { Worker } from '#work/attempt/worker/worker.ts';
@@ -26,7 +24,8 @@ import { Auditor, type AuditorOptions, collectHashes, orderQuarantine } from './
 import { BlobExchange, type BlobPeer } from './blob-exchange.ts';
 import { Coordinator } from './coordinator.ts';
 import type { InstancePlugin, PluginFactory, PluginHost, RequestHandler } from './instance-plugin.ts';
-import { explained, Watchers } from './service.ts';
+import { LevelBarrier } from './level-barrier.ts';
+import { Watchers } from './service.ts';
 import { createSwarmTools } from './swarm-tools.ts';
 
 export interface InstanceOptions extends ClientSurroundings {
@@ -50,10 +49,6 @@ export interface InstanceOptions extends ClientSurroundings {
   connect(memberId: string): BlobPeer | undefined;
   /** Budget according to the roster. */
   readonly budget: UsageLimits;
-  /** The command level that this instance understands. Default: `LATEST_LEVEL`. */
-  readonly level?: number;
-  /** The command level that a peer understands; undefined before it has connected. */
-  levelOf(peer: NodeId): number | undefined;
   onTrouble(error: unknown): void;
   onRoleChanged(status: NodeStatus): void;
   /** It was removed from the swarm: its work is given up, and its folder records that. */
@@ -80,6 +75,7 @@ const REMOVAL_GRACE_MS = 1_000;
  */
 export class Instance {
   readonly watchers: Watchers;
+  readonly barrier: LevelBarrier;
   readonly #options: InstanceOptions;
   readonly #clock: Clock;
   readonly #coordinator: Coordinator;
@@ -93,7 +89,8 @@ export class Instance {
   #onCaughtUp: () => void = () => undefined;
   #url = '';
   #node: ReplicatedLog<ApplyResult> | undefined;
-  #leading = false;
+  /** Aborted when this node stops leading; undefined while it follows. */
+  #leadership: AbortController | undefined;
   #isLogFull = false;
   #endSweeps: (() => void) | undefined;
 
@@ -104,15 +101,14 @@ export class Instance {
       this.#onCaughtUp = resolve;
     });
     this.watchers = new Watchers(options.machine);
+    this.barrier = new LevelBarrier(options.machine, this.#clock);
     const isLogFull = (): boolean => this.#isLogFull;
     this.#coordinator = new Coordinator({
       ...options,
       isLogFull,
-      propose: (command, condition) => this.#proposeOnce(command, condition),
-      catchUp: () => succeeds((done) => this.#required().readBarrier(done)),
+      propose: async (command) => (await tolerate(() => this.#send(this.#encode(command))))?.ok === true,
       silences: () => this.status().peers.map((peer) => ({ id: peer.id, silentMs: peer.lastContactMs ?? 0 })),
       isMember: (member) => this.#isMember(member),
-      commonLevel: () => this.#commonLevel(),
     });
     this.#session = new CommandSession((command) => this.#send(command), options);
     const { id, blobStore: store, connect } = options;
@@ -143,27 +139,23 @@ export class Instance {
       this.#coordinator.onApplied(applied.events);
       this.#worker.onApplied(applied.events);
       this.#options.addresses.onApplied(applied.events);
-      if (applied.events.some(({ type }) => type === 'level')) this.#announce();
       this.#noteNamed(applied.events);
       for (const plugin of this.#plugins) plugin.onApplied?.(entry.index, applied.events);
       this.watchers.onApplied(entry.index, applied.events);
+      this.barrier.update();
     },
     onRoleChanged: (status) => {
       this.watchers.push({ type: 'role', status });
       this.#options.onRoleChanged(status);
-      const leads = status.role === 'leader';
-      if (leads === this.#leading) return;
-      this.#leading = leads;
-      if (leads) this.#lead();
-      else this.#follow();
+      if (status.role !== 'leader') this.#follow();
+      else this.#lead().catch(this.#options.onTrouble);
     },
     onRestored: (index) => {
       this.#options.addresses.onRestored();
       this.#worker.onRestored();
-      // The snapshot may hold the entry that raised the level.
-      this.#announce();
       for (const plugin of this.#plugins) plugin.onRestored?.();
       this.watchers.push({ type: 'restored', index });
+      this.barrier.update();
     },
     onRemoved: () => {
       const leave = (): void => void this.#goIfRemoved().catch(this.#options.onTrouble);
@@ -177,13 +169,23 @@ export class Instance {
     onStopped: (error) => this.#options.onStopped(error),
   };
 
-  #lead(): void {
+  async #lead(): Promise<void> {
+    if (this.#leadership !== undefined) return;
+    this.#leadership = new AbortController();
+    const { signal } = this.#leadership;
+    const propose = (command: TaskCommand): Promise<Applied<ApplyResult>> =>
+      settled((done) => this.#required().propose(this.#encode(command), done));
+    if (!this.barrier.isLifted) await this.barrier.raise(propose, signal);
+    if (signal.aborted) return;
     this.#coordinator.begin();
     this.#auditor.begin();
     for (const plugin of this.#plugins) plugin.onLeading?.();
   }
 
   #follow(): void {
+    if (this.#leadership === undefined) return;
+    this.#leadership.abort();
+    this.#leadership = undefined;
     this.#coordinator.end();
     this.#auditor.end();
     for (const plugin of this.#plugins) plugin.onNotLeading?.();
@@ -213,8 +215,8 @@ export class Instance {
       status: () => this.status(),
       onPhases: (listener) => this.#required().phases?.add(listener) ?? (() => undefined),
       execute: (command, options) => this.#session.execute(command, options),
-      readBarrier: async () => void (await settled((done) => this.#required().readBarrier(done))),
-      changeMembership: (changes) => settled((done) => this.#required().changeMembership(changes, done)),
+      readBarrier: async () => void (await this.#request((node, done) => node.readBarrier(done))),
+      changeMembership: (changes) => this.#request((node, done) => node.changeMembership(changes, done)),
       transfer: (target) => settled((done) => this.#required().transfer(target, done)),
       shiftRank: (shift) => this.#required().shiftRank(shift),
       urlOf: (member) => this.#urlOf(member),
@@ -251,11 +253,10 @@ export class Instance {
     return { clock, dialler, folder, name, random, version, timeoutMs: AUDIT_TIMEOUT_MS };
   }
 
-  /** @throws SwarmError when it is refused: some member is of a release that does not know checkpoints. */
   async #checkpoint(full: boolean): Promise<number> {
     const result = await this.#send(this.#encode({ kind: 'checkpoint', full }));
-    if (result.ok && 'index' in result.value) return result.value.index;
-    throw new SwarmError('LEVEL_TOO_LOW', 'not all members support checkpoints yet');
+    invariant(result.ok && 'index' in result.value, 'the log accepts every checkpoint');
+    return result.value.index;
   }
 
   /** Makes a checkpoint first, so that the order only concerns the process that has recorded it. */
@@ -277,10 +278,9 @@ export class Instance {
     this.#node = node;
     this.#url = url;
     this.#options.registry.publish(url);
-    this.#worker.join().catch(this.#options.onTrouble);
-    this.caughtUp.then(() => this.#worker.onCaughtUp()).catch(this.#options.onTrouble);
+    const join = (): Promise<unknown> => Promise.all([this.#worker.join(), this.#announce()]);
+    this.barrier.lifted.then(join).catch(this.#options.onTrouble);
     for (const plugin of this.#plugins) plugin.start?.();
-    this.#announce();
     const sweep = (): void => void this.#tidyBlobs().catch(this.#options.onTrouble);
     this.#endSweeps = every(this.#clock, SWEEP_INTERVAL_MS, sweep);
   }
@@ -306,11 +306,11 @@ export class Instance {
   }
 
   /** Records the URL of this node in the log, unless it is there already. */
-  #announce(): void {
-    const { id, machine, onTrouble } = this.#options;
-    if (machine.level < ANNOUNCE_LEVEL || machine.members.get(id)?.url === this.#url) return;
+  async #announce(): Promise<void> {
+    const { id, machine } = this.#options;
+    if (machine.members.get(id)?.url === this.#url) return;
     const command = { kind: 'announce', memberId: id, url: this.#url } as const;
-    this.#session.execute(command, { timeoutMs: ANNOUNCE_TIMEOUT_MS }).catch(onTrouble);
+    await this.#session.execute(command, { timeoutMs: ANNOUNCE_TIMEOUT_MS });
   }
 
   #isMember(id: string): boolean {
@@ -324,20 +324,9 @@ export class Instance {
     this.#endSweeps?.();
     await Promise.all(this.#plugins.map((plugin) => plugin.stop?.()));
     // The node stops first, as reports of the worker would wait for a leader that does not answer a removed member.
-    await this.#required().stop('hand-over');
+    await this.#stopNode('hand-over');
     await this.#worker.abandon('lost');
     onRemoved?.();
-  }
-
-  #commonLevel(): number | undefined {
-    const { id, level: own = LATEST_LEVEL, levelOf } = this.#options;
-    let common = own;
-    for (const member of members(this.status().configuration)) {
-      const level = member === id ? own : levelOf(member);
-      if (level === undefined) return undefined;
-      common = Math.min(common, level);
-    }
-    return common;
   }
 
   status(): NodeStatus {
@@ -358,7 +347,7 @@ export class Instance {
     this.#follow();
     this.#endSweeps?.();
     await Promise.all(this.#plugins.map((plugin) => plugin.stop?.()));
-    await this.#required().stop(manner);
+    await this.#stopNode(manner);
     this.#options.addresses.close();
     this.#options.registry.withdraw();
   }
@@ -369,7 +358,12 @@ export class Instance {
     this.#endSweeps?.();
     this.#options.addresses.discard();
     const plugins = this.#plugins.map(async (plugin) => plugin.stop?.());
-    await Promise.allSettled([this.#required().stop('at-once'), this.#worker.abandon('lost'), ...plugins]);
+    await Promise.allSettled([this.#stopNode('at-once'), this.#worker.abandon('lost'), ...plugins]);
+  }
+
+  #stopNode(manner: 'hand-over' | 'at-once'): Promise<void> {
+    this.barrier.close(new SwarmError('STOPPED', `${this.#options.id} has stopped`));
+    return this.#required().stop(manner);
   }
 
   #encode(body: TaskCommand): Uint8Array {
@@ -377,28 +371,20 @@ export class Instance {
   }
 
   async #send(command: Uint8Array): Promise<TaskResult> {
-    const admitted = admitDuringUpgrade(this.#options.machine, command);
-    if ('ok' in admitted) return admitted;
-    const { result } = await settled<Applied<ApplyResult>>((done) => this.#required().propose(admitted, done));
-    return explained(result.result, command, this.#options.machine.level);
+    const { result } = await this.#request<Applied<ApplyResult>>((node, done) => node.propose(command, done));
+    return result.result;
   }
 
-  async #proposeOnce(command: TaskCommand, condition?: AppendCondition): Promise<boolean> {
-    if (condition !== undefined)
-      return succeeds((done) => this.#required().proposeIf(this.#encode(command), condition, done));
-    const result = await tolerate(() => this.#send(this.#encode(command)));
-    return result?.ok === true;
+  /** Sends a request to the log, behind the barrier. */
+  #request<T>(send: (node: ReplicatedLog<ApplyResult>, done: (outcome: Outcome<T>) => void) => void): Promise<T> {
+    return settled((done) => {
+      const node = this.#required();
+      this.barrier.pass(done, () => send(node, done));
+    });
   }
 
   #required(): ReplicatedLog<ApplyResult> {
     if (this.#node === undefined) throw new SwarmError('NOT_RUNNING', `${this.#options.id} has not started`);
     return this.#node;
   }
-}
-
-function succeeds(request: (done: (outcome: Outcome<unknown>) => void) => void): Promise<boolean> {
-  return settled(request).then(
-    () => true,
-    (error: unknown) => ifSwarmError(error) ?? false,
-  );
 }

@@ -15,7 +15,6 @@ import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import { type ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
-import { announcedUpgrade, operationsInFlight } from '#consensus/tasks/machine/upgrade.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { outageAmong } from '#consensus/tasks/run/run.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
@@ -133,7 +132,6 @@ export function findDetail(machine: TaskMachine, name: string): Answers['task'] 
 
 export function overviewOf(machine: TaskMachine, now: number): Overview {
   const { maxTokens, maxCostMicros, hardBudget } = machine.settings;
-  const upgrade = announcedUpgrade(machine);
   return {
     paused: machine.paused ?? null,
     counts: { ...machine.counts },
@@ -155,7 +153,6 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
     queues: machine.describeQueues(),
     ...present({ outage: outageAmong(machine.leased()) }),
     level: machine.level,
-    ...(upgrade && { upgrade: { ...upgrade, waitsFor: operationsInFlight(machine).map(({ name }) => name) } }),
     appliedIndex: machine.appliedIndex,
     stateHash: machine.stateHash,
   };

@@ -11,11 +11,8 @@ import type { NodeStatus } from '#consensus/node/port.ts';
 import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import type { SnapshotStore } from '#consensus/storage/port.ts';
 import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import { levelOf } from '#consensus/tasks/commands/level.ts';
-import type { TaskResult } from '#consensus/tasks/commands/result.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { admitDuringUpgrade } from '#consensus/tasks/machine/upgrade.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { type ClientRequest, STATUS_ERROR, STATUS_OK } from '#consensus/transport/client-codec.ts';
@@ -34,12 +31,14 @@ import {
 import type { Blobs } from '../data-dir/blob-store.ts';
 import type { Notice, Overview } from '../port.ts';
 import type { RequestHandler } from './instance-plugin.ts';
+import type { LevelBarrier } from './level-barrier.ts';
 import { answerOf, inspect, parseQuery } from './queries.ts';
 import { checkCommand, checkControl, checkQuery, checkRequest } from './roles.ts';
 
 export interface ServiceOptions {
   readonly node: ReplicatedLog<ApplyResult>;
   readonly machine: TaskMachine;
+  readonly barrier: LevelBarrier;
   readonly watchers: Watchers;
   readonly snapshots: SnapshotStore;
   readonly blobs: Blobs;
@@ -134,14 +133,14 @@ export class Service {
   }
 
   #propose(command: Uint8Array, answer: Answer): void {
-    const { machine, node } = this.#options;
-    const admitted = admitDuringUpgrade(machine, command);
-    if ('ok' in admitted) return answer({ ok: true, value: pack(admitted) });
+    const { barrier, node } = this.#options;
     // A copy, because the entry would keep the memory of the whole frame.
-    node.propose(admitted.slice(), (outcome) => {
-      if (!outcome.ok) return answer(outcome);
-      answer({ ok: true, value: pack(explained(outcome.value.result.result, command, machine.level)) });
-    });
+    const copy = command.slice();
+    barrier.pass(answer, () =>
+      node.propose(copy, (outcome) => {
+        answer(outcome.ok ? { ok: true, value: pack(outcome.value.result.result) } : outcome);
+      }),
+    );
   }
 
   #askPlugin(connection: ClientConnection, { kind, body }: Pick<ClientRequest, 'kind' | 'body'>, answer: Answer): void {
@@ -152,11 +151,9 @@ export class Service {
 
   #query(role: LinkRole, query: WireQuery, answer: Answer): void {
     checkQuery(role, query);
-    const { node } = this.#options;
+    const { barrier, node } = this.#options;
     if (query.kind === 'status') return answer({ ok: true, value: pack(node.status()) });
-    node.readBarrier((outcome) => {
-      answer(outcome.ok ? this.#answerOf(query) : outcome);
-    });
+    barrier.pass(answer, () => node.readBarrier((outcome) => answer(outcome.ok ? this.#answerOf(query) : outcome)));
   }
 
   #answerOf(query: Exclude<WireQuery, { kind: 'status' }>): Outcome<Uint8Array> {
@@ -194,7 +191,7 @@ export class Service {
 
   #control(role: LinkRole, control: Control, answer: Answer): void {
     checkControl(role, control);
-    const { node } = this.#options;
+    const { barrier, node } = this.#options;
     const packed = (outcome: Outcome<unknown>): void => {
       answer(outcome.ok ? { ok: true, value: pack(outcome.value) } : outcome);
     };
@@ -207,11 +204,10 @@ export class Service {
         return this.#quarantine(control, answer);
       case 'transfer':
         return node.transfer(control.target === null ? undefined : (control.target as NodeId), packed);
-      case 'change-membership':
-        return node.changeMembership(
-          control.changes.map(({ type, id }) => ({ type, id: id as NodeId })),
-          packed,
-        );
+      case 'change-membership': {
+        const changes = control.changes.map(({ type, id }) => ({ type, id: id as NodeId }));
+        return barrier.pass(answer, () => node.changeMembership(changes, packed));
+      }
     }
   }
 }
@@ -239,18 +235,6 @@ function tooLarge(length: number): SwarmError {
   );
 }
 
-/**
- * The state machine's answer, with a better error for commands above the level of the log. All members treat those as
- * `MALFORMED`, so that they come to the same state.
- */
-export function explained(result: TaskResult, command: Uint8Array, level: number): TaskResult {
-  if (result.ok || result.code !== 'MALFORMED') return result;
-  const body = decodeEnvelope(command)?.body;
-  if (body === undefined || levelOf(body) === 1) return result;
-  const message = `this "${body.kind}" command requires level ${levelOf(body)}, but the log is at level ${level}: a member is running an older release or is unreachable, or a task that began at this level is still running; see "raft-manager status"`;
-  return { ok: false, code: 'LEVEL_TOO_LOW', message };
-}
-
 /** MessagePack encodes short strings verbatim, so the name of the command is in its bytes. */
 const RAISE = Buffer.from('raise-level');
 
@@ -263,10 +247,7 @@ const RAISE = Buffer.from('raise-level');
 export function refuseLevel(command: Uint8Array): void {
   const bytes = Buffer.from(command.buffer, command.byteOffset, command.byteLength);
   if (!bytes.includes(RAISE) || decodeEnvelope(command)?.body.kind !== 'raise-level') return;
-  throw new SwarmError(
-    'UNAUTHORIZED',
-    'only the coordinator can raise the level of the log, once all members support it',
-  );
+  throw new SwarmError('UNAUTHORIZED', 'only the coordinator can raise the level of the log');
 }
 
 /** Events after which the record of the task is another one. */

@@ -19,12 +19,12 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     killedBy: 'unit/swarm/server/coordinator.test.ts',
   },
   {
-    id: 'level-rises-behind-claim',
-    bug: 'the level is raised behind a claim that is in the log, but not applied yet',
-    file: 'swarm/server/level-raiser.ts',
-    find: 'staysIdle(machine, unapplied)',
-    replace: 'staysIdle(machine, [])',
-    killedBy: 'unit/swarm/server/level-raiser.test.ts',
+    id: 'request-passes-barrier',
+    bug: 'a request reaches a log that still has the level of an earlier release',
+    file: 'swarm/server/level-barrier.ts',
+    find: 'if (this.isLifted) return send();',
+    replace: 'if (this.#closed === undefined) return send();',
+    killedBy: 'unit/swarm/server/level-barrier.test.ts',
   },
   {
     id: 'silent-instance-gets-tasks',

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Message } from '#base/protocol/message.ts';
 import { type NodeId, nodeId, term } from '#base/values/ids.ts';
-import { PROTOCOLS } from '#consensus/transport/hello.ts';
 import type { Transport } from '#consensus/transport/port.ts';
 import { Chance } from '../../support/simulation/chance.ts';
 import { VirtualTime } from '../../support/simulation/virtual-time.ts';
@@ -28,7 +27,6 @@ function setup() {
     time,
     chance: new Chance(1),
     encoding: 'wire',
-    protocolOf: () => PROTOCOLS.max,
     onSend: () => undefined,
     onDeliver: () => undefined,
     forge: undefined,

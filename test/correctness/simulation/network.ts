@@ -1,6 +1,5 @@
 import type { Message } from '#base/protocol/message.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
-import { isSupportedAt, PROTOCOLS } from '#consensus/transport/hello.ts';
 import { decodeMessages, encodeMessages } from '#consensus/transport/message-codec.ts';
 import type { Transport, TransportListener } from '#consensus/transport/port.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
@@ -33,8 +32,6 @@ export interface NetworkOptions {
   readonly chance: Chance;
   /** `wire`: through the real codec, as over a socket. */
   readonly encoding: 'wire' | 'objects';
-  /** The protocol version that a node speaks now. */
-  readonly protocolOf: (id: NodeId) => number;
   /** Called with every frame when it is sent. */
   readonly onSend: (messages: readonly Message[]) => void;
   readonly onDeliver: (messages: readonly Message[]) => void;
@@ -168,18 +165,14 @@ export class SimulatedNetwork {
     const link = this.#link(member.id, to);
     const receiver = this.#members.get(to);
     if (receiver === undefined || !link.isOpenAt(member.id)) return;
-    const { forge, encoding, chance, protocolOf } = this.#options;
-    const protocol = Math.min(protocolOf(member.id), protocolOf(to));
-    const readable =
-      protocol === PROTOCOLS.max ? messages : messages.filter(({ type }) => isSupportedAt(protocol, type));
-    if (readable.length === 0) return;
-    const forged = forge === undefined ? readable : readable.map(forge);
+    const { forge, encoding, chance } = this.#options;
+    const forged = forge === undefined ? messages : messages.map(forge);
     const content = encoding === 'wire' ? encodeMessages(forged) : forged;
     const frame = { from: member.id, to, epoch: link.epoch, receiver, content };
     if (!this.isPassable(member.id, to) || chance.happens(this.conditions.drop)) return;
     this.#dispatch(frame);
     // Commands rely on a link that delivers at most once; Raft's own messages must tolerate duplicates.
-    if (!readable.some(carriesCommands) && chance.happens(this.conditions.duplicate)) this.#dispatch(frame);
+    if (!messages.some(carriesCommands) && chance.happens(this.conditions.duplicate)) this.#dispatch(frame);
   }
 
   #dispatch(frame: Frame): void {

@@ -72,8 +72,6 @@ export interface Plan {
   readonly leaseReadShare: number;
   /** Whether there are three electable voters or more, even if one of them loses its log. */
   readonly bearsDamage: boolean;
-  /** Nodes that run the previous release, without snapshots, until they are upgraded. */
-  readonly formerRelease: readonly NodeId[];
   /** The quorum manager chooses the voters; undefined: no changes of that kind. */
   readonly steering: SteeringPlan | undefined;
   /** The machines run whole instances; undefined: bare nodes. */
@@ -173,7 +171,6 @@ export function drawPlan(chance: Chance): Plan {
     changeEveryMs: changes ? { min: 20, max: chance.pick([200, 800, 2000]) } : undefined,
     leaseReadShare: leases ? 0.6 : 0,
     bearsDamage: voterCount >= 3 && !changes && handicap === undefined,
-    formerRelease: chance.happens(0.3) ? chance.some(ids, 0.5) : [],
     steering: undefined,
     instances: undefined,
   };

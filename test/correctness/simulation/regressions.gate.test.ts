@@ -20,7 +20,7 @@ describe('seeds that found a bug', () => {
   ])('$seed: $why', async ({ seed, sleeps = false }) => {
     await expectProperties({
       seed,
-      adjust: (plan) => ({ ...plan, ...APPLIED_AT_ONCE, formerRelease: [], sleeps }),
+      adjust: (plan) => ({ ...plan, ...APPLIED_AT_ONCE, sleeps }),
     });
   });
 

@@ -47,7 +47,6 @@ export function drawSteeredPlan(chance: Chance): Plan {
     changeEveryMs: undefined,
     leaseReadShare: 0,
     bearsDamage: false,
-    formerRelease: [],
     steering: {
       policy: {
         auto: true,

@@ -6,7 +6,6 @@ import { clusterId, type NodeId } from '#base/values/ids.ts';
 import type { createNode, Node } from '#consensus/node/node.ts';
 import type { NodeListener, NodeStatus } from '#consensus/node/port.ts';
 import { holdsReadLease } from '#consensus/raft/reads.ts';
-import { PROTOCOLS } from '#consensus/transport/hello.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import { createNodeClock, type VirtualTime } from '../../support/simulation/virtual-time.ts';
 import type { Count } from './clients.ts';
@@ -23,8 +22,6 @@ export interface Station {
   readonly id: NodeId;
   readonly plan: NodePlan;
   readonly disk: SimulatedDisk;
-  /** It runs the previous release. */
-  readonly isFormer: boolean;
   /** All that its node needs besides the state machine and the listener. */
   readonly node: Omit<NodeOptions, 'machine' | 'listener'>;
   /** Notes and checks everything that the node does. `textOf` the results must be equal on all nodes. */
@@ -79,8 +76,6 @@ export interface SwarmOptions<P extends Program> {
   readonly onMessage: (message: Message, what: 'sent' | 'received') => void;
 }
 
-/** Share of the process ends that are used for an upgrade. */
-const UPGRADED_IN_A_PAUSE = 0.3;
 const SIMULATED = clusterId('simulated');
 
 /** The machines of a run, each with a disk, on which processes start and end. */
@@ -92,9 +87,6 @@ export class SimulatedSwarm<P extends Program = Program> {
   /** Nodes that may run: the first members and those added since, without those that failed permanently. */
   readonly #living: Set<NodeId>;
   readonly #processes = new Map<NodeId, Process<P>>();
-  /** Machines that run the previous release. */
-  readonly #former: Set<NodeId>;
-  readonly #upgrades: Chance;
   readonly #sleeps: Chance;
   /** Sleep time of each machine when its process last asked for it. */
   readonly #toldOfSleep = new Map<NodeId, number>();
@@ -108,13 +100,9 @@ export class SimulatedSwarm<P extends Program = Program> {
     this.#plans = new Map(plan.nodes.map((node) => [node.id, node]));
     this.#living = new Set(plan.nodes.filter(({ isSpare }) => !isSpare).map(({ id }) => id));
     this.#disks = new Map(plan.nodes.map(({ id }) => [id, this.#createDisk(id)]));
-    this.#former = new Set(plan.formerRelease);
-    this.#upgrades = chance.stream('upgrades');
     this.#sleeps = chance.stream('sleeps');
-    if (plan.formerRelease.length > 0) options.count('swarms of two releases', 1);
     this.network = new SimulatedNetwork({
       time,
-      protocolOf: (id) => (this.#former.has(id) ? PROTOCOLS.max - 1 : PROTOCOLS.max),
       chance: chance.stream('network'),
       encoding,
       forge: bugs.forge,
@@ -168,11 +156,6 @@ export class SimulatedSwarm<P extends Program = Program> {
     else this.#living.delete(id);
   }
 
-  /** Whether a machine runs the previous release. */
-  isFormer(id: NodeId): boolean {
-    return this.#former.has(id);
-  }
-
   get running(): readonly NodeId[] {
     return [...this.#processes.keys()];
   }
@@ -224,7 +207,6 @@ export class SimulatedSwarm<P extends Program = Program> {
       id,
       plan,
       disk: this.disk(id),
-      isFormer: this.#former.has(id),
       node: {
         id,
         clusterId: SIMULATED,
@@ -304,20 +286,6 @@ export class SimulatedSwarm<P extends Program = Program> {
     if (this.#stopFailures.length > 0) throw this.#stopFailures.shift();
   }
 
-  /** Upgrades the remaining machines of the previous release. */
-  upgradeAll(): void {
-    for (const id of [...this.#former]) {
-      this.crash(id);
-      this.#upgrade(id);
-    }
-  }
-
-  #upgrade(id: NodeId): void {
-    if (!this.#former.delete(id)) return;
-    this.#options.note(id, 'is upgraded');
-    this.#options.count('upgrade', 1);
-  }
-
   #clock(id: NodeId, { skew }: NodePlan): Clock {
     const clock = createNodeClock(this.#options.time, id, skew, this.#options.plan.turnMs);
     const sleptMs = (): number => {
@@ -379,7 +347,6 @@ export class SimulatedSwarm<P extends Program = Program> {
     this.disk(id).crash();
     this.#options.invariants().onEnded(id);
     process?.program.onEnded();
-    if (this.#former.has(id) && this.#upgrades.happens(UPGRADED_IN_A_PAUSE)) this.#upgrade(id);
   }
 }
 

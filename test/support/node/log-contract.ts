@@ -5,7 +5,7 @@ import { configuration, type Entry } from '#base/protocol/state.ts';
 import { settled } from '#base/time/request-retry.ts';
 import { type LogIndex, type NodeId, nodeId } from '#base/values/ids.ts';
 import type { Applied, NodeListener, StateMachine } from '#consensus/node/port.ts';
-import type { AppendCondition, ReplicatedLog } from '#consensus/node/replicated-log.ts';
+import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 
 /** What a member of the log under test is made of. */
 export interface MemberParts {
@@ -142,30 +142,6 @@ export function logContract(name: string, create: () => Promise<LogUnderTest>): 
       }
       // Those of one member keep their order.
       expect(states[0]?.filter((text) => text.startsWith('a'))).toEqual(['a1', 'a2', 'a3', 'a4']);
-    });
-
-    test('appends a conditional command directly behind what its condition saw, or not at all', async () => {
-      const leader = await leaderAmong(members);
-      const seen = new Map<string, readonly string[]>();
-      const proposeIf = (member: TestMember, text: string): Promise<unknown> => {
-        const condition: AppendCondition = (unapplied) => {
-          seen.set(text, [...member.applied, ...unapplied.map((data) => Buffer.from(data).toString())]);
-          return text !== 'unwanted';
-        };
-        return settled((done) => member.log.proposeIf(Buffer.from(text), condition, done));
-      };
-      await expect(proposeIf(leader, 'unwanted')).rejects.toMatchObject({ code: 'PROPOSAL_DROPPED' });
-      await expect(proposeIf(other(leader), 'forwarded')).rejects.toMatchObject({ code: 'PROPOSAL_DROPPED' });
-      const rivals = members.map((member) => member.propose(member.id));
-      await Promise.allSettled([...rivals, proposeIf(leader, 'first'), proposeIf(leader, 'second')]);
-      await leader.read();
-      await proposeIf(leader, 'alone');
-      const log = await other(leader).read();
-      expect(log.at(-1)).toBe('alone');
-      expect(log.filter((text) => text === 'unwanted' || text === 'forwarded')).toEqual([]);
-      for (const text of log.filter((one) => seen.has(one))) {
-        expect(seen.get(text)).toEqual(log.slice(0, log.indexOf(text)));
-      }
     });
 
     test('a read sees what was acknowledged to another member before', async () => {

@@ -6,7 +6,6 @@ import { onTestFinished } from 'vitest';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { type RunningInstance, startInstance } from '#compose/instance.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
@@ -73,7 +72,7 @@ export async function found({
   return { folder: createSwarmFolder(join(root, 'swarm'), roster), roster };
 }
 
-/** A swarm in this process that has a coordinator and understands all that this release does. */
+/** A swarm in this process that has a coordinator. */
 export async function stand({
   instances,
   absent = 0,
@@ -112,7 +111,7 @@ export async function stand({
     ...(onNotice === undefined ? {} : { onNotice }),
   });
   onTestFinished(() => client.close());
-  await until(async () => (await client.query({ kind: 'overview' })).level === LATEST_LEVEL);
+  await client.query({ kind: 'overview' });
   return { folder, client, instances: running, raise };
 }
 

@@ -3,7 +3,15 @@ import { SwarmError } from '#base/errors/errors.ts';
 import type { CommandOf } from '../commands/command.ts';
 import { LATEST_LEVEL } from '../commands/level.ts';
 import type { TaskResult } from '../commands/result.ts';
-import { accept, type Change } from './change.ts';
+import { vacate } from '../queue/queue-lease.ts';
+import { isDecided, isInQueue } from '../queue/queue-record.ts';
+import { loseLease, returnLease } from '../task/lease.ts';
+import { leaseOf } from '../task/task.ts';
+import { accept, type Change, dropInstance } from './change.ts';
+import { releaseHeldBy } from './reservation.ts';
+
+/** First level whose raise ends all leases. */
+const RESTART_LEVEL = 15;
 
 export function raiseLevel(change: Change, { level }: CommandOf<'raise-level'>): TaskResult<'raise-level'> {
   const { state, hash, events } = change;
@@ -12,8 +20,32 @@ export function raiseLevel(change: Change, { level }: CommandOf<'raise-level'>):
     state.level = level;
     hash.integer(level);
     events.push({ type: 'level', level });
+    if (level >= RESTART_LEVEL) endLeases(change);
   }
   return accept({ level: state.level });
+}
+
+/**
+ * Ends what the processes of the earlier release held, at no cost to any task: work under a lease follows the rules of
+ * one level from its start to its end. Those processes are refused from now on, so they must not be assigned tasks either.
+ */
+function endLeases(change: Change): void {
+  const { index, instances, queues, tasks } = change.state;
+  for (const id of [...instances.keys()]) {
+    releaseHeldBy(change, id);
+    dropInstance(change, id);
+  }
+  // In order of submission, because the order of the index depends on whether the state came from a snapshot.
+  const leased = new Set<string>(index.leased());
+  for (const id of [...tasks.keys()].filter((one) => leased.has(one))) {
+    const record = tasks.get(id);
+    const lease = record && leaseOf(record);
+    if (record === undefined || lease === undefined) continue;
+    // Submitted work outlives its attempt either way, but only a lost attempt leaves its `post` hook to be accounted for.
+    const end = isInQueue(record.merge) || isDecided(record.merge) ? loseLease : returnLease;
+    end(change, { ok: true, record, lease }, 'the swarm was upgraded');
+  }
+  for (const queue of [...queues.values()]) if (queue.lease !== undefined) vacate(change, queue);
 }
 
 /**

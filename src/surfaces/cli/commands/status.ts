@@ -278,7 +278,6 @@ function showOnce(look: Look, options: ShowOptions): void {
     outage,
     paused = null,
     stateHash = null,
-    upgrade,
     usage = null,
   } = overview ?? {};
   const result = { ...clusterStatus, paused, tasks, usage, budget, holds, stateHash, blackboard: blackboard ?? null };
@@ -287,7 +286,7 @@ function showOnce(look: Look, options: ShowOptions): void {
   const swarm = runs?.find(({ id }) => id === runId)?.key ?? clusterStatus.swarm;
   printResult(
     options,
-    { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), outage, level, upgrade },
+    { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), outage, level },
     () => screenLines(look, options),
   );
 }

@@ -78,7 +78,6 @@ export function statusLines(
     ...(engine === null ? [] : etcdLines(engine, etcd)),
     ...(isJoint(configuration) ? [`joint: from ${votersOutgoing.join(', ')} to ${voters.join(', ')}`] : []),
     ...(overview?.paused == null ? [] : [`paused: ${plain(overview.paused)}`]),
-    ...(overview?.upgrade === undefined ? [] : [`upgrade ${upgradeText(overview.upgrade)}`]),
     ...nodes.flatMap(quarantineLine),
     ...holdLines(overview?.holds, now),
     ...(overview?.outage === undefined ? [] : [plain(overview.outage)]),
@@ -158,21 +157,13 @@ function taskText(overview: Pick<Overview, 'counts'> | undefined): string {
   return overview === undefined ? 'unknown' : countsText(overview.counts) || 'none';
 }
 
-const MAX_OPERATIONS_SHOWN = 5;
-
-function upgradeText({ isDraining, level, waitsFor }: NonNullable<Overview['upgrade']>): string {
-  const names = plain(waitsFor.slice(0, MAX_OPERATIONS_SHOWN).join(', ')) || 'the coordinator';
-  const more = waitsFor.length > MAX_OPERATIONS_SHOWN ? ` and ${waitsFor.length - MAX_OPERATIONS_SHOWN} more` : '';
-  return `to log level ${level} waits for ${names}${more}${isDraining ? '; no task starts meanwhile' : ''}`;
-}
-
 /** The state of a swarm at one moment. */
 export interface Look {
   readonly clusterStatus: ClusterStatus;
   /** No node of this machine is running, or only runs start them. */
   readonly isIdle?: boolean | undefined;
   readonly overview:
-    | (Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'outage' | 'queues' | 'upgrade'> &
+    | (Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'outage' | 'queues'> &
         Partial<Pick<Overview, 'instances' | 'level'>>)
     | undefined;
   readonly runs?: readonly Pick<RunJson, 'id' | 'queue' | 'state'>[] | undefined;
@@ -206,7 +197,6 @@ function factsOf({ clusterStatus, isIdle, overview, runs = [] }: Look): Facts {
     ['voters', votersText(configuration)],
     ...(etcd === undefined ? [] : [['etcd', etcdText(etcd)] as const]),
     ['paused', overview?.paused ?? 'no'],
-    ...(overview?.upgrade === undefined ? [] : [['upgrade', upgradeText(overview.upgrade)] as const]),
     ['budget', overview?.budget.exhausted ?? 'open'],
     ...holdLines(overview?.holds, Date.now()).map((line) => ['account', line] as const),
     ...(overview?.outage === undefined ? [] : [['delay', plain(overview.outage)] as const]),

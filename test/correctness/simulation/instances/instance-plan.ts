@@ -39,8 +39,6 @@ export function drawInstancePlan(chance: Chance): Plan {
     snapshotEveryEntries: chance.pick([10, 40, 200, Number.POSITIVE_INFINITY]),
     changeEveryMs: drawn.changeEveryMs && { min: 200, max: chance.pick([2_000, 6_000]) },
     leaseReadShare: 0,
-    // A log with commands that a release does not know refuses its newcomers.
-    formerRelease: drawn.formerRelease.filter((id) => !drawn.nodes.some((node) => node.id === id && node.isSpare)),
     instances: {
       leaseMs: chance.pick([500, 2_000, 10_000]),
       verifyEveryMs: chance.pick([0, 2_000, 10_000]),

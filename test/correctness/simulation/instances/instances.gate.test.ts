@@ -19,28 +19,6 @@ describe('whole instances under random faults', () => {
   });
 });
 
-describe('a busy swarm whose last member is upgraded reaches the new level between operations', () => {
-  const users = { hosts: 0, hasMerges: false, outages: [], users: 4, userPauseMs: { min: 1, max: 50 } };
-  const adjust = (plan: Plan): Plan => ({
-    ...plan,
-    faultPhaseMs: 3_000,
-    formerRelease: plan.nodes.slice(0, 1).map(({ id }) => id),
-    instances: plan.instances && { ...plan.instances, ...users },
-  });
-
-  test.each([
-    { seeds: [1, 3, 6], why: 'it has to drain', event: 'commands during a drain' },
-    { seeds: [20, 64, 80, 81], why: 'tasks start while the level is proposed', event: 'upgrade' },
-  ])('$why', async ({ event, seeds }) => {
-    let occurrences = 0;
-    for (const seed of seeds) {
-      const report = await expectProperties({ seed, instances: true, adjust });
-      occurrences += report.counts.get(event) ?? 0;
-    }
-    expect(occurrences).toBeGreaterThan(0);
-  });
-});
-
 /** Seeds that find a bug when its fix is taken back. */
 describe('seeds that found a bug', () => {
   test.each([

@@ -1,15 +1,12 @@
 import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
 import type { Message } from '#base/protocol/message.ts';
-import { members } from '#base/protocol/state.ts';
 import { swarmFolder } from '#base/state/state-layout.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { type Millis, type NodeId, nodeId } from '#base/values/ids.ts';
 import { createNode, type Node } from '#consensus/node/node.ts';
 import type { NodeListener } from '#consensus/node/port.ts';
 import { type MembershipChange, MembershipError, nextConfiguration } from '#consensus/raft/membership.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { type ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { announcedUpgrade } from '#consensus/tasks/machine/upgrade.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { createPeerMonitor } from '#consensus/transport/inbound-filter.ts';
 import type { Transport } from '#consensus/transport/port.ts';
@@ -172,7 +169,7 @@ export class WholeInstances {
 
   start(station: Station): InstanceProgram {
     const { attempts, chance, count, crews, instances, ledger, plan, time } = this.#options;
-    const { disk, id, isFormer, node: settings, plan: machinePlan } = station;
+    const { disk, id, node: settings, plan: machinePlan } = station;
     this.#starts += 1;
     const life = `${id} ${this.#starts}`;
     const url = `ws://${id}:${10_000 + this.#starts}`;
@@ -211,7 +208,6 @@ export class WholeInstances {
       verifyEveryMs: instances.verifyEveryMs,
       // Tasks without a run use no tokens, so only those of runs could exceed it.
       budget: instances.hosts === 0 ? {} : { maxTokens: 1 },
-      level: isFormer ? LATEST_LEVEL - 1 : LATEST_LEVEL,
       addresses: {
         onApplied: () => undefined,
         onRestored: () => undefined,
@@ -251,7 +247,6 @@ export class WholeInstances {
         monitorPeers,
         (host) => new CrdtPlugin(host, async () => ({ Synchronizer: withDocuments(place.documents, end, keep) })),
       ],
-      levelOf: (peer) => this.#levelOf(id, peer),
       onRoleChanged: () => undefined,
       onRemoved: () => {
         count('instances that left after their removal', 1);
@@ -267,15 +262,6 @@ export class WholeInstances {
       onApplied: (entry, result) => {
         if (result === undefined) return;
         ledger.onApplied(entry, result, machine);
-        if (announcedUpgrade(machine)?.isDraining) count('commands during a drain', 1);
-        // A member that was removed may still hear what follows, and stops at a command that it does not know.
-        const isMember = isFormer && members(instance.status().configuration).includes(id);
-        if (isMember && machine.level > LATEST_LEVEL - 1) {
-          throw new Violation(
-            'Known commands',
-            `${id} runs the previous release, and the log is at level ${machine.level}`,
-          );
-        }
       },
     };
     const node = createNode<ApplyResult>({
@@ -293,6 +279,7 @@ export class WholeInstances {
       version: VERSION,
       blobs: place.blobs,
       snapshots: settings.storage.snapshots,
+      barrier: instance.barrier,
       watchers: instance.watchers,
       requests: instance.requests,
       onQuarantined: (why) =>
@@ -344,12 +331,6 @@ export class WholeInstances {
 
   onMessage(message: Message, what: 'sent' | 'received'): void {
     this.#checks.onMessage(message, what);
-  }
-
-  #levelOf(id: NodeId, peer: NodeId): number | undefined {
-    const swarm = this.#options.swarm();
-    if (!swarm.network.isLinked(id, peer)) return undefined;
-    return swarm.isFormer(peer) ? LATEST_LEVEL - 1 : LATEST_LEVEL;
   }
 
   #onTrouble(id: NodeId, error: unknown): void {

@@ -10,6 +10,7 @@ import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { Coordinator } from '#swarm/server/coordinator.ts';
+import { LevelBarrier } from '#swarm/server/level-barrier.ts';
 import { Service, type ServiceOptions, Watchers } from '#swarm/server/service.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { bytesOf, iterated, type Log, replay } from '../../../support/tasks/log.ts';
@@ -54,6 +55,7 @@ export class SharedLog {
     };
     // Hosts only propose, query and watch.
     this.service = new Service({
+      barrier: new LevelBarrier(this.machine, clock),
       clock,
       machine: this.machine,
       node,
@@ -70,8 +72,6 @@ export class SharedLog {
         }),
       silences: () => followers.silences(),
       isMember: () => true,
-      catchUp: async () => true,
-      commonLevel: () => LATEST_LEVEL,
       clock,
     });
   }

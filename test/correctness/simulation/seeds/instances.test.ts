@@ -36,7 +36,6 @@ const REQUIRED_EVENTS = [
   'pause',
   'failed-disk',
   'graceful-stop',
-  'upgrade',
   'terms with a leader',
 ];
 

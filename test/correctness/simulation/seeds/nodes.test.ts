@@ -46,8 +46,6 @@ const REQUIRED_EVENTS = [
   'change CHANGE_IN_FLIGHT',
   'change OUTCOME_UNKNOWN',
   'removals learned',
-  'swarms of two releases',
-  'upgrade',
 ];
 
 describe('the node under random faults and membership changes', () => {

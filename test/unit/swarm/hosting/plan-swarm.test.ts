@@ -1,10 +1,7 @@
 import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '#base/values/ids.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { lintAgent } from '#definitions/agents/load.ts';
-import { foundingLevel } from '#swarm/data-dir/roster.ts';
 import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 
 function agent(name: string, extra = ''): AgentDefinition {
@@ -94,19 +91,5 @@ describe('who stands for election', () => {
 
   test('a swarm that could never elect is refused before it starts', () => {
     expect(() => plan(3, [agent('a', 'strictEligibility: true\n')])).toThrow(/no voter is eligible for election/);
-  });
-});
-
-describe('what a member is known to understand that has not been heard', () => {
-  const roster = plan(3, [agent('a', CAPABLE)]);
-  test.each([
-    { why: 'a founder: it runs this release, or a later one', member: 'a-2', level: LATEST_LEVEL },
-    { why: 'an instance that joined may run any release', member: 'a-2.17', level: undefined },
-  ])('$why', ({ member, level }) => {
-    expect(foundingLevel(roster, member as NodeId)).toBe(level);
-  });
-
-  test('the folder of an instance that joined a swarm elsewhere has no founding members', () => {
-    expect(foundingLevel({ ...roster, seeds: ['ws://localhost:7101'] }, 'a-2' as NodeId)).toBeUndefined();
   });
 });

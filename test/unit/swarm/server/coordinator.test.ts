@@ -15,13 +15,14 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** A coordinator of one log with a task that is ready; `heard` is what its members are known to understand. */
-function reign(heard: number | undefined) {
+/** A coordinator of one log with a task that is ready. */
+function reign() {
   const log = new Log();
+  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   log.register('n1');
   log.submit('a');
   const proposed: TaskCommand['kind'][] = [];
-  const swarm = { heard, isLogFull: false, silentMs: 0 };
+  const swarm = { isLogFull: false, silentMs: 0 };
   const coordinator = new Coordinator({
     machine: log.machine,
     leaseMs: DEFAULT_LEASE_MS,
@@ -34,40 +35,13 @@ function reign(heard: number | undefined) {
     silences: () => [{ id: 'n1', silentMs: swarm.silentMs }],
     isLogFull: () => swarm.isLogFull,
     isMember: () => true,
-    catchUp: async () => true,
-    commonLevel: () => swarm.heard,
   });
   onTestFinished(() => coordinator.end());
   return { coordinator, log, proposed, swarm };
 }
 
-describe('the first task of a swarm', () => {
-  test.each([
-    { why: 'all members are heard', heard: LATEST_LEVEL, proposed: ['raise-level', 'assign'] },
-    { why: 'an older release holds the level back', heard: 1, proposed: ['assign'] },
-    { why: 'an older release allows for a step', heard: 2, proposed: ['raise-level', 'assign'] },
-  ])('is given out at once where $why', async ({ heard, proposed: expected }) => {
-    const { coordinator, proposed } = reign(heard);
-    coordinator.begin();
-    await vi.advanceTimersByTimeAsync(0);
-    expect(proposed).toEqual(expected);
-  });
-
-  test('is given out at the level that is known, and that is raised once all are heard and it has ended', async () => {
-    const { coordinator, log, proposed, swarm } = reign(undefined);
-    coordinator.begin();
-    await vi.advanceTimersByTimeAsync(0);
-    expect(proposed).toEqual(['assign']);
-    swarm.heard = LATEST_LEVEL;
-    await vi.advanceTimersByTimeAsync(1_000);
-    expect(proposed).toEqual(['assign']);
-    coordinator.onApplied(log.apply({ kind: 'cancel', taskId: 'a' }).events);
-    expect(proposed).toEqual(['assign', 'raise-level']);
-  });
-});
-
 test('a lease has its whole time again after the disk of the log was full', async () => {
-  const { coordinator, proposed, swarm } = reign(LATEST_LEVEL);
+  const { coordinator, proposed, swarm } = reign();
   coordinator.begin();
   swarm.isLogFull = true;
   await vi.advanceTimersByTimeAsync(DEFAULT_LEASE_MS);
@@ -79,17 +53,17 @@ test('a lease has its whole time again after the disk of the log was full', asyn
 });
 
 test('an instance without contact gets no new tasks until it is back', async () => {
-  const { coordinator, log, proposed, swarm } = reign(LATEST_LEVEL);
+  const { coordinator, log, proposed, swarm } = reign();
   coordinator.begin();
   await vi.advanceTimersByTimeAsync(0);
   swarm.silentMs = 1_000;
   await vi.advanceTimersByTimeAsync(1_000);
   coordinator.onApplied(log.apply({ kind: 'submit', key: 'b', tasks: [{ id: 'b', run: 'true' }] }).events);
   await vi.advanceTimersByTimeAsync(1_000);
-  expect(proposed).toEqual(['raise-level', 'assign']);
+  expect(proposed).toEqual(['assign']);
   swarm.silentMs = 0;
   await vi.advanceTimersByTimeAsync(1_000);
-  expect(proposed).toEqual(['raise-level', 'assign', 'assign']);
+  expect(proposed).toEqual(['assign', 'assign']);
 });
 
 test.each([
@@ -97,7 +71,7 @@ test.each([
   { why: 'is an hour ahead', aheadMs: 3_600_000 },
   { why: 'is an hour behind', aheadMs: -3_600_000 },
 ])('a failed task is tried again after its pause when the clock of its worker $why', async ({ aheadMs }) => {
-  const { coordinator, log } = reign(LATEST_LEVEL);
+  const { coordinator, log } = reign();
   coordinator.begin();
   await vi.advanceTimersByTimeAsync(0);
   const { phase } = log.task('a');
@@ -109,7 +83,7 @@ test.each([
 });
 
 test('after a sleep of this machine every lease gets its full time again', async () => {
-  const { coordinator, log, proposed } = reign(LATEST_LEVEL);
+  const { coordinator, log, proposed } = reign();
   const fence = log.claim('a');
   coordinator.begin();
   await vi.advanceTimersByTimeAsync(0.9 * DEFAULT_LEASE_MS);
@@ -127,8 +101,7 @@ describe('a large submission whose client was killed', () => {
   ];
 
   async function interrupted(commands: number) {
-    const { coordinator, log } = reign(LATEST_LEVEL);
-    log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
+    const { coordinator, log } = reign();
     await expect(submitLarge(clientOf(log, commands), LARGE)).rejects.toMatchObject({ code: 'STOPPED' });
     coordinator.begin();
     await vi.advanceTimersByTimeAsync(50_000);

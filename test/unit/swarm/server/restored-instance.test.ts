@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { configuration } from '#base/protocol/state.ts';
 import { swarmFolder } from '#base/state/state-layout.ts';
@@ -55,10 +56,11 @@ function instanceOn(log: Log): Instance {
 test('an instance that learns the level of the log from a snapshot is found by the others, too', async () => {
   const log = new Log();
   const instance = instanceOn(log);
-  await expect.poll(() => log.machine.instances.has(ID)).toBe(true);
-  expect(log.machine.members.get(ID)?.url).toBeUndefined();
+  await setImmediate();
+  expect(log.entries).toEqual([]);
   // The entry that raised the level is in a snapshot of the leader.
   log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   instance.listener.onRestored?.(logIndex(1));
   await expect.poll(() => log.machine.members.get(ID)?.url).toBe(URL);
+  expect(log.machine.instances.has(ID)).toBe(true);
 });

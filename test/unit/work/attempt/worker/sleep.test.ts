@@ -79,8 +79,6 @@ class Pair {
       },
       silences: () => [{ id: 'worker', silentMs: this.machines.coordinator.clock.now() - this.#heardAt }],
       isMember: () => true,
-      catchUp: async () => true,
-      commonLevel: () => LATEST_LEVEL,
       clock: this.machines.coordinator.clock,
     });
     this.#worker = new Worker({
