@@ -52,6 +52,12 @@ export async function scanAgents(places: readonly AgentPlace[]): Promise<AgentSc
   return { agents: [...agents.values()], files, diagnostics, fileCount: results.size };
 }
 
+/** The files that a scan has left out because of an error or a limit, each with the first reason. */
+export function listSkippedFiles({ diagnostics }: AgentScan): readonly Diagnostic[] {
+  const reasons = diagnostics.filter((one) => isError(one) || one.code === 'scan-limit');
+  return [...Map.groupBy(reasons, ({ file }) => file).values()].flatMap((ofFile) => ofFile.slice(0, 1));
+}
+
 /** A scan in progress. */
 interface Scan {
   readonly agents: Map<string, RegisteredAgent>;

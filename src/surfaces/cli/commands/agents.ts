@@ -8,7 +8,7 @@ import type { Diagnostic } from '#definitions/agents/diagnostic.ts';
 import { ignoredTestsOnPath } from '#definitions/agents/ignored-tests.ts';
 import { lintKeys } from '#definitions/agents/key-lint.ts';
 import type { AgentPlace } from '#definitions/agents/places.ts';
-import { type RegisteredAgent, scanAgents } from '#definitions/agents/registry.ts';
+import { listSkippedFiles, type RegisteredAgent, scanAgents } from '#definitions/agents/registry.ts';
 import { defaultAgentFiles, shortPath } from '#runs/config/agent-files.ts';
 import { scriptPlace } from '#work/executors/agent-cli/checkout-scripts.ts';
 import { guardProblem } from '#work/executors/agent-cli/claude-code/guard-scripts.ts';
@@ -61,7 +61,7 @@ const COLUMNS: readonly Column<ListedAgent>[] = [
 ];
 
 async function listAgents(paths: readonly string[], options: PlaceOptions): Promise<void> {
-  const { agents: found, diagnostics } = await scanAgents(await placesOf(paths));
+  const scan = await scanAgents(await placesOf(paths));
   const { files, notices, siblings, untrusted } = await defaultAgentFiles({
     cwd: process.cwd(),
     environment: process.env,
@@ -70,17 +70,20 @@ async function listAgents(paths: readonly string[], options: PlaceOptions): Prom
     if (untrusted.includes(path)) return 'untrusted';
     return siblings.includes(path) ? 'sibling' : (files.find((file) => file.path === path)?.role ?? null);
   };
-  const agents = found.map((agent) => ({ ...agent, role: roleOf(agent.definition.source.path) }));
+  const agents = scan.agents.map((agent) => ({ ...agent, role: roleOf(agent.definition.source.path) }));
   const listed = agents.map(({ definition, owner, role }) => ({ ...definition, body: undefined, owner, role }));
   const has = (role: string): boolean => agents.some((agent) => agent.role === role);
   const legend = [
     ...(has('untrusted') || paths.length === 0 ? notices.map(plain) : []),
     ...(has('sibling') ? [SIBLING_LINE] : []),
   ];
-  printResult(options, listed, () => [...tableLines(agents, COLUMNS), ...(legend.length > 0 ? ['', ...legend] : [])]);
-  // The JSON is a list of agents, so only stderr can tell of the rest.
-  const skipped = diagnostics.filter(({ code, severity }) => severity === 'error' || code === 'scan-limit');
-  const names = [...new Set(skipped.map(({ file }) => plain(shortPath(file, process.cwd()))))];
+  const skipped = listSkippedFiles(scan);
+  const unlisted = skipped.map(({ code, file, message }) => ({ source: { path: file }, skipped: { code, message } }));
+  printResult(options, [...listed, ...unlisted], () => [
+    ...tableLines(agents, COLUMNS),
+    ...(legend.length > 0 ? ['', ...legend] : []),
+  ]);
+  const names = skipped.map(({ file }) => plain(shortPath(file, process.cwd())));
   const lint = ['raft-manager agents lint', ...paths.map(shellWord)].join(' ');
   if (names.length > 0) warn(`skipped ${listText(names, MAX_NAMED_FILES)}; for the reasons, run: ${lint}`);
 }

@@ -29,11 +29,12 @@ test.each([
   expect(await project.call(args)).toEqual(await project.start(args).ended);
 });
 
-test('a list of agents as JSON names an unreadable file on stderr', async () => {
+test('a list of agents as JSON names a file that it skips', async () => {
   const project = projectWithAgent('gardener');
   project.write('broken.md', '---\nname: broken\ndescription: a\0b\n---\n');
   const { exitCode, stderr, stdout } = await project.call(['agents', 'list', '--json', 'agent.md', 'broken.md']);
-  expect([exitCode, JSON.parse(stdout)]).toMatchObject([0, [{ name: 'gardener' }]]);
+  const broken = { source: { path: expect.stringMatching(/\/broken\.md$/) }, skipped: { code: 'nul-byte' } };
+  expect([exitCode, JSON.parse(stdout)]).toMatchObject([0, [{ name: 'gardener' }, broken]]);
   expect(stderr).toContain('skipped broken.md; for the reasons, run: raft-manager agents lint agent.md broken.md');
 });
 
