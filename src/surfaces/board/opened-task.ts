@@ -1,6 +1,5 @@
 import { withoutMarkers } from '#base/values/markers.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
-import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
 import { findOwnCommit } from '#consensus/tasks/task/division.ts';
 import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -64,8 +63,7 @@ const OUTCOME_LABELS = {
 function historyOf(task: TaskDetail): OpenedTask['history'] {
   const { endedAt, finishedIndex, history = [], merged, state, submittedAt, submittedIndex } = task;
   const steps = history.flatMap((attempt, at) => {
-    const { agent, code, endedAt: until, fence, startedAt } = attempt;
-    const outcome = shownOutcome(attempt);
+    const { agent, code, endedAt: until, fence, outcome, startedAt } = attempt;
     return [
       ...(startedAt === null ? [] : [{ at: startedAt, index: fence, text: `attempt ${at + 1} started by ${agent}` }]),
       ...(until === null || outcome === null

@@ -1,7 +1,5 @@
-/** The outcome of an attempt as views show it. */
+/** The outcome of an attempt as JSON and views show it. */
 import type { AttemptJson } from './task.ts';
-
-export type ShownOutcome = NonNullable<AttemptJson['outcome']> | 'parked';
 
 /** The codes with which an attempt leaves a decision to the user. */
 const PARKING_CODES: ReadonlySet<string | null> = new Set([
@@ -12,7 +10,7 @@ const PARKING_CODES: ReadonlySet<string | null> = new Set([
   'QUESTION',
 ]);
 
-/** Null while the attempt lasts. The log and the JSON record a parked attempt as `failed`. */
-export function shownOutcome({ code, outcome }: Pick<AttemptJson, 'code' | 'outcome'>): ShownOutcome | null {
-  return outcome === 'failed' && PARKING_CODES.has(code) ? 'parked' : outcome;
+/** Tells a parked attempt from a failed one, both of which the log records as `failed`. */
+export function markParked(attempt: AttemptJson): AttemptJson {
+  return attempt.outcome === 'failed' && PARKING_CODES.has(attempt.code) ? { ...attempt, outcome: 'parked' } : attempt;
 }

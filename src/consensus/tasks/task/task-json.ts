@@ -3,6 +3,7 @@
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
+import { markParked } from './attempt-outcome.ts';
 import type { Attempt } from './attempt-record.ts';
 import type { Evidence } from './evidence.ts';
 import { hasMessageAfter, messagesIn } from './note.ts';
@@ -99,7 +100,16 @@ function historyOf(record: TaskRecord): readonly AttemptJson[] {
   const history = ended.map((one): AttemptJson => {
     const { agent, code = null, endedAt, fence, machine, outcome, startedAt = null } = one;
     const usage = ('usage' in one ? one.usage : undefined) ?? usageUnder(fence);
-    return { fence, agent, ...present({ machine }), outcome, startedAt, endedAt, code, usage: usageJson(usage) };
+    return markParked({
+      fence,
+      agent,
+      ...present({ machine }),
+      outcome,
+      startedAt,
+      endedAt,
+      code,
+      usage: usageJson(usage),
+    });
   });
   if (lease === undefined) return history;
   const current: AttemptJson = {

@@ -165,8 +165,8 @@ export interface AttemptJson {
   readonly agent: string;
   /** The name of the machine that ran it. Absent for a claimant, and below log level 7. */
   readonly machine?: string;
-  /** Null while it lasts. */
-  readonly outcome: Attempt['outcome'] | null;
+  /** Null while it lasts. A `parked` attempt has left a decision to the user, which its `code` names. */
+  readonly outcome: Attempt['outcome'] | 'parked' | null;
   /** Wall clock in ms. */
   readonly startedAt: number | null;
   readonly endedAt: number | null;

@@ -4,7 +4,6 @@ import { elapsed } from '#base/values/duration.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { shortened } from '#base/values/text.ts';
 import { spendingOf } from '#consensus/tasks/run/spending.ts';
-import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText, tokensOf } from '#consensus/tasks/task/usage.ts';
 import { finalStateText, outcomeOf, type RunReport } from '#runs/host/report.ts';
@@ -218,13 +217,13 @@ function ticksOf({ from, to }: Span): readonly number[] {
 }
 
 function classOf(attempt: AttemptJson): string {
-  return shownOutcome(attempt) ?? 'waiting';
+  return attempt.outcome ?? 'waiting';
 }
 
 function attemptText({ id }: TaskJson, attempt: AttemptJson): string {
   const { agent, endedAt, startedAt } = attempt;
   const time = startedAt === null || endedAt === null ? '' : `, ${elapsed(endedAt - startedAt)}`;
-  return `${id}: ${shownOutcome(attempt) ?? 'interrupted'} by ${agent}${time}`;
+  return `${id}: ${attempt.outcome ?? 'interrupted'} by ${agent}${time}`;
 }
 
 function round(value: number): string {

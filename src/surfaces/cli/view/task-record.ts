@@ -1,10 +1,9 @@
 import { otherMachine } from '#base/shell/machine-name.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
-import { type ShownOutcome, shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import { findOwnCommit, type MergedPart } from '#consensus/tasks/task/division.ts';
 import type { Note } from '#consensus/tasks/task/note.ts';
-import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import type { AttemptJson, TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import { costText, microsOf, usdText } from '#consensus/tasks/task/usage.ts';
 import { archiveText } from '#views/archived-files.ts';
@@ -110,7 +109,7 @@ function noteTitle({ agent, at, deliveredAt, interrupt }: Note): string {
 /** `3 (1 failed, 0 lost, 1 parked)`. If the history lacks attempts, it has the task's counters since the last retry. */
 function attemptsText({ attempts, failures, history = [], losses }: TaskDetail): string {
   if (history.length < attempts) return `${attempts} (${failures} failed, ${losses} lost)`;
-  const count = (outcome: ShownOutcome): number => history.filter((one) => shownOutcome(one) === outcome).length;
+  const count = (outcome: AttemptJson['outcome']): number => history.filter((one) => one.outcome === outcome).length;
   const parked = count('parked') === 0 ? '' : `, ${count('parked')} parked`;
   return `${attempts} (${count('failed')} failed, ${count('lost')} lost${parked})`;
 }
@@ -120,11 +119,7 @@ function attemptLines({ history = [], interrupted }: TaskDetail): readonly strin
   if (history.length < 2) return [];
   return history.map(({ agent, code, endedAt, machine, outcome, startedAt, usage }) => {
     const time = startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)];
-    const words = [
-      shownOutcome({ code, outcome }) ?? (interrupted ? 'interrupted' : 'running'),
-      ...(code === null ? [] : [code]),
-      ...time,
-    ];
+    const words = [outcome ?? (interrupted ? 'interrupted' : 'running'), ...(code === null ? [] : [code]), ...time];
     return [plain(agentAndMachine({ agent, machine })), ...words, ...(usage === null ? [] : [costText(usage)])].join(
       ', ',
     );

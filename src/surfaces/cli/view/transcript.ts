@@ -1,6 +1,5 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
-import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText } from '#consensus/tasks/task/usage.ts';
 import type { AttemptTranscript, TaskTranscript } from '#runs/inspect/transcript.ts';
@@ -31,10 +30,10 @@ export function transcriptLines(
 
 /** `openState` is shown for an attempt without an outcome. */
 function attemptLines(attempt: AttemptTranscript, openState: string): readonly string[] {
-  const { code, endedAt, entries, startedAt, usage } = attempt;
+  const { code, endedAt, entries, outcome, startedAt, usage } = attempt;
   const facts = [
     plain(agentAndMachine(attempt)),
-    shownOutcome(attempt) ?? openState,
+    outcome ?? openState,
     ...(code === null ? [] : [plain(code)]),
     ...(startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)]),
     ...(usage === null ? [] : [costText(usage)]),

@@ -32,7 +32,7 @@ export async function setUpWorktree(attempt: ActiveAttempt, state: WorktreeState
   };
   const onSetupOutput = (text: string): void => host.transcript?.record({ type: 'check', text });
   // Reused output may have caused an earlier failure, but unfinished work could make the command fail.
-  const hasFailed = attempt.task.history?.some(({ outcome }) => outcome === 'failed') === true;
+  const hasFailed = attempt.task.history?.some(({ outcome }) => outcome === 'failed' || outcome === 'parked') === true;
   const isFresh = hasFailed && (await uncommittedWork(worktree)).length === 0;
   const step = {
     confinement,

@@ -122,7 +122,7 @@ export class WorktreeSteps implements AttemptSteps {
     const unresolved = await openConflicts(worktree, { signal });
     if (unresolved.length > 0) return unresolved;
     // If `setup` has only failed here, the user may have added the file or the commit that it needs.
-    const hasFailed = task.history?.some(({ outcome }) => outcome === 'failed') === true;
+    const hasFailed = task.history?.some(({ outcome }) => outcome === 'failed' || outcome === 'parked') === true;
     const isUnprepared = hasFailed && spec.setup !== undefined && !(await readRecord(worktree.record))?.wasPrepared;
     if (isUnprepared) await includeAgain(worktree, signal);
     if (task.replannedFor === undefined)
