@@ -8,7 +8,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isActive } from '#consensus/tasks/run/completion.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { type RunJson, withoutStaleHolder } from '#consensus/tasks/run/run.ts';
 import type { SharingJson } from '#consensus/tasks/run/sharing.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
@@ -198,7 +198,7 @@ export class SwarmLog implements LogReader {
 function asSharedRun(run: RunJson, sharing: SharingJson, hosts: ReturnType<typeof hostsOf>): RunJson {
   if (!sharing.isHostLost && !(sharing.host === machineName() && hosts.has(run.key))) return run;
   const state = sharing.isHelped ? 'running' : 'interrupted';
-  const lost = { ...run, state, sharing: { ...sharing, isHostLost: true } } as const;
+  const lost = withoutStaleHolder({ ...run, state, sharing: { ...sharing, isHostLost: true } });
   return { ...lost, reason: lostHostText(lost) };
 }
 
@@ -207,7 +207,7 @@ function withoutHost(run: RunJson): RunJson {
   const { follow } = run;
   if (follow?.state === 'following') return { ...run, follow: { ...follow, state: 'stopped', reason: '' } };
   const { reason: _outdated, ...abandoned } = run;
-  return run.state === 'running' ? { ...abandoned, state: 'interrupted' } : run;
+  return run.state === 'running' ? withoutStaleHolder({ ...abandoned, state: 'interrupted' }) : run;
 }
 
 /** Whether the host of each run is alive, by the run's key, for the runs that have a directory on this machine. */

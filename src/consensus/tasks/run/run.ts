@@ -1,6 +1,6 @@
 /** A run: a set of tasks with its own workers, branches and budget. */
 
-import { isOutageReason } from '#base/errors/reasons.ts';
+import { isOutageReason, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
 import { withDismissalReasons } from '../goal/issue-reading.ts';
@@ -59,8 +59,9 @@ export interface RunJson {
   readonly reason?: string;
   /** Absent if its plan has no criteria, assumptions, title or specification. */
   readonly goal?: GoalJson;
+  /** All of its tasks by state. */
   readonly counts: StateCounts;
-  /** `counts` without the tasks of the tester and the planner. Absent if it has none of those. */
+  /** What users see as its counts: no tasks of the tester and the planner, and no removals. Absent if it has none of those. */
   readonly workCounts?: StateCounts;
   readonly usage: Usage;
   readonly budget: {
@@ -297,7 +298,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
   const queue = state.queues.get(run.id);
   const all = tasksOfRun(state, run.id);
   const tasks = hasEnded(run.phase) ? [] : all;
-  return {
+  return withoutStaleHolder({
     id: run.id,
     key: run.key,
     file: plan.file ?? null,
@@ -331,7 +332,16 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     settledIndex: hasEnded(run.phase) ? run.changedIndex : settledIndexOf(tasks),
     settings: plan.settings,
     ...present({ plannedGoal: plannedGoalOf(run) }),
-  };
+  });
+}
+
+/** Shows the merge queue of a run that is not running as idle. The log keeps a holder that has died until its lease expires. */
+export function withoutStaleHolder(run: RunJson): RunJson {
+  const { queue, state } = run;
+  if (queue == null || state === 'running') return run;
+  const waitsFor = queue.waitsFor === WAITING_FOR_TURN ? null : queue.waitsFor;
+  const waiting = [...queue.verifying, ...queue.waiting];
+  return { ...run, queue: { ...queue, holder: null, waitsFor, verifying: [], waiting } };
 }
 
 /** The goal for a further start. An ended run omits its specification, because the list of all runs must fit into one frame. */
