@@ -24,7 +24,7 @@ import type { NamedRun } from '#runs/project/run.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { resumeArguments } from '#views/interruption.ts';
-import { isWorkDone } from '#views/run-result.ts';
+import { isWorkDone, workCountsOf } from '#views/run-result.ts';
 import type { RunTiming } from '#views/timing.ts';
 import type { Hosting } from './run-hosting.ts';
 import { checkOptions, limitsFrom } from './run-options.ts';
@@ -48,7 +48,7 @@ type Options<Method extends 'add' | 'events' | 'follow' | 'land' | 'result' | 'r
 type GrantOptions = NonNullable<Parameters<Run['grant']>[2]>;
 
 export function summaryOf(run: RunJson): RunSummary {
-  const { base, branch, budget, counts, createdAt, endedAt, file, id, into, paused, result, state, usage } = run;
+  const { base, branch, budget, createdAt, endedAt, file, id, into, paused, result, state, usage } = run;
   const { queue = null } = run;
   const incidents = incidentsOf(run);
   return {
@@ -57,10 +57,10 @@ export function summaryOf(run: RunJson): RunSummary {
     ...present({ reason: run.reason, goal: run.goal, follow: run.follow, landedPart: run.landedPart }),
     ...(incidents.length > 0 && { incidents }),
     ...present({ pendingReverts: run.pendingReverts }),
-    ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks, workCounts: run.workCounts }),
+    ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks }),
     ...(state === 'interrupted' && { resumeCommand: `raft-manager ${resumeArguments(run)}` }),
     file,
-    counts,
+    counts: workCountsOf(run),
     usage,
     wholeCost: wholeCostOf(run),
     budget,

@@ -84,7 +84,6 @@ export type RunSummary = Pick<
   | 'base'
   | 'branch'
   | 'budget'
-  | 'counts'
   | 'createdAt'
   | 'endedAt'
   | 'file'
@@ -103,8 +102,9 @@ export type RunSummary = Pick<
   | 'revertedTasks'
   | 'state'
   | 'usage'
-  | 'workCounts'
 > & {
+  /** Its tasks by state, without those of the tester and the planner, and one that takes items out. */
+  readonly counts: RunJson['counts'];
   /** `usage` together with the planning before the run and the repairs of its pull request. */
   readonly wholeCost: WholeCost;
   /** Present if it is `interrupted`: the command line for the user. A program calls `Run.resume`. */

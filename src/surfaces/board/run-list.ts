@@ -7,7 +7,14 @@ import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hasOpenTasks } from '#consensus/tasks/task/task.ts';
 import { isFollowable } from '#runs/read/following.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
-import { currentGoalStatus, isResultEmpty, landedPartText, remainingBranch, revertedText } from '#views/run-result.ts';
+import {
+  currentGoalStatus,
+  isResultEmpty,
+  landedPartText,
+  remainingBranch,
+  revertedText,
+  workCountsOf,
+} from '#views/run-result.ts';
 import { hasExtras } from '#views/whole-cost.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
@@ -42,14 +49,11 @@ export function chooseRun({ isServing, runs }: Listing, previous?: Pick<Listing,
 /** The list is sent with every change of the footer. */
 const MAX_GOAL_CHARS = 200;
 
-function progressOf(counts: RunJson['counts']): Pick<RunEntry, 'completed' | 'total'> {
-  return { total: Object.values(counts).reduce((sum, count) => sum + count, 0), completed: counts.completed };
-}
-
 export function entryOf(run: RunJson, goal: string | undefined, title?: string | null): RunEntry {
   const { counts, createdAt, endedAt, id, into, result, state, usage } = run;
   const branch = isResultEmpty(run) ? null : run.branch;
   const whole = wholeCostOf(run);
+  const work = workCountsOf(run);
   return {
     ...{ id, state, into, branch, result, createdAt, endedAt, ...costOf(usage) },
     ...(hasExtras(whole) && {
@@ -67,8 +71,8 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
     ...present({ landed: landedPartText(run) }),
     title: excerptOf(title ?? run.goal?.title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
-    ...progressOf(counts),
-    ...present({ work: run.workCounts && progressOf(run.workCounts) }),
+    total: Object.values(work).reduce((sum, count) => sum + count, 0),
+    completed: work.completed,
     actions: actionsOf(run),
   };
 }

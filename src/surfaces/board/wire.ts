@@ -148,11 +148,9 @@ export interface RunEntry extends Cost {
   /** When it was created, and when it last stopped (epoch ms). Both are null for the default run. */
   readonly createdAt: number | null;
   readonly endedAt: number | null;
-  /** The number of its tasks, and of the completed ones. */
+  /** The number of its tasks, and of the completed ones, without those of the tester and the planner. */
   readonly total: number;
   readonly completed: number;
-  /** The same numbers without the tasks of the tester and the planner. Absent if it has none of those. */
-  readonly work?: Pick<RunEntry, 'completed' | 'total'>;
   /** The result branch, which is deleted once it has landed; null for the default run, without worktrees or without changes. */
   readonly branch: string | null;
   /** The outcome of the latest attempt to land; null if there was none. `pullRequest` is a URL. */

@@ -19,7 +19,7 @@ import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
 import { followSummary } from '#views/follow.ts';
 import { incidentFacts } from '#views/incidents.ts';
-import { interruptionLines, runCountsText, shownQueue } from '#views/interruption.ts';
+import { interruptionLines, runCountsText } from '#views/interruption.ts';
 import { listWaitingItems } from '#views/item-report.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
@@ -75,7 +75,7 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   const next = newsForUser(run) + nextStep(run, { cursor, pending: shown.find(needsReview) });
   const goal = goalView(run, tasks);
   const follow = run.follow && followRow(run.follow);
-  const queue = [shownQueue(run)].find(isQueueNotable);
+  const queue = [run.queue ?? null].find(isQueueNotable);
   const incidents = incidentsOf(run);
   const more = tasks.length > rows.length ? `and ${tasks.length - rows.length} more tasks; see task_list` : undefined;
   const lines = [
@@ -118,7 +118,7 @@ export function withInterruptions<Data>({ data, text }: Answer<Data>, runs: read
 }
 
 function rowOf(run: RunJson) {
-  const { counts, file, id, reason, result, revertedTasks, state, usage } = run;
+  const { file, id, reason, result, revertedTasks, state, usage } = run;
   const cost = isNothing(usage) ? null : costText(usage);
   return {
     run: id,
@@ -131,8 +131,7 @@ function rowOf(run: RunJson) {
       revertedTasks,
     }),
     file,
-    counts: runCountsText({ counts, state, ...present({ revertedTasks }) }),
-    ...present({ workCounts: run.workCounts && runCountsText(run) }),
+    counts: runCountsText(run),
     cost,
     ...present({ wholeCost: wholeCostText(wholeCostOf(run)) }),
     branch: remainingBranch(run),
@@ -155,11 +154,11 @@ function followRow({ checks, comments, ...status }: FollowStatus) {
 }
 
 function headOf(run: RunJson): string {
-  const { cost, wholeCost } = rowOf(run);
+  const { cost, counts, wholeCost } = rowOf(run);
   const { into = null, pullRequest = null } = run.result ?? {};
   const landed = into ?? pullRequest;
   const parts = [
-    runCountsText(run) || 'no tasks',
+    counts || 'no tasks',
     wholeCost ?? cost ?? [],
     landed === null ? [] : `landed: ${asData(landed)}`,
     landedPartText(run) ?? [],

@@ -28,8 +28,7 @@ export function RunList(): JSX.Element {
 }
 
 function RunRow({ run }: { run: RunEntry }): JSX.Element {
-  const { createdAt, id, title } = run;
-  const { completed, total } = run.work ?? run;
+  const { completed, createdAt, id, title, total } = run;
   const isShown = id === foot.value?.runId;
   const details = [
     id === null ? 'tasks without a run' : title !== null && id,

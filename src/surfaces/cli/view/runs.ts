@@ -22,7 +22,7 @@ import { closingLines } from '#views/fixed-issues.ts';
 import { followStateText } from '#views/follow.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '#views/history.ts';
 import { incidentFacts } from '#views/incidents.ts';
-import { resumeArguments, runCountsText, shownQueue } from '#views/interruption.ts';
+import { resumeArguments, runCountsText } from '#views/interruption.ts';
 import { countItems, isClaimed } from '#views/item-report.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import { describeCriterion, reportParts } from '#views/report.ts';
@@ -159,7 +159,7 @@ export function historyLines(
   const facts = factsOf(run, tasks, options.now).flatMap(([name, value]) =>
     value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
   );
-  const queue = shownQueue(run);
+  const { queue = null } = run;
   const goal = goalLines(run, tasks, options);
   const { backlog, folded, messages, problems, unchecked } = reportParts(run.goal, tasks, { run });
   return [
@@ -300,16 +300,17 @@ function nextLines(steps: readonly Step[], { command }: Pick<RunViewOptions, 'co
 
 /** The lines that announce a run that was started or resumed in a detached process. */
 export function detachedLines(
-  { counts, id }: RunJson,
+  run: RunJson,
   options: Pick<RunViewOptions, 'command'> & { readonly verb: 'started' | 'resumed' },
 ): readonly string[] {
+  const { id } = run;
   const steps: readonly Step[] = [
     ['inspect', `runs show ${id}`],
     ['watch', `runs watch ${id}`],
     ['stop', `stop ${id}`],
   ];
   return [
-    `${options.verb} run ${id} in the background (${counted(totalOf(counts), 'task')})`,
+    `${options.verb} run ${id} in the background (${counted(totalOf(workCountsOf(run)), 'task')})`,
     ...nextLines(steps, options),
   ];
 }

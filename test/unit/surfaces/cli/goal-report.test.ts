@@ -5,6 +5,8 @@ import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { bodyOf, titleOf } from '#integrations/pull-request/description.ts';
 import { hasSucceeded, outcomeOf, type RunReport, reportJson } from '#runs/host/report.ts';
+import { publicRun } from '#runs/read/public-run.ts';
+import { summaryOf as summaryOfRun } from '#surfaces/api/run-handle.ts';
 import { entryOf } from '#surfaces/board/run-list.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
 import { decidedLines, listedLines } from '#surfaces/cli/view/review.ts';
@@ -157,10 +159,14 @@ test('a narrow terminal gets whole words of a report, and the whole result in th
   ]);
 });
 
-test('the released counts of the board and of MCP include the tester', () => {
+test('JSON, the API, the board and MCP count only the work of a run', () => {
   const run = { ...RUN, counts: { ...RUN.counts, completed: 4 }, workCounts: { ...RUN.counts, completed: 3 } };
-  expect(entryOf(run, undefined)).toMatchObject({ total: 4, completed: 4, work: { total: 3, completed: 3 } });
-  expect(listAnswer([run]).data.runs).toMatchObject([{ counts: '4 completed', workCounts: '3 completed' }]);
+  expect(entryOf(run, undefined)).toMatchObject({ total: 3, completed: 3 });
+  expect(listAnswer([run]).data.runs).toMatchObject([{ counts: '3 completed' }]);
+  for (const shown of [publicRun(run), summaryOfRun(run)]) {
+    expect(shown.counts.completed).toBe(3);
+    expect(shown).not.toHaveProperty('workCounts');
+  }
 });
 
 test('the page, JSON, the list of runs and the record of a task have the same facts', () => {
