@@ -1,4 +1,5 @@
 import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '../limits/tasks.ts';
+import { lastChars } from '../values/text.ts';
 
 /** Space reserved for the truncation notice. */
 const NOTICE_CHARS = 64;
@@ -82,11 +83,6 @@ export class PendingOutput {
     const lines = text.slice(lineStart);
     return lineStart > 0 && lines.trim() !== '' ? lines : lastChars(text, MAX_PROGRESS_CHARS);
   }
-}
-
-/** Never starts with the second half of a surrogate pair, which UTF-8 cannot encode. */
-export function lastChars(text: string, maxChars: number): string {
-  return text.slice(-maxChars).replace(/^[\udc00-\udfff]/, '');
 }
 
 /** The line that replaces `count` characters of output. */

@@ -20,7 +20,7 @@ export function plain(text: string): string {
     .join(' ')
     .replace(SEPARATORS, ' ')
     .replace(INVISIBLE, '')
-    .replace(/\p{Cs}/gu, '\uFFFD');
+    .toWellFormed();
 }
 
 /** What remains of a line that carriage returns overwrite. */

@@ -6,6 +6,16 @@ export function clip(text: string, limit: number): string {
   return text.slice(0, isFirstHalf ? limit - 1 : limit);
 }
 
+/** The last `limit` UTF-16 code units of `text`. Like `clip`, it never splits a character. */
+export function lastChars(text: string, limit: number): string {
+  return text.length <= limit ? text : text.slice(text.length - limit).replace(/^\p{Cs}/u, '');
+}
+
+/** Cuts `text` to at most `limit` bytes of UTF-8. Like `clip`, it never splits a character. */
+export function clipBytes(text: string, limit: number): string {
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(limit)).read);
+}
+
 /** `text` in at most `limit` UTF-16 code units, with an ellipsis if it is cut. */
 export function shortened(text: string, limit: number): string {
   return text.length <= limit ? text : `${clip(text, limit - 1)}…`;
@@ -50,8 +60,7 @@ export function withoutMiddle(text: string, limit: number): string {
   const excess = text.length - limit;
   if (excess <= 0) return text;
   const head = Math.floor(limit / 8);
-  const tail = text.slice(head + excess).replace(/^[\udc00-\udfff]/, '');
-  return `${clip(text, head)}\n[${excess} characters omitted]\n${tail}`;
+  return `${clip(text, head)}\n[${excess} characters omitted]\n${lastChars(text, limit - head)}`;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { WebSocket } from 'ws';
 import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
+import { clipBytes } from '#base/values/text.ts';
 
 /** Our WebSocket close codes (4000-4999 are free for applications). A code never gets another meaning. */
 const CLOSE_CODES: Partial<Record<ErrorCode, number>> = {
@@ -31,7 +32,7 @@ for (const [code, closeCode] of Object.entries(CLOSE_CODES)) ERROR_CODES.set(clo
 /** Closes the link after everything sent has arrived, and says why. Resolves once it is closed; never rejects. */
 export function closeWith(socket: WebSocket, error: SwarmError): Promise<void> {
   if (socket.readyState === socket.CLOSED) return Promise.resolve();
-  socket.close(CLOSE_CODES[error.code] ?? OTHER_CLOSE_CODE, asReason(error.message));
+  socket.close(CLOSE_CODES[error.code] ?? OTHER_CLOSE_CODE, clipBytes(error.message, MAX_REASON_BYTES));
   const timer = setTimeout(() => socket.terminate(), CLOSE_GRACE_MS);
   return new Promise((resolve) => {
     socket.once('close', () => {
@@ -47,11 +48,4 @@ export function errorOfClose(code: number, reason: Buffer): SwarmError {
   const known = ERROR_CODES.get(code);
   if (known !== undefined) return new SwarmError(known, text || `connection closed with code ${code}`, { code });
   return new SwarmError('NOT_RUNNING', `connection lost (${text || `code ${code}`})`, { code });
-}
-
-/** Cut between characters, so that the reason stays valid UTF-8. */
-function asReason(message: string): string {
-  let reason = message;
-  while (Buffer.byteLength(reason) > MAX_REASON_BYTES) reason = [...reason].slice(0, -1).join('');
-  return reason;
 }

@@ -1,7 +1,7 @@
 /** Shortens an agent's message to the limit of an output without changing the result that it reports. */
 import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
-import { discardedIn, discardedLine, lastChars } from '#base/shell/output.ts';
-import { shortened } from '#base/values/text.ts';
+import { discardedIn, discardedLine } from '#base/shell/output.ts';
+import { lastChars, shortened } from '#base/values/text.ts';
 import { joinedConcerns, MAX_COMMIT_CHARS, type Outline, type OutlinedSection, outlineOf } from './final-message.ts';
 
 /**

@@ -1,5 +1,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { absolutePath } from '#base/shell/program.ts';
+import { clipBytes } from '#base/values/text.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 
 /** Variables that a hook gets about its task and the swarm. */
@@ -125,19 +126,6 @@ export function hookEnvironment(context: HookContext, inherited: Readonly<Record
       `the text of task ${context.TASK_ID} contains a NUL character, which is not allowed in environment variables; remove it`,
     );
   }
-  const bytes = Buffer.from(context.TASK, 'utf8');
-  const isLong = bytes.length > MAX_TASK_BYTES;
-  const TASK = isLong ? wholeCharacters(bytes.subarray(0, MAX_TASK_BYTES)) : context.TASK;
-  return { variables: { ...inherited, ...context, TASK }, taskFile: isLong ? context.TASK : undefined };
-}
-
-/** Decodes `bytes` without a character that is cut off at the end. */
-function wholeCharacters(bytes: Buffer): string {
-  let end = bytes.length;
-  // Continuation bytes of UTF-8 are 10xxxxxx: step back to the first byte of the character.
-  while (end > 0 && ((bytes[end - 1] ?? 0) & 0b1100_0000) === 0b1000_0000) end -= 1;
-  const lead = bytes[end - 1] ?? 0;
-  const length = lead < 0x80 ? 1 : lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  const isWhole = end - 1 + length === bytes.length;
-  return bytes.subarray(0, isWhole ? bytes.length : end - 1).toString('utf8');
+  const TASK = clipBytes(context.TASK, MAX_TASK_BYTES);
+  return { variables: { ...inherited, ...context, TASK }, taskFile: TASK === context.TASK ? undefined : context.TASK };
 }

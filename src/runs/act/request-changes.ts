@@ -63,8 +63,7 @@ export function reviewMessages(
   const messages: string[] = [];
   for (const comment of comments) {
     const { quote: _quote, ...unquoted } = comment;
-    // The log cannot store half of a surrogate pair.
-    const text = lineCommentText(isHeldBack(task) ? unquoted : comment).replaceAll(/\p{Cs}/gu, '\uFFFD');
+    const text = lineCommentText(isHeldBack(task) ? unquoted : comment);
     if (text.length > MAX_NOTE_CHARS) throw tooLong(comment, text.length);
     const joined = `${messages.at(-1)}\n\n${text}`;
     if (messages.length > 0 && joined.length <= MAX_NOTE_CHARS) messages[messages.length - 1] = joined;

@@ -1,10 +1,10 @@
 /** Finds the failures in the whole output of a command, and then shortens that output. */
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
-import { discardedLine, lastChars } from '#base/shell/output.ts';
+import { discardedLine } from '#base/shell/output.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { OutputEnds, saveOutput } from '#base/state/saved-output.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
-import { firstItems, shortened, withoutMiddle } from '#base/values/text.ts';
+import { firstItems, lastChars, shortened, withoutMiddle } from '#base/values/text.ts';
 import type { WholeOutput } from '#consensus/tasks/queue/merge-policy.ts';
 import { MAX_FEEDBACK_CHARS } from '#prompts/blocks.ts';
 import { Pauses } from '../git/changes.ts';

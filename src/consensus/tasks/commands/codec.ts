@@ -52,6 +52,7 @@ import {
 /** Commands are stored as MessagePack with plain maps, readable from other languages. */
 const packr = new Packr({ useRecords: false, variableMapSize: true, int64AsType: 'number' });
 
+/** Takes any text: msgpackr writes a lone surrogate, which UTF-8 cannot encode, as U+FFFD. */
 export function encodeEnvelope(envelope: command.Envelope): Uint8Array {
   return packr.pack(envelope);
 }

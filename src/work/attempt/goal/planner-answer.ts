@@ -33,7 +33,7 @@ export function tasksSchema(agents: readonly string[], optionalKeys: readonly st
 const text = z
   .string({ error: ({ input }) => (input === undefined ? 'is missing' : 'must be a string') })
   .refine((value) => value.trim() !== '', 'is empty')
-  .refine((value) => !/[\0\p{Cs}]/u.test(value), 'contains a NUL character or half of a surrogate pair');
+  .refine((value) => !value.includes('\0'), 'contains a NUL character');
 
 /** The schema of a task's id, which may be a number, as in a task file. */
 const id = z.preprocess((value) => (typeof value === 'number' ? String(value) : value), text);

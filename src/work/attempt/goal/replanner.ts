@@ -56,8 +56,7 @@ function read(answer: ExecutionResult, setting: RoleSetting, offer: AgentOffer):
     ...assignmentErrors(parsed.tasks, offer, currentAgent),
   ];
   if (errors.length > 0) return { errors };
-  const summary =
-    typeof said === 'string' ? shortened(said.replaceAll(/\p{Cs}/gu, '\uFFFD').trim(), MAX_NOTE_CHARS) : '';
+  const summary = typeof said === 'string' ? shortened(said.trim(), MAX_NOTE_CHARS) : '';
   return toOutcome(summary, [...proposed, ...listOmittedRepairs(proposed, setting)]);
 }
 

@@ -1,10 +1,11 @@
 import { MAX_PROGRESS_CHARS } from '#base/limits/tasks.ts';
-import { lastChars, PendingOutput } from '#base/shell/output.ts';
+import { PendingOutput } from '#base/shell/output.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
+import { lastChars } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { HOOK_OUTPUT_LEVEL, OUTPUT_SOURCE_LEVEL, USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';

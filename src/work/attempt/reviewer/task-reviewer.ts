@@ -5,7 +5,7 @@ import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { isGitRefusal } from '#base/shell/git-errors.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
-import { shortened } from '#base/values/text.ts';
+import { lastChars, shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { usageAt } from '#consensus/tasks/commands/level.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
@@ -257,9 +257,7 @@ function failureOf(answer: ReviewAnswer): NoVerdict {
 
 function endOf(answer: string): string {
   const text = answer.trim();
-  if (text.length <= MAX_QUOTED_CHARS) return text;
-  // The cut may have split a surrogate pair.
-  return `…${text.slice(-MAX_QUOTED_CHARS).replace(/^\p{Cs}/u, '')}`;
+  return text.length <= MAX_QUOTED_CHARS ? text : `…${lastChars(text, MAX_QUOTED_CHARS)}`;
 }
 
 function escalated(reason: string): ReviewOutcome {

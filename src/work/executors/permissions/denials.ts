@@ -41,8 +41,7 @@ export class Denials {
   /** Records a denied command. `cause` says why a grant would not allow it, if the executor knows a reason. */
   add(command: string, cause?: string): void {
     if (command.trim() === '') return;
-    const isLong = command.length > MAX_GRANTED_CHARS;
-    const stored = (isLong ? `${clip(command, MAX_GRANTED_CHARS)}…` : command).replaceAll(/\p{Cs}/gu, '\uFFFD');
+    const stored = command.length > MAX_GRANTED_CHARS ? `${clip(command, MAX_GRANTED_CHARS)}…` : command;
     this.#commands.delete(stored);
     this.#commands.set(stored, this.#causeOf(command, cause));
     const [oldest] = this.#commands.keys();

@@ -94,11 +94,8 @@ export function answerSchemaOf({
   );
 }
 
-/** A trimmed string. Lone surrogates are replaced, because JSON can encode them and the log cannot store them. */
-const text = z
-  .string()
-  .catch('')
-  .transform((value) => value.replaceAll(/\p{Cs}/gu, '\uFFFD').trim());
+/** A trimmed string; empty for any other value. */
+const text = z.string().trim().catch('');
 
 /** The structured result of a task. It is parsed leniently, because not every model provider enforces a schema. */
 const reportSchema = z.object({

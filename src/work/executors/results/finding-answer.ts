@@ -118,7 +118,7 @@ function toSubject(draft: DraftReport): FindingSubject | undefined {
   return Object.keys(about).length === 0 ? undefined : about;
 }
 
-/** An agent's text as the log takes it: limited, and without the lone surrogates that JSON allows. Undefined if it is empty. */
+/** An agent's text within the limit of the log. Undefined if it is empty. */
 export function toStatement(whole: string | undefined): string | undefined {
-  return whole ? shortened(whole.replaceAll(/\p{Cs}/gu, '\uFFFD'), MAX_STATEMENT_CHARS) : undefined;
+  return whole ? shortened(whole, MAX_STATEMENT_CHARS) : undefined;
 }

@@ -62,7 +62,7 @@ test.each([
   { why: 'no prompt', output: withTask({ prompt: undefined }), error: 'tasks[0].prompt is missing' },
   { why: 'a blank criterion', output: withTask({ acceptance: [' '] }), error: 'tasks[0].acceptance[0] is empty' },
   { why: 'one dependency', output: withTask({ dependsOn: 'b' }), error: 'dependsOn must be a list of strings' },
-  { why: 'half a character', output: withTask({ title: '\ud83c' }), error: 'half of a surrogate pair' },
+  { why: 'a NUL character', output: withTask({ title: 'a\0' }), error: 'contains a NUL character' },
   {
     why: 'too many tasks',
     output: JSON.stringify({ tasks: Array(MAX_PLANNED_TASKS + 1).fill(TASK) }),

@@ -66,12 +66,9 @@ export class Updates {
     return this.#running.size > 0;
   }
 
-  /** The text since the latest tool call. JSON can encode half of a surrogate pair, and the log cannot. */
+  /** The text since the latest tool call. */
   get text(): string {
-    return this.#message.text
-      .replaceAll(/\p{Cs}/gu, '\uFFFD')
-      .replaceAll(JOINED_STOP, '\n')
-      .trim();
+    return this.#message.text.replaceAll(JOINED_STOP, '\n').trim();
   }
 
   /** Whether the latest call with this id has ended. */

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
 import { runBash } from '#base/shell/bash.ts';
 import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
+import { lastChars } from '#base/values/text.ts';
 import { runConfined } from '../../../sandbox/confine.ts';
 import { authorizeCommand, type CommandAccess, type ShellGrant, shellNote } from '../../permissions/shell-grant.ts';
 import { type AgentTool, defineTool } from './tool.ts';
@@ -51,6 +52,6 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
 /** Shortens long output to its end, where errors are usually reported. */
 function tail(output: string): string {
   if (output.length <= MAX_OUTPUT_CHARS) return output.trimEnd();
-  const cut = output.slice(-MAX_OUTPUT_CHARS).replace(/^[\udc00-\udfff]/, '');
+  const cut = lastChars(output, MAX_OUTPUT_CHARS);
   return `[${output.length - cut.length} earlier characters omitted]\n${cut.trimEnd()}`;
 }

@@ -281,3 +281,13 @@ describe('untrusted bytes', () => {
     expect([events, log.machine.appliedIndex]).toEqual([[], 1]);
   });
 });
+
+test.each([
+  { why: 'a short text, which msgpackr encodes itself', start: 'a' },
+  { why: 'a long text, which Node encodes', start: 'a'.repeat(100) },
+])('half a character is stored as U+FFFD in $why', ({ start }) => {
+  const comment = (text: string) => ({ at: 1, body: { kind: 'comment', taskId: 'a', by: 'ann', text } }) as const;
+  expect(encodeEnvelope(comment(`${start}\ud83d 👩 \udc69`))).toEqual(
+    encodeEnvelope(comment(`${start}\uFFFD 👩 \uFFFD`)),
+  );
+});

@@ -17,7 +17,7 @@ test('the latest distinct commands are kept, and those that the log cannot hold 
   expect(denied.at(-4)).toBe('ls 99');
   expect(ungrantable).toEqual([
     { command: `${'x'.repeat(MAX_GRANTED_CHARS)}…`, cause: expect.stringContaining('longer than') },
-    { command: 'a\uFFFD', cause: expect.stringContaining('invalid Unicode') },
+    { command: 'a\uD800', cause: expect.stringContaining('invalid Unicode') },
     { command: 'make', cause: 'still denied' },
   ]);
 });

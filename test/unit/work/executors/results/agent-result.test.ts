@@ -21,8 +21,8 @@ test.each([
   },
   {
     why: 'a question',
-    answer: { text: '', structured: { status: 'question', summary: 'Two ways.', reason: 'Which\ud800?' } },
-    ending: { output: 'Two ways.\n\nQUESTION: Which\uFFFD?', result: { status: 'question', summary: 'Which\uFFFD?' } },
+    answer: { text: '', structured: { status: 'question', summary: 'Two ways.', reason: 'Which?' } },
+    ending: { output: 'Two ways.\n\nQUESTION: Which?', result: { status: 'question', summary: 'Which?' } },
   },
   {
     why: 'a marker in the summary, which does not decide',
