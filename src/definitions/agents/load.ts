@@ -77,7 +77,7 @@ export async function rereadAgentFile({ source }: AgentDefinition) {
 /** Non-blocking, because opening a named pipe would wait for its writer. */
 const READ = constants.O_RDONLY | constants.O_NONBLOCK;
 
-async function readBounded(path: string): Promise<Uint8Array> {
+async function readBounded(path: string): Promise<Buffer> {
   try {
     await using file = await open(path, READ);
     if (!(await file.stat()).isFile())
@@ -90,9 +90,9 @@ async function readBounded(path: string): Promise<Uint8Array> {
   }
 }
 
-/** Undefined for bytes that are not UTF-8. Guessing the encoding could change the scripts in the file. */
-function decode(bytes: Uint8Array): string | undefined {
-  return isUtf8(bytes) ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes) : undefined;
+/** The text with its byte order mark, which the linter reports. Undefined for bytes that are not UTF-8. */
+function decode(bytes: Buffer): string | undefined {
+  return isUtf8(bytes) ? bytes.toString() : undefined;
 }
 
 const NOT_UTF8 = {

@@ -1,7 +1,6 @@
-import { createReadStream } from 'node:fs';
-import { messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH } from '#base/limits/task-files.ts';
 import { sha256Of } from '#base/shell/digest.ts';
+import { readSourceFile } from '#base/shell/text-file.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { worktreeSpec } from '#consensus/tasks/task/directory.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -24,11 +23,10 @@ import type { Placed } from './values.ts';
  * @throws SwarmError `BAD_INPUT`
  */
 export async function readTaskText(path: string): Promise<string> {
-  const bytes = await readBounded(path);
-  if (bytes.byteLength > MAX_TASK_FILE_BYTES) {
-    throw unreadable(path, `file exceeds the maximum size of ${MAX_TASK_FILE_BYTES} bytes; split it into several runs`);
-  }
-  return withoutCrLineEnds(decoded(path, bytes));
+  // Standard input may be non-blocking, which fails a synchronous read, or a socket, which Linux cannot open by name.
+  const input = path === '-' || path === '/dev/stdin' ? process.stdin : undefined;
+  const limit = { maxBytes: MAX_TASK_FILE_BYTES, remedy: 'split it into several runs' };
+  return withoutCrLineEnds(await readSourceFile({ cwd: '.', file: path, kind: 'task file', input, ...limit }));
 }
 
 /**
@@ -154,53 +152,4 @@ function unknownCapability(id: string, { text, at }: Placed, known: readonly str
 function noneHasAll(spec: TaskSpec): string {
   const names = spec.requires.map(quoted).join(', ');
   return `no agent in this swarm has all the capabilities that task ${quoted(spec.id)} requires (${names}); split the task, or add an agent`;
-}
-
-/** Stops reading once the limit is exceeded, because the size of a pipe is unknown. */
-async function readBounded(path: string): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  try {
-    // Standard input may be non-blocking, which fails a synchronous read, or a socket, which Linux cannot open by name.
-    for await (const chunk of path === '-' || path === '/dev/stdin' ? process.stdin : createReadStream(path)) {
-      chunks.push(chunk);
-      length += chunk.length;
-      if (length > MAX_TASK_FILE_BYTES) break;
-    }
-  } catch (error) {
-    throw unreadable(path, reasonOf(error));
-  }
-  return Buffer.concat(chunks);
-}
-
-/** PowerShell writes UTF-16 with a byte order mark. */
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
-}
-
-function decoded(path: string, bytes: Uint8Array): string {
-  try {
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
-  } catch (error) {
-    // The decoder reports invalid UTF-8 as a TypeError.
-    if (!(error instanceof TypeError)) throw error;
-    throw unreadable(path, 'not valid UTF-8; save it as UTF-8, or specify the path of a task file');
-  }
-}
-
-function reasonOf(error: unknown): string {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  return REASONS[code] ?? `cannot read the file (${messageOf(error)})`;
-}
-
-const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file; specify the path of a task file',
-  ENOTDIR: 'no such file; a component of the path is not a directory',
-  EISDIR: 'is a directory; specify the path of a task file',
-  EACCES: 'permission denied',
-};
-
-function unreadable(path: string, reason: string): SwarmError {
-  return new SwarmError('BAD_INPUT', `${path}: ${reason}`, { file: path });
 }

@@ -139,7 +139,7 @@ export class PullRequests {
     const chosen = all.find(
       ({ filename }) => all.length === 1 || /^pull[_-]request[_-]template(?:\.|$)/i.test(filename ?? ''),
     );
-    const body = chosen?.body?.replace(/^\uFEFF/, '').trimEnd() ?? '';
+    const body = chosen?.body?.trim() ?? '';
     return body.length <= MAX_TEMPLATE_CHARS ? body : '';
   }
 

@@ -3,9 +3,11 @@ import { closeSync, fstatSync, readFileSync, statSync, writeSync } from 'node:fs
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { externalError, ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
+import { encodeLike } from '#base/shell/encoding.ts';
 import { openSync, rmSync } from '#base/shell/files.ts';
+import { decodeSourceFile, fileTooLarge, type SourceFile } from '#base/shell/text-file.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
-import { checkSize, decode, type Marker, type SourceFile, type TextEdit } from './source.ts';
+import type { Marker, TextEdit } from './source.ts';
 import type { WriteBack } from './write-back.ts';
 
 /** An editor that saves by replacing the file can discard the change, so it is written again, up to this limit. */
@@ -62,16 +64,18 @@ function edit(source: SourceFile, editOf: (text: string) => TextEdit | undefined
   const file = openSync(path, 'r+');
   try {
     const { mode, size } = fstatSync(file);
-    checkSize(source, size);
+    if (size > source.maxBytes) throw fileTooLarge(source);
     const bytes = readFileSync(file);
-    const { byteAt, encode, text } = decode(source.file, bytes);
+    const text = decodeSourceFile(source.file, bytes);
     const change = editOf(text);
     if (change === undefined) return false;
     // Parsing takes long enough for another program to save the file.
     if (!readFileSync(path).equals(bytes)) return true;
-    const [start, end, inserted] = [byteAt(change.at), byteAt(change.at + change.length), encode(change.text)];
-    if (inserted.length === end - start) writeSync(file, inserted, 0, inserted.length, start);
-    else writeWhole(path, Buffer.concat([bytes.subarray(0, start), inserted, bytes.subarray(end)]), mode & 0o777);
+    const head = text.slice(0, change.at);
+    const edited = encodeLike(bytes, head + change.text + text.slice(change.at + change.length));
+    const [start, end] = [encodeLike(bytes, head).length, encodeLike(bytes, head + change.text).length];
+    if (edited.length === bytes.length) writeSync(file, edited, start, end - start, start);
+    else writeWhole(path, edited, mode & 0o777);
     return true;
   } finally {
     closeSync(file);

@@ -1,8 +1,10 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { MAX_TASK_FILE_BYTES } from '#base/limits/task-files.ts';
+import { encodeLike } from '#base/shell/encoding.ts';
 import { git } from '#base/shell/git.ts';
+import { readSourceFile } from '#base/shell/text-file.ts';
 import { withoutCrLineEnds } from '#definitions/agents/line-ends.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
@@ -10,7 +12,7 @@ import { secretWarning } from '#views/secrets.ts';
 import { hasSchemaComment, type SchemaTarget, withSchemaComment } from '../editors/schema-comment.ts';
 import type { PruneResult } from './apply.ts';
 import type { ImportPlan } from './plan.ts';
-import { type ParsedSource, readSource } from './source.ts';
+import type { ParsedSource } from './source.ts';
 import type { Source } from './sources.ts';
 import { intoTaskFile, type WorkspaceChoice } from './task-file.ts';
 
@@ -54,7 +56,7 @@ export async function importToFile(
   const absolute = resolve(cwd, path);
   const target = { cwd, file: path, maxBytes: MAX_TASK_FILE_BYTES, remedy: 'specify a task file' };
   const isUpdate = mode !== 'preview' && existsSync(absolute);
-  const before = isUpdate ? withoutCrLineEnds((await readSource(target)).text) : undefined;
+  const before = isUpdate ? withoutCrLineEnds(await readSourceFile(target)) : undefined;
   const imported = intoTaskFile(parsed, {
     before,
     defaults,
@@ -67,7 +69,7 @@ export async function importToFile(
   // An existing file without the comment is the user's choice.
   const pointsToSchema = writes && (before === undefined || hasSchemaComment(before));
   const text = pointsToSchema ? withSchemaComment(imported.text, { file: absolute, project }) : imported.text;
-  if (writes && text !== before) writeWhole(absolute, text, 0o644);
+  if (writes && text !== before) saveTaskFile(absolute, text);
   const shared = workspace === undefined && plan.added.length > 0 ? sharedCheckoutWarning(cwd) : [];
   const unverified = hasVerify || plan.added.length === 0 ? [] : unverifiedWarning(source);
   return {
@@ -78,6 +80,11 @@ export async function importToFile(
     hasTasks,
     warnings: [secretWarning(plan.added) ?? [], shared, unverified].flat(),
   };
+}
+
+/** Writes a task file. One that exists keeps its encoding. */
+function saveTaskFile(path: string, text: string): void {
+  writeWhole(path, existsSync(path) ? encodeLike(readFileSync(path), text) : text, 0o644);
 }
 
 /** The warning for imported tasks whose work no command will verify. */

@@ -1,6 +1,4 @@
-import { createReadStream, statSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { plain } from '#base/shell/plain-text.ts';
@@ -112,89 +110,6 @@ export function idFrom(text: string): string {
 export function slugOf(text: string): string {
   const latin = text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
   return latin.replace(/[^a-z0-9]+/g, '-').replace(/^-|-$/g, '');
-}
-
-/** The text of a file without its byte order mark, with the means to edit the file. */
-export interface SourceText {
-  readonly text: string;
-  /** Returns the file offset of the character at `offset` in `text`. */
-  byteAt(offset: number): number;
-  /** Converts a text to the encoding of the file. */
-  encode(text: string): Buffer;
-}
-
-/** A file to read, and the size that it may have. */
-export interface SourceFile {
-  readonly cwd: string;
-  /** Absolute, or relative to `cwd`. Messages show it as given. */
-  readonly file: string;
-  readonly maxBytes: number;
-  /** What to do about a larger file. */
-  readonly remedy: string;
-  /** Read instead of the file. */
-  readonly input?: NodeJS.ReadableStream | undefined;
-}
-
-/**
- * Reads a text file. A regular file that is too large is not read at all, and a pipe or device only up to the limit.
- *
- * @throws SwarmError BAD_INPUT when it cannot be read, is too large, or is not text
- */
-export async function readSource(source: SourceFile): Promise<SourceText> {
-  const { cwd, file, input } = source;
-  const path = resolve(cwd, file);
-  const chunks: Buffer[] = [];
-  let length = 0;
-  try {
-    if (input === undefined) checkSize(source, statSync(path).size);
-    for await (const chunk of input ?? createReadStream(path)) {
-      length += chunk.length;
-      checkSize(source, length);
-      chunks.push(chunk);
-    }
-  } catch (error) {
-    if (error instanceof SwarmError) throw error;
-    const reason = isCode(error, 'EISDIR') ? 'is a directory; specify a file' : messageOf(error);
-    throw invalidFile(file, isCode(error, 'ENOENT', 'ENOTDIR') ? 'no such file' : reason);
-  }
-  return decode(file, Buffer.concat(chunks));
-}
-
-/** @throws SwarmError BAD_INPUT if a file of `bytes` bytes is too large. */
-export function checkSize({ file, maxBytes, remedy }: SourceFile, bytes: number): void {
-  if (bytes > maxBytes) throw invalidFile(file, `file exceeds the limit of ${maxBytes / 2 ** 20} MiB; ${remedy}`);
-}
-
-function invalidFile(file: string, reason: string): SwarmError {
-  return new SwarmError('BAD_INPUT', `${file}: ${reason}`, { file });
-}
-
-/** Decodes UTF-8, or UTF-16 with a byte order mark. @throws SwarmError BAD_INPUT if the bytes are not text. */
-export function decode(path: string, bytes: Buffer): SourceText {
-  const invalid = (reason: string): SwarmError => invalidFile(path, reason);
-  const { encoding, bomBytes } = encodingOf(bytes);
-  let text: string;
-  try {
-    text = new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes.subarray(bomBytes));
-  } catch {
-    throw invalid('invalid UTF-8; save the file as UTF-8');
-  }
-  if (text.includes('\0'))
-    throw invalid(
-      'contains NUL characters (a binary file, or UTF-16 without a byte order mark); save the file as UTF-8',
-    );
-  const encode = (part: string): Buffer => {
-    if (encoding === 'utf-8') return Buffer.from(part);
-    const units = Buffer.from(part, 'utf16le');
-    return encoding === 'utf-16be' ? units.swap16() : units;
-  };
-  return { text, encode, byteAt: (offset) => bomBytes + encode(text.slice(0, offset)).length };
-}
-
-function encodingOf([first, second, third]: Buffer): { readonly encoding: string; readonly bomBytes: number } {
-  if (first === 0xff && second === 0xfe) return { encoding: 'utf-16le', bomBytes: 2 };
-  if (first === 0xfe && second === 0xff) return { encoding: 'utf-16be', bomBytes: 2 };
-  return { encoding: 'utf-8', bomBytes: first === 0xef && second === 0xbb && third === 0xbf ? 3 : 0 };
 }
 
 /** The maximum number of problems listed in one error message. */

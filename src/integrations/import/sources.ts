@@ -2,6 +2,7 @@ import { realpathSync, statSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
 import { ifMissing, orElse, SwarmError } from '#base/errors/errors.ts';
 import { MAX_CHECKLIST_BYTES, MAX_IMPORT_BYTES, MAX_TASK_MASTER_BYTES } from '#base/limits/imports.ts';
+import { readSourceFile, type SourceFile } from '#base/shell/text-file.ts';
 import type { RetryOptions } from '#base/time/service-retry.ts';
 import { present } from '#base/values/present.ts';
 import type { Problem } from '#definitions/task-file/problems.ts';
@@ -15,7 +16,7 @@ import type { ProposalReader } from './github.ts';
 import { readGithub, type Selection } from './github.ts';
 import type { Proposal, ProposalState } from './proposal.ts';
 import { readProposal } from './proposal.ts';
-import { type Marker, type ParsedSource, readSource, type SourceFile, throwIfProblems } from './source.ts';
+import { type Marker, type ParsedSource, throwIfProblems } from './source.ts';
 import { itemsOfTaskMaster, taskMasterMarker } from './task-master.ts';
 import { locateTaskMaster } from './task-master-project.ts';
 import { toolNamed } from './tool.ts';
@@ -118,7 +119,7 @@ async function parseNamedFile(
 }
 
 async function parseFile(source: SourceFile, parse: (text: string) => Parsed): Promise<ParsedSource> {
-  const { text } = await readSource(source);
+  const text = await readSourceFile(source);
   const { problems, ...parsed } = parse(text);
   throwIfProblems(source.file, text, problems);
   return { ...parsed, file: source.file };

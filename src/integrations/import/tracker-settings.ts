@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_TRACKER_SETTINGS_BYTES } from '#base/limits/imports.ts';
-import { decode } from './source.ts';
+import { decodeSourceFile } from '#base/shell/text-file.ts';
 
 /**
  * Reads a settings file of an issue tracker with `parse`. Returns undefined if it does not exist. `flag` is the option
@@ -15,7 +15,7 @@ export function readSettings(path: string, parse: (text: string) => unknown, fla
     if (!stats.isFile() || stats.size > MAX_TRACKER_SETTINGS_BYTES) {
       throw new Error(`not a file of at most ${MAX_TRACKER_SETTINGS_BYTES} bytes`);
     }
-    return parse(decode(path, readFileSync(path)).text);
+    return parse(decodeSourceFile(path, readFileSync(path)));
   } catch (error) {
     if (isCode(error, 'ENOENT', 'ENOTDIR')) return undefined;
     const [cause] = messageOf(error).split('\n');

@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { ifCode, ifSwarmError, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { encodingOf } from '#base/shell/encoding.ts';
 import { isWithin, mkdirSync, refusedLink, rmdirSync, rmSync } from '#base/shell/files.ts';
 import { type GitOptions, git } from '#base/shell/git.ts';
 import { trustFolder } from '#base/state/user-folder.ts';
@@ -78,7 +79,8 @@ export function firstSymlink(directory: string, path: string): string | undefine
 }
 
 /**
- * Reads a text file. Returns undefined if it does not exist.
+ * Reads a text file with its byte order mark, which the manifest records and edits keep. Returns undefined if it
+ * does not exist.
  *
  * @throws SwarmError BAD_INPUT if it is not a regular file: reading a device or a pipe might never finish.
  */
@@ -87,12 +89,12 @@ export function textOf(path: string): string | undefined {
   if (kind === undefined) return undefined;
   if (!kind.isFile()) throw new SwarmError('BAD_INPUT', `${path} is not a regular file. Nothing was written`);
   const bytes = readFileSync(path);
-  return bytes.toString(isUtf16(bytes) ? 'utf16le' : 'utf8');
+  return bytes.toString(settingsEncodingOf(bytes));
 }
 
-/** Claude Code accepts little-endian UTF-16 with a byte order mark, which Windows PowerShell writes. */
-function isUtf16(bytes: Uint8Array): boolean {
-  return bytes[0] === 0xff && bytes[1] === 0xfe;
+/** The encoding of a file. Besides UTF-8, Claude Code accepts only the little-endian UTF-16 of Windows PowerShell. */
+function settingsEncodingOf(bytes: Uint8Array): BufferEncoding {
+  return encodingOf(bytes) === 'utf-16le' ? 'utf16le' : 'utf8';
 }
 
 /** A change whose `path` is absolute. */
@@ -153,7 +155,7 @@ function write({ path, after, mode }: FileChange): void {
   // Uses the default mode, unlike the directories of a swarm, which only their owner can access.
   mkdirSync(dirname(path), { recursive: true });
   const known = existsSync(path) ? statSync(path).mode & 0o777 : FILE_MODE;
-  const encoded = existsSync(path) && isUtf16(readFileSync(path)) ? Buffer.from(after, 'utf16le') : after;
+  const encoded = existsSync(path) ? Buffer.from(after, settingsEncodingOf(readFileSync(path))) : after;
   writeWhole(path, encoded, mode === undefined ? known : known | mode);
 }
 

@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { fetchWithProxy } from '#base/shell/proxy.ts';
+import { readLimited } from '#base/shell/read-limited.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { tryGh } from '../import/gh.ts';
 import { nodesOf, PAGE_SIZE, queryNumbered } from '../import/github-issues.ts';
@@ -107,21 +108,16 @@ async function download(upload: Upload, links: readonly URL[], { environment, gh
   if (link === undefined) return missing('GitHub displays no picture for it');
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   const signal = AbortSignal.any([timeout, gh.retry?.signal ?? timeout]);
-  const chunks: Uint8Array[] = [];
+  let bytes: Buffer | undefined;
   try {
     const response = await fetchWithProxy(link.href, { redirect: 'manual', signal }, environment);
-    let size = 0;
-    for await (const chunk of response.body ?? []) {
-      size += chunk.length;
-      if (size > MAX_PICTURE_MIB * 2 ** 20) return missing(`it has more than ${MAX_PICTURE_MIB} MiB`);
-      chunks.push(chunk);
-    }
+    bytes = response.body === null ? Buffer.of() : await readLimited(response.body, MAX_PICTURE_MIB * 2 ** 20);
+    if (bytes === undefined) return missing(`it has more than ${MAX_PICTURE_MIB} MiB`);
     if (!response.ok) return missing(`${link.host} has answered with HTTP ${response.status}`);
   } catch {
     // The message of the error may have the link.
     return missing(`${link.host} ${timeout.aborted ? 'has not answered in time' : 'is unreachable'}`);
   }
-  const bytes = Buffer.concat(chunks);
   const [extension] = Object.entries(SIGNATURES).find(([, start]) => start.test(bytes.toString('latin1', 0, 12))) ?? [];
   return extension === undefined ? missing('it is not a PNG, JPEG, GIF or WebP file') : { ...upload, bytes, extension };
 }

@@ -1,13 +1,10 @@
 /** Reads and records what the user asks for: a goal, a specification file, or both. */
 
-import { createReadStream } from 'node:fs';
-import { resolve } from 'node:path';
-import { addAbortSignal } from 'node:stream';
-import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
+import { invalidFile, readSourceFile } from '#base/shell/text-file.ts';
 import { shortened } from '#base/values/text.ts';
 import { excerptOf } from '#consensus/tasks/goal/specification.ts';
-import { decode } from '#integrations/import/source.ts';
 import type { UserReply } from '#prompts/planner.ts';
 import type { GoalRequest, PlanDraft } from './goal-plan.ts';
 import { withKeys } from './plan-file.ts';
@@ -76,33 +73,19 @@ export function checkedText(text: string | undefined, what: keyof typeof EXAMPLE
   if (typeof text !== 'string' || text.trim() === '') {
     throw invalid(`is empty; describe the change, for example "${EXAMPLES[what]}"`);
   }
-  if (/[\0\p{Cs}]/u.test(text)) throw invalid('contains a NUL character or half of a surrogate pair; remove it');
+  if (text.includes('\0')) throw invalid('contains a NUL character; remove it');
   if (Buffer.byteLength(text) > MAX_SPECIFICATION_BYTES) throw invalid(TOO_LONG);
   return text.trim();
 }
 
-const TOO_LONG = `exceeds the limit of ${MAX_SPECIFICATION_BYTES / 1024} KiB; plan one part at a time`;
+const REMEDY = 'plan one part at a time';
+const TOO_LONG = `exceeds the limit of ${MAX_SPECIFICATION_BYTES / 1024} KiB; ${REMEDY}`;
 
 /** The text of a specification file, with Unix line endings. @throws SwarmError BAD_INPUT if it is unreadable, empty or too long. */
 export async function readSpecification(path: string, { signal, stdin }: GoalRequest, cwd: string): Promise<string> {
-  const invalid = (reason: string) => new SwarmError('BAD_INPUT', `${path}: ${reason}`, { file: path });
-  const chunks: Buffer[] = [];
-  let length = 0;
-  try {
-    const stream =
-      stdin !== undefined && (path === '-' || path === '/dev/stdin') ? stdin : createReadStream(resolve(cwd, path));
-    for await (const chunk of signal === undefined ? stream : addAbortSignal(signal, stream)) {
-      chunks.push(chunk);
-      length += chunk.length;
-      // The size of a pipe is unknown.
-      if (length > MAX_SPECIFICATION_BYTES) break;
-    }
-  } catch (error) {
-    if (isCode(error, 'ENOENT', 'ENOTDIR')) throw invalid('no such file');
-    throw invalid(isCode(error, 'EISDIR') ? 'is a directory; specify a text file' : messageOf(error));
-  }
-  if (length > MAX_SPECIFICATION_BYTES) throw invalid(`the specification ${TOO_LONG}`);
-  const text = decode(path, Buffer.concat(chunks)).text.replaceAll(/\r\n?/g, '\n').trim();
-  if (text === '') throw invalid('the specification is empty; describe the change in it');
+  const input = path === '-' || path === '/dev/stdin' ? stdin : undefined;
+  const source = { cwd, file: path, input, maxBytes: MAX_SPECIFICATION_BYTES, remedy: REMEDY };
+  const text = (await readSourceFile(source, signal)).replaceAll(/\r\n?/g, '\n').trim();
+  if (text === '') throw invalidFile(path, 'the specification is empty; describe the change in it');
   return text;
 }

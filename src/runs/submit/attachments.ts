@@ -4,9 +4,9 @@ import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { ifBadInput, isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_ATTACHMENT_BYTES } from '#base/limits/tasks.ts';
+import { decodeSourceFile } from '#base/shell/text-file.ts';
 import { asData } from '#base/values/text.ts';
 import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
-import { decode } from '#integrations/import/source.ts';
 import { asBlock, BLOCK_NOTICE } from '#prompts/blocks.ts';
 import { type ReadRuleSources, readRestrictions } from '#work/attempt/read-restrictions.ts';
 import { readKnownSecrets } from '#work/checks/held/known-secrets.ts';
@@ -82,7 +82,7 @@ async function readText(path: string, real: string): Promise<string> {
   if (found.isDirectory()) throw new SwarmError('BAD_INPUT', `${path} is a directory; list its files`);
   if (!found.isFile()) throw new SwarmError('BAD_INPUT', `${path} is not a regular file`);
   if (found.size > MAX_ATTACHMENT_BYTES) throw new SwarmError('BAD_INPUT', `${path} ${TOO_LARGE}`);
-  return decode(path, await readFile(real)).text;
+  return decodeSourceFile(path, await readFile(real));
 }
 
 function refusal(reason: string): SwarmError {

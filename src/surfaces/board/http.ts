@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type ErrorCode, RETRY_SAFETY, SwarmError } from '#base/errors/errors.ts';
 import { ISOLATION_HEADERS } from '#base/protocol/http-headers.ts';
+import { readLimited } from '#base/shell/read-limited.ts';
 import type { Refusal } from './guard.ts';
 import { LineStream } from './line-stream.ts';
 import type { Refused } from './wire.ts';
@@ -24,18 +25,12 @@ export async function readBody(request: IncomingMessage): Promise<unknown> {
   if (!/^application\/json\b/.test(request.headers['content-type'] ?? '')) {
     throw httpError(415, 'expected Content-Type application/json');
   }
-  const parts: Buffer[] = [];
-  let length = Number(request.headers['content-length'] ?? 0);
-  if (length > MAX_BODY_BYTES) throw tooLarge();
-  length = 0;
+  if (Number(request.headers['content-length'] ?? 0) > MAX_BODY_BYTES) throw tooLarge();
   // Keep the connection open for an error response.
-  for await (const part of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    length += part.length;
-    if (length > MAX_BODY_BYTES) throw tooLarge();
-    parts.push(part);
-  }
+  const bytes = await readLimited(request.iterator({ destroyOnReturn: false }), MAX_BODY_BYTES);
+  if (bytes === undefined) throw tooLarge();
   try {
-    const body: unknown = JSON.parse(Buffer.concat(parts).toString('utf8'));
+    const body: unknown = JSON.parse(bytes.toString());
     return typeof body === 'object' && body !== null ? body : {};
   } catch {
     throw httpError(400, 'the request body is not valid JSON');

@@ -62,9 +62,7 @@ const entrySchema = z.union([
  * @throws SwarmError DATA_FOREIGN if a newer release wrote the file.
  */
 export function readTranscriptFile(path: string): readonly TranscriptEntry[] | undefined {
-  const lines = readIfThere(path)
-    ?.replace(/^\uFEFF/, '')
-    .split(/\r\n?|\n/);
+  const lines = readIfThere(path)?.split(/\r\n?|\n/);
   if (lines === undefined) return undefined;
   const entries: TranscriptEntry[] = [];
   for (const [index, line] of lines.entries()) {

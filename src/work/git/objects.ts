@@ -33,6 +33,14 @@ export function withoutNul(text: string): string {
   return text.replaceAll('\0', '');
 }
 
+/**
+ * The text of a blob as parsers expect it: with LF line endings and no byte order mark. The output of git is decoded as a
+ * whole, so each blob still has its mark. That of UTF-16 has become two U+FFFD.
+ */
+export function normalizeBlobText(text: string): string {
+  return text.replace(/^(?:\uFEFF|\uFFFD{2})/, '').replace(/\r\n?/g, '\n');
+}
+
 export class Objects {
   readonly #place: Pick<RunPlace, 'repository'>;
   readonly #signal: AbortSignal | undefined;

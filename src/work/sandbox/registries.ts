@@ -1,5 +1,6 @@
 /** Finds the hosts of package registries in the settings of package managers. */
 import { basename, dirname, join } from 'node:path';
+import { decodeText } from '#base/shell/encoding.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { readSettings, UserDirectories, unique } from './paths.ts';
 
@@ -60,7 +61,7 @@ export function userRegistries(
   platform: NodeJS.Platform = process.platform,
 ): readonly string[] {
   const inFiles = settingsFiles(new UserDirectories(environment, platform)).flatMap(([file, name]) =>
-    registriesIn(name, readSettings(file)?.toString() ?? ''),
+    registriesIn(name, readSettings(file) ?? Buffer.of()),
   );
   // npm exports the settings of the project in which it runs a program, and those come from the repository.
   const own = Object.entries(environment).filter(([name]) => !(environment.npm_command && /^npm_config_/.test(name)));
@@ -71,11 +72,12 @@ export function registriesInVariables(environment: Environment): readonly string
   return Object.entries(environment).flatMap(([name, value = '']) => (VARIABLES.test(name) ? hostsIn(value) : []));
 }
 
-/** The registries in the text of a settings file. `name` is its file name, which determines the format. */
-export function registriesIn(name: string, text: string): readonly string[] {
+/** The registries in a settings file. `name` is its file name, which determines the format. */
+export function registriesIn(name: string, bytes: Uint8Array): readonly string[] {
   const [, setting] = SETTINGS.find(([names]) => names.test(name)) ?? [];
   if (setting === undefined) return [];
-  const active = name.endsWith('.xml') ? withoutXmlComments(text) : text.replace(/(^\uFEFF|[ \t][#;].*)/g, '');
+  const text = decodeText(bytes);
+  const active = name.endsWith('.xml') ? withoutXmlComments(text) : text.replace(/[ \t][#;].*/g, '');
   return unique([...active.matchAll(setting)].flatMap(([found]) => hostsIn(found)));
 }
 

@@ -18,7 +18,7 @@ export function readRegistryFile(path: string): RegistryFile | undefined {
   const bytes = isSettings ? readSettings(path) : undefined;
   if (bytes === undefined) return undefined;
   const sha256 = sha256Of(bytes);
-  return { path, sha256, hosts: registriesIn(basename(path), bytes.toString()) };
+  return { path, sha256, hosts: registriesIn(basename(path), bytes) };
 }
 
 /**

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { posix } from 'node:path';
 import { runGit } from '#base/shell/git.ts';
+import { normalizeBlobText } from '#work/git/objects.ts';
 import { isOmitted, omittedPaths } from '#work/git/omitted-paths.ts';
 
 interface Entry {
@@ -76,7 +77,7 @@ export class GitTree {
     const [, ...texts] = stdout.split(`${separator}\n`);
     for (const [at, path] of wanted.entries()) {
       const text = (texts[at] ?? '').slice(0, -1);
-      this.#texts.set(path, text.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'));
+      this.#texts.set(path, normalizeBlobText(text));
     }
   }
 }

@@ -2,6 +2,7 @@
 
 import { createReadStream } from 'node:fs';
 import { TextDecoder } from 'node:util';
+import { encodingOf } from '#base/shell/encoding.ts';
 import type { Checkout } from './checkout.ts';
 import { JunitReader } from './junit.ts';
 import { LineSplitter } from './lines.ts';
@@ -26,7 +27,7 @@ export async function readReportFile(
   let decoder: TextDecoder | undefined;
   let reader: ReportReader | undefined;
   for await (const chunk of createReadStream(path, { signal })) {
-    decoder ??= decoderFor(chunk);
+    decoder ??= new TextDecoder(encodingOf(chunk));
     const text = decoder.decode(chunk, { stream: true });
     if (reader === undefined && text.trim() === '') continue;
     reader ??= text.trimStart().startsWith('<') ? new JunitReader(checkout) : tapReader(checkout);
@@ -34,13 +35,6 @@ export async function readReportFile(
   }
   if (reader === undefined) throw new SyntaxError('the file is empty');
   return { format: reader instanceof JunitReader ? 'JUnit XML' : 'TAP', run: reader.end() };
-}
-
-function decoderFor(start: Buffer): TextDecoder {
-  if ((start[0] === 0xff && start[1] === 0xfe) || start[1] === 0) return new TextDecoder('utf-16le');
-  if ((start[0] === 0xfe && start[1] === 0xff) || start[0] === 0) return new TextDecoder('utf-16be');
-  const isLatin = /^<\?xml[^>]*encoding=["'](?:iso-8859-1|windows-1252)["']/i.test(start.toString('latin1', 0, 200));
-  return new TextDecoder(isLatin ? 'latin1' : 'utf-8');
 }
 
 function tapReader(checkout: Checkout): ReportReader {

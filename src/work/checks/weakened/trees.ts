@@ -1,7 +1,7 @@
 /** The files before and after the work on a task. They are read from git on demand, and never executed. */
 import { posix } from 'node:path';
 import { withParents } from '#base/values/relative-path.ts';
-import { type Entry, isFile, LINK_MODE, Objects } from '../../git/objects.ts';
+import { type Entry, isFile, LINK_MODE, normalizeBlobText, Objects } from '../../git/objects.ts';
 import { isOmitted, type OmittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import type { RunPlace } from '../../git/place.ts';
 
@@ -155,7 +155,7 @@ class Blobs {
   async load(ids: readonly (string | undefined)[]): Promise<void> {
     const missing = ids.filter((id): id is string => id !== undefined && !this.#texts.has(id));
     for await (const [id, text] of this.#objects.texts(missing, MAX_FILE_BYTES)) {
-      this.#texts.set(id, text.replace(/^(?:\uFEFF|\uFFFD{2})/, '').replace(/\r\n?/g, '\n'));
+      this.#texts.set(id, normalizeBlobText(text));
     }
     for (const id of missing) if (!this.#texts.has(id)) this.#texts.set(id, undefined);
   }

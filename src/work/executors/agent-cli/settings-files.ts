@@ -6,6 +6,7 @@ import { parse as parseJsonc } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import * as z from 'zod';
 import { ifMissing, isCode, messageOf } from '#base/errors/errors.ts';
+import { decodeText } from '#base/shell/encoding.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { Execution } from '../port.ts';
 import { settingsError } from '../results/causes.ts';
@@ -63,7 +64,7 @@ export function parseSettingsFile(text: string, path: string): Settings {
 /** Like `readSettingsFile`, for a file of any format. */
 export async function readSettingsText(path: string): Promise<string> {
   try {
-    return (await readFile(path, 'utf8')).replace(/^\uFEFF/, '');
+    return decodeText(await readFile(path));
   } catch (error) {
     if (isCode(error, 'ENOENT', 'ENOTDIR')) return '';
     throw unreadable(path, error);

@@ -234,7 +234,7 @@ export function isGitHead(text: string): boolean {
  */
 function commandsOf(text: string): string | undefined {
   try {
-    const commands = (parseTree(text.replace(/^\uFEFF/, ''))?.children ?? []).flatMap(({ children = [] }) => {
+    const commands = (parseTree(text)?.children ?? []).flatMap(({ children = [] }) => {
       const [key, value] = children;
       if (value === undefined || !COMMAND_KEYS.has(String(key?.value))) return [];
       const json = JSON.stringify(getNodeValue(value));

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isCode } from '#base/errors/errors.ts';
+import { decodeText } from '#base/shell/encoding.ts';
 import { cp } from '#base/shell/files.ts';
 import { type GitRun, gitFolderOf, runGit } from '#base/shell/git.ts';
 import { COPY_OPTIONS } from '../isolation/shared-files.ts';
@@ -40,7 +41,7 @@ export async function copyIncluded(
   }
   if (ignored.length > MAX_CHECKED_FILES) return [];
   const missing: string[] = [];
-  for (const pattern of patternsOf(await readFile(file, 'utf8'))) {
+  for (const pattern of patternsOf(decodeText(await readFile(file)))) {
     const exclude = `--exclude=${pattern}`;
     const copied =
       ignored.length > 0 && (await list(['--literal-pathspecs', ...others, exclude, '--', ...ignored])).length > 0;
@@ -72,6 +73,6 @@ export async function findNamedFiles(
 }
 
 function patternsOf(text: string): readonly string[] {
-  const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
+  const lines = text.split(/\r?\n/);
   return lines.map((line) => line.trimEnd()).filter((line) => line !== '' && !/^[#!]/.test(line));
 }

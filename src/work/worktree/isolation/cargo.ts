@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import * as z from 'zod/mini';
+import { decodeText } from '#base/shell/encoding.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
@@ -78,10 +79,10 @@ async function settingsIn(directories: readonly string[], key: Key): Promise<rea
   const seen = new Set<string>();
   const settings: Setting[] = [];
   for (let file = pending.shift(); file !== undefined; file = pending.shift()) {
-    const text = readSettings(file)?.toString();
-    if (text === undefined || seen.has(canonical(file))) continue;
+    const bytes = readSettings(file);
+    if (bytes === undefined || seen.has(canonical(file))) continue;
     seen.add(canonical(file));
-    const config = await parseConfig(text);
+    const config = await parseConfig(decodeText(bytes));
     // Cargo may accept a file that this parser rejects, and any directory could be in it.
     const value = config === undefined ? '/' : config.build?.[key];
     if (value !== undefined) settings.push({ value, base: dirname(dirname(file)) });
@@ -100,7 +101,7 @@ async function settingsIn(directories: readonly string[], key: Key): Promise<rea
 async function parseConfig(text: string): Promise<z.infer<typeof configSchema> | undefined> {
   const { parse, TomlError } = await import('smol-toml');
   try {
-    return configSchema.safeParse(parse(text.replace(/^\uFEFF/, ''), { integersAsBigInt: 'asNeeded' })).data;
+    return configSchema.safeParse(parse(text, { integersAsBigInt: 'asNeeded' })).data;
   } catch (error) {
     if (error instanceof TomlError) return undefined;
     throw error;

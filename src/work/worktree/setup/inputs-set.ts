@@ -1,6 +1,7 @@
 /** Collects the inferred inputs of `setup`. All paths are relative to the top of the checkout. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { decodeText } from '#base/shell/encoding.ts';
 import { countBefore } from '#base/values/sorted.ts';
 import { type Table, tableAt } from '#base/values/table.ts';
 import { mayMean } from '#consensus/tasks/machine/glob.ts';
@@ -66,9 +67,9 @@ export class InputSet {
   read(directory: string, name: string): string {
     if (!this.has(directory, name)) return '';
     this.files.add(posix.join(directory, name));
-    const text = readFileSync(join(this.#root, directory, name), 'utf8');
+    const text = decodeText(readFileSync(join(this.#root, directory, name)));
     if (text.includes('\0')) throw new UnknownInputs(`${posix.join(directory, name)} is not UTF-8`);
-    return text.replace(/^\uFEFF/, '');
+    return text;
   }
 
   /** Reads and adds a file as `read` does, and parses it. @throws UnknownInputs if `parse` throws. */

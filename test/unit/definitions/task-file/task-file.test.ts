@@ -377,17 +377,17 @@ describe('the file on disk', () => {
 
   test.each([
     { why: 'missing', name: 'none.yaml', told: 'no such file; specify the path of a task file' },
-    { why: 'under a file', name: 'bom.yaml/x', told: 'no such file; a component of the path is not a directory' },
+    { why: 'under a file', name: 'bom.yaml/x', told: 'no such file; specify the path of a task file' },
     { why: 'a folder', name: 'folder', told: 'is a directory; specify the path of a task file' },
     {
       why: 'not UTF-8',
       name: 'latin.yaml',
-      told: 'not valid UTF-8; save it as UTF-8, or specify the path of a task file',
+      told: 'invalid UTF-8; save the file as UTF-8',
     },
     {
       why: 'too large',
       name: 'huge.yaml',
-      told: 'file exceeds the maximum size of 4194304 bytes; split it into several runs',
+      told: 'file exceeds the limit of 4 MiB; split it into several runs',
     },
   ])('$why', async ({ name, told }) => {
     const path = join(folder, name);

@@ -126,7 +126,7 @@ describe('registries', () => {
       hosts: ['a.test'],
     },
   ])('$name names $hosts', ({ hosts, name, text }) => {
-    expect(registriesIn(name, text)).toEqual(hosts);
+    expect(registriesIn(name, Buffer.from(text))).toEqual(hosts);
   });
 
   test("those of a project's .npmrc, which npm exports, are not the user's", () => {

@@ -2,6 +2,7 @@ import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_VOTERS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { decodeText } from '#base/shell/encoding.ts';
 import { stateAround } from '#base/state/user-folder.ts';
 import { present } from '#base/values/present.ts';
 import {
@@ -330,7 +331,7 @@ function compareResults(before: string, after: string, _options: unknown, comman
 
 /** @throws SwarmError BAD_INPUT with the line and column of the error. */
 function readResult(file: string) {
-  const read = readJsonText(readGiven(file, 'result').toString('utf8'), comparableSchema);
+  const read = readJsonText(decodeText(readGiven(file, 'result')), comparableSchema);
   if (read.ok) return read.value;
   throw new SwarmError('BAD_INPUT', `${file}:${read.line}:${read.column}: not a "bench --json" result: ${read.why}`);
 }

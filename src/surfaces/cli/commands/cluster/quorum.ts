@@ -1,6 +1,7 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_VOTERS } from '#base/limits/tasks.ts';
+import { decodeText } from '#base/shell/encoding.ts';
 import { durationText } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
 import { counted } from '#base/values/text.ts';
@@ -170,7 +171,7 @@ function ask<T>(options: ReachOptions, question: (manager: QuorumManager) => Pro
 
 /** @throws SwarmError BAD_INPUT with the place of what is wrong. */
 function readPlan(file: string): Plan {
-  const read = readJsonText(readGiven(file, 'plan').toString('utf8'), planSchema);
+  const read = readJsonText(decodeText(readGiven(file, 'plan')), planSchema);
   if (read.ok) return read.value;
   throw new SwarmError('BAD_INPUT', `${file}:${read.line}:${read.column}: invalid plan: ${read.why}`);
 }
