@@ -56,7 +56,7 @@ export class Successor implements InstancePlugin {
 
   onApplied(_index: number, events: readonly TaskEvent[]): void {
     for (const event of events) {
-      if (event.type === 'instance' || event.type === 'level' || event.type === 'resumed') this.onRestored();
+      if (event.type === 'instance' || event.type === 'resumed') this.onRestored();
       if (event.type === 'run') this.#look(event.runId);
     }
   }

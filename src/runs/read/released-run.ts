@@ -5,8 +5,8 @@ import { logIndex, TERM_ZERO } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { CommandOf, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { keyOfRun, readReleasedRun } from '#swarm/data-dir/run-folder.ts';
 import { encodeSettings } from '../record/settings.ts';
@@ -33,7 +33,7 @@ export function adoptionOf(project: ProjectPlace, folder: SwarmFolder): CommandO
   return { kind: 'start-run', key, name: worktrees?.run ?? key, taken: [], plan, adopt: true };
 }
 
-/** Applies the adoption to a copy of the state, so that the run can be read without changing its log. */
+/** Applies the raise and the adoption to a copy of the state, so that the run can be read without changing its log. */
 export function adoptInMemory(machine: TaskMachine, adoption: CommandOf<'start-run'>, at: number): void {
   if (machine.runs.size > 0) return;
   const apply = (body: TaskCommand): number => {
@@ -42,6 +42,6 @@ export function adoptInMemory(machine: TaskMachine, adoption: CommandOf<'start-r
     invariant(result.ok, `${body.kind} must succeed in a log without runs`);
     return index;
   };
-  apply({ kind: 'raise-level', level: RUN_LEVEL });
+  apply({ kind: 'raise-level', level: LATEST_LEVEL });
   apply({ kind: 'stop-run', runId: adoption.name, fence: apply(adoption) });
 }

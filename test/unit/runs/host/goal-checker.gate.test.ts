@@ -1,5 +1,5 @@
 /** How the host of a run has its goal checked, also after a resumption. */
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { decideTask } from '#runs/act/decide.ts';
@@ -103,6 +103,36 @@ test('a blocked task continues with its uncommitted work and that of its new pre
   await project.run(writePlan());
   expect(repository.git('show', 'main:seen.txt')).toBe('0\n1\n2\n3\n4');
   expect(filesOnMain()).toContain('draft.txt');
+});
+
+test.each([
+  { why: 'gets the whole goal from its task file', hasFile: true },
+  { why: 'keeps what was stored if its task file is gone', hasFile: false },
+])('a run that was stored with a reduced goal $why, and lands on a target that has moved', async ({ hasFile }) => {
+  const { filesOnMain, project, repository, writePlan } = await openGoal();
+  const specification = 'The port is 8080.';
+  const criteria = [{ id: 'c1', text: 'connect.txt exists.', coveredBy: ['connect'], area: 'files' }];
+  const file = writePlan({ criteria, specification, tasks: [task('connect')] });
+  const planned = await project.plan(file);
+  // This is how a swarm of log level 8 has stored the run.
+  const { specification: _attached, ...whole } = planned.goal;
+  const goal = { ...whole, criteria: whole.criteria.map(({ id, text }) => ({ id, text })) };
+  project.work.set('connect', FAILS);
+  await (await project.host({ ...planned, attachments: specification, goal })).report;
+
+  project.work.delete('connect');
+  const prompts: string[] = [];
+  project.work.set('check', (assignment) => {
+    prompts.push(assignment.prompt);
+    return TESTER(assignment);
+  });
+  repository.commit({ 'mine.txt': 'mine\n' });
+  if (!hasFile) rmSync(file);
+  const { run } = await project.resume();
+  expect(run).toMatchObject({ state: 'finished', goal: { status: 'met' } });
+  expect(run.plannedGoal.criteria[0].area).toBe(hasFile ? 'files' : undefined);
+  expect(prompts).toEqual([expect.stringContaining(specification)]);
+  expect(filesOnMain()).toEqual(['base.txt', 'connect.txt', 'mine.txt']);
 });
 
 test('an unmet goal lands only when the user accepts it', async () => {
