@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { appendFileSync } from '#base/shell/files.ts';
 import { tolerate } from '#base/time/request-retry.ts';
@@ -15,7 +14,6 @@ import {
   readSeen,
 } from '#swarm/data-dir/claude-session.ts';
 import { runFolders } from '#swarm/data-dir/discovery.ts';
-import { readIfThere } from '#swarm/data-dir/files.ts';
 import { hasLostHost, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import { interruptionLine } from '#views/interruption.ts';
 import {
@@ -47,26 +45,15 @@ export async function onSessionStart(input: HookInput, started: Session): Promis
     forgetSession(session.folder);
     await tolerate(() => holdOwnEntries(input, session, claimantIn(session, input)));
   }
-  const interruptions = runFolders(session.project)
+  const notices = runFolders(session.project)
     .filter(hasLostHost)
     .map((folder) => `Tell the user: ${interruptionLine({ id: keyOfRun(folder) })}.`);
-  const notices = hasOutdatedHooks(session) ? [...interruptions, OUTDATED_HOOKS] : interruptions;
   const lines = await swarmLines(session).catch((error: unknown) => {
     // After a reboot the swarm is down too.
     if (notices.length > 0 && error instanceof SwarmError && error.code !== 'DATA_FOREIGN') return [];
     throw error;
   });
   return { kind: 'context', event: 'SessionStart', text: [...lines, ...notices].join('\n') };
-}
-
-const OUTDATED_HOOKS =
-  'Tell the user: the raft-manager hooks in .claude/settings.json are outdated. Other agents can be given entries of the task list that are started, blocked or deleted, all subagents are one holder in MCP, and the post hook of a stopped subagent runs late or never. Run "raft-manager init" and restart Claude Code.';
-
-/** Whether the project has the hooks of release 0.7.0 or earlier. Those of the plugin are updated with it. */
-function hasOutdatedHooks({ environment, project }: Session): boolean {
-  const settings = readIfThere(join(environment.CLAUDE_PROJECT_DIR ?? project.project, '.claude/settings.json')) ?? '';
-  const isOld = settings.includes('raft-manager hook') && !/"matcher":\s*"[^"]*TaskUpdate/.test(settings);
-  return isOld && environment.CLAUDE_PLUGIN_ROOT === undefined;
 }
 
 /** Sets the holder of the entries that the session has started or given an owner. */

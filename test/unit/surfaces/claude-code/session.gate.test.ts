@@ -89,16 +89,6 @@ describe('a session that starts', () => {
     expect(contextOf((await play.hook(START)).said)).not.toContain('Task changes since this session was last active');
   });
 
-  test.each([
-    { why: 'is told what the hooks of 0.7.0 lack', matcher: 'Agent|Task', isTold: true },
-    { why: 'is told nothing about current hooks', matcher: 'TaskUpdate', isTold: false },
-  ])('$why', async ({ isTold, matcher }) => {
-    const play = openPlayground();
-    const hooks = { PreToolUse: [{ matcher, hooks: [{ type: 'command', command: 'raft-manager hook' }] }] };
-    play.write('.claude/settings.json', JSON.stringify({ hooks }));
-    expect(/outdated.*raft-manager init/.test(JSON.stringify(await play.hook(START)))).toBe(isTold);
-  });
-
   test('before its swarm receives nothing', async () => {
     expect(await openPlayground().hook(START)).toEqual({ exitCode: 0, stderr: '', said: undefined });
   });
