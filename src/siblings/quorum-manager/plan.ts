@@ -1,6 +1,5 @@
 import type { Configuration } from '#base/protocol/state.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import type { MembershipChange } from '#swarm/members/membership.ts';
 import { isHealthy, isPresumedDead, type Observation, votersIn } from './observer.ts';
 import { SUSPECT_PHI } from './phi-accrual.ts';
 import type { Policy } from './policy.ts';
@@ -84,7 +83,7 @@ function describeRoleChange(ids: readonly NodeId[], role: 'voter' | 'learner'): 
   return ids.length === 1 ? `${ids[0]} becomes a ${role}` : `${ids.join(' and ')} become ${role}s`;
 }
 
-function changesOf(promoted: readonly NodeId[], demoted: readonly NodeId[]): readonly MembershipChange[] {
+function changesOf(promoted: readonly NodeId[], demoted: readonly NodeId[]): PlanStep['changes'] {
   return [
     ...promoted.map((id) => ({ type: 'add-voter', id }) as const),
     ...demoted.map((id) => ({ type: 'add-learner', id }) as const),
@@ -135,7 +134,7 @@ export function rollbackTo(
   { voters }: Configuration,
   observations: readonly Observation[],
   bounds: Bounds,
-): { readonly changes: readonly MembershipChange[]; readonly voters: readonly NodeId[] } | undefined {
+): { readonly changes: PlanStep['changes']; readonly voters: readonly NodeId[] } | undefined {
   const present = votersIn(observations);
   const returning = voters.filter((id) => !present.includes(id));
   const leaving = present.filter((id) => !voters.includes(id));

@@ -6,7 +6,6 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { stateAround } from '#base/state/user-folder.ts';
 import { isId, type NodeId } from '#base/values/ids.ts';
 import { pack, unpack } from '#swarm/client/wire.ts';
-import type { MembershipChange } from '#swarm/members/membership.ts';
 import { type Adjustment, MAX_WEIGHT, MIN_WEIGHT, type Policy, STRATEGIES } from './policy.ts';
 
 /** Requests to the quorum manager, over the links of instances and clients. */
@@ -27,15 +26,7 @@ const beforeAfter = <T extends z.ZodType>(value: T) => z.object({ before: value,
 /** One membership change that is safe by itself. */
 const stepSchema = z.strictObject({
   changes: z
-    .array(
-      z
-        .strictObject({
-          // No plan removes members. The type is that of every change, as programs may compare with 'remove'.
-          type: z.enum(['add-voter', 'add-learner']) as z.ZodType<MembershipChange['type']>,
-          id,
-        })
-        .readonly(),
-    )
+    .array(z.strictObject({ type: z.enum(['add-voter', 'add-learner']), id }).readonly())
     .min(1)
     .readonly(),
   /** The voters after this step. */
