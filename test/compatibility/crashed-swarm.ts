@@ -37,7 +37,7 @@ export async function recordCrashedSwarm(release: Release, folder: string): Prom
   const state = join(folder, 'state');
   const ofNode = (name: string, file: string): string => join(state, 'swarm/nodes', name, file);
   writeFileSync(join(folder, 'helper.md'), AGENT);
-  await release.run(['hooks', 'allow', 'helper.md'], place);
+  await release.run(['trust', 'helper.md'], place);
   await release.run(['up', '--agent-file', 'helper.md'], place);
   const server = release.start(['mcp', '--session', 'recorded'], place);
   const reached = await withSwarm(release, state, async (swarm) => {

@@ -52,7 +52,7 @@ export async function recordEtcdSwarm(release: Release, folder: string): Promise
   try {
     mkdirSync(dirname(join(folder, ROLE_FILE)), { recursive: true });
     writeFileSync(join(folder, ROLE_FILE), '---\nname: raft-manager\ndescription: Manages\n---\nManage.\n');
-    await release.run(['hooks', 'allow', ROLE_FILE], place);
+    await release.run(['trust', ROLE_FILE], place);
     await release.run(['up', '--agents', '1', '--engine', etcd.engine], place);
     const facts = await withSwarm(release, join(folder, 'state'), async (swarm) => {
       await useLevel6(swarm, join(folder, 'state'));

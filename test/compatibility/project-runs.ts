@@ -87,7 +87,7 @@ async function runPlans(
 ): Promise<ProjectRunsFacts> {
   const place = placeOfRun(folder);
   createRepository(place.cwd, FILES);
-  await release.run(['hooks', 'allow', CODER_FILE], place);
+  await release.run(['trust', CODER_FILE], place);
   const start = (name: keyof typeof PLANS, ...options: readonly string[]) => {
     writeFileSync(join(folder, `${name}.yaml`), PLANS[name]);
     return release.start(['run', `../${name}.yaml`, ...WORKERS, ...options], place);

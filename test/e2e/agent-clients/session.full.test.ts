@@ -109,7 +109,7 @@ test('a person and an agent read what the hook of its file prints', async () => 
     '.claude/agents/elector.md',
     `---\nname: elector\ndescription: elects\n${hooks}---\nElect.\n`,
   );
-  await project.run(['hooks', 'allow', file]);
+  await project.run(['trust', file]);
   const call = use('Agent', { description: 'd', prompt: 'ELECT', subagent_type: 'elector', run_in_background: false });
   let heard = '';
   const { screen } = await openSession(project, ({ body: { messages } }) => {

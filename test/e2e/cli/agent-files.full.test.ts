@@ -75,7 +75,7 @@ describe('hooks of a file that comes from elsewhere', () => {
   test('they are allowed, run as written, and are asked for again after an edit', async () => {
     const project = openProject();
     const { agent, args } = withAgent(project);
-    expect(await project.run(['hooks', 'allow', agent])).toMatchObject({ exitCode: 0 });
+    expect(await project.run(['trust', agent])).toMatchObject({ exitCode: 0 });
     const { task, stderr } = await runOneTask(project, [...args, '--require-hooks']);
     expect(stderr).toBe('');
     expect(task.hooks).toEqual([

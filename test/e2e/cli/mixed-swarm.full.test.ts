@@ -40,7 +40,7 @@ test('a command in an agent file does no work before a person has allowed it', a
   const file = project.write('tasks.json', JSON.stringify({ tasks: [{ id: 'roses', prompt: 'prune' }] }));
   const run = ['run', file, '--agents', '1', '--agent-file', agent, '--json'];
   expect(await project.run(run)).toMatchObject({ stdout: '', stderr: expect.stringContaining('trust') });
-  expect((await project.run(['hooks', 'allow', agent])).stdout).toContain('gardener executor:\n  exec: bash agent.sh');
+  expect((await project.run(['trust', agent])).stdout).toContain('gardener executor:\n  exec: bash agent.sh');
   const { exitCode, stdout } = await project.run(run);
   expect(exitCode).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ tasks: [{ output: 'pruned' }] });

@@ -82,7 +82,7 @@ describe('a run with the packaged coder', () => {
     expect(project.repository.git('status', '--porcelain')).toBe('');
     await allGone(project);
     expect(readdirSync(join(project.folder, 'tmp'))).toEqual([]);
-    expect(await ok(project, ['hooks', 'allow', '.npmrc'])).toContain('sandbox hosts:\n  packages.test\nallowed: ');
+    expect(await ok(project, ['trust', '.npmrc'])).toContain('sandbox hosts:\n  packages.test\nallowed: ');
     expect(await ok(project, ['doctor', '--sandbox'])).toContain('the sandbox works');
   });
 

@@ -47,7 +47,7 @@ test('every command of a strict run is confined, up to its landing and its rever
   write(repository.top, { '.git/hooks/pre-commit': '#!/bin/bash\nbash probe git-hook\n' });
   chmodSync(join(repository.top, '.git/hooks/pre-commit'), 0o755);
   const agent = project.write('hooked.md', AGENT);
-  await cli('hooks', 'allow', agent);
+  await cli('trust', agent);
   const steps = { workspace: 'worktree', setup: 'bash probe setup', verify: 'bash probe verify; bash a.test.sh' };
   // The edited test makes its earlier version run too.
   const tasks = [{ id: 'a', run: "bash probe run; echo 'echo 1..1; echo ok 1 - a # edited' >a.test.sh" }];

@@ -45,7 +45,7 @@ describe('no process that starts a task has a key in its environment', () => {
       why: 'a hook that is tried by hand',
       async start(project) {
         const file = project.write('looker.md', AGENT);
-        await project.run(['hooks', 'allow', file]);
+        await project.run(['trust', file]);
         await project.run(['hooks', 'run', file, 'pre']);
       },
       ancestor: / hooks run /,
@@ -55,7 +55,7 @@ describe('no process that starts a task has a key in its environment', () => {
       async start(project) {
         mkdirSync(join(project.folder, '.claude/agents'), { recursive: true });
         const file = project.write('.claude/agents/looker.md', AGENT);
-        await project.run(['hooks', 'allow', file]);
+        await project.run(['trust', file]);
         const event = {
           hook_event_name: 'PreToolUse',
           session_id: 's',

@@ -37,7 +37,7 @@ export async function expectRoutingByCapability(agents: readonly AgentWithHooks[
   const lint = await project.run(['agents', 'lint', ...paths, '--json']);
   expect(lint).toMatchObject({ exitCode: 0, stderr: '' });
   expect(JSON.parse(lint.stdout)).toEqual({ files: agents.length, agents: agents.length, diagnostics: [] });
-  expect(await project.run(['hooks', 'allow', ...paths])).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(await project.run(['trust', ...paths])).toMatchObject({ exitCode: 0, stderr: '' });
   const specs = await Promise.all(
     agents.map(async ({ name, path, word }) => {
       const { capabilities } = await loadAgentFile(path);

@@ -61,7 +61,7 @@ export class BlockedRun {
     const { project } = this;
     const scripts = installScripts(project);
     const agent = writeAgentFile(project, scripts);
-    await ok(project, ['hooks', 'allow', agent]);
+    await ok(project, ['trust', agent]);
     project.write(`armed-${step}`, '');
     if (step === 'landing' || step === 'landed') project.write('finish', '');
     const workers = ['--agent-file', agent, ...executorOf(scripts), '--lease', '5s'];

@@ -136,7 +136,7 @@ export function executorOf({ agent }: Scripts): readonly string[] {
   return ['--executor', `exec: ${agent} {promptFile}`];
 }
 
-/** Writes an agent file with the post hook. `hooks allow` must accept it. */
+/** Writes an agent file with the post hook. `trust` must accept it. */
 export function writeAgentFile(project: Project, scripts: Scripts): string {
   const header = `name: writer\ndescription: writes\nhooks:\n  post: ${scripts['post-hook']}`;
   return project.write('writer.md', `---\n${header}\n---\nYou write files.\n`);

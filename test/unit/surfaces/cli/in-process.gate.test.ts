@@ -46,7 +46,7 @@ test('a command reads the given input', async () => {
 test('commands leave nothing to each other or to the test', async () => {
   const before = processState();
   const runHook = async ({ call, env, folder }: Project): Promise<void> => {
-    expect(await call(['hooks', 'allow', 'agent.md'])).toMatchObject({ exitCode: 0 });
+    expect(await call(['trust', 'agent.md'])).toMatchObject({ exitCode: 0 });
     const stdout = expect.stringContaining(`${env.HOME}\n`);
     expect(await call(['hooks', 'run', 'agent.md', 'pre'])).toMatchObject({ exitCode: 1, stdout });
     expect(readdirSync(join(folder, 'tmp'))).toEqual([]);

@@ -78,7 +78,7 @@ test('runs hooks only of files that were allowed, and asks again after an edit',
   const text = '---\nname: a\ndescription: b\nhooks:\n  pre: echo "pre of $TASK"\n---\n';
   const path = project.write('agent.md', text);
   expect(await project.call(['hooks', 'run', path, 'pre'])).toMatchObject({ exitCode: 2, stdout: '' });
-  expect((await project.call(['hooks', 'allow', path])).stdout).toContain('pre of $TASK');
+  expect((await project.call(['trust', path])).stdout).toContain('pre of $TASK');
   const ran = await project.call(['hooks', 'run', path, 'pre', '--task', 'it']);
   expect(ran).toMatchObject({ exitCode: 0, stdout: 'pre of it\n' });
   expect((await project.call(['hooks', 'list'])).stdout).toContain(path);
@@ -86,7 +86,7 @@ test('runs hooks only of files that were allowed, and asks again after an edit',
   const changed = await project.call(['hooks', 'run', path, 'pre']);
   expect(changed.exitCode).toBe(2);
   expect(changed.stderr).toContain('has changed since');
-  expect(await json({ run: project.call }, ['hooks', 'allow', path])).toMatchObject([
+  expect(await json({ run: project.call }, ['trust', path])).toMatchObject([
     { path, decision: 'allowed', hooks: { post: [] } },
   ]);
   expect(await json({ run: project.call }, ['hooks', 'run', path, 'pre'])).toMatchObject({
