@@ -12,7 +12,6 @@ export { type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.
 export type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 export type { ResultValues } from '#consensus/tasks/commands/result.ts';
 export type { Finding, FindingKind, FindingState, Severity, Witness } from '#consensus/tasks/findings/finding.ts';
-export type { Concern, OpenConcern } from '#consensus/tasks/findings/released.ts';
 export type {
   AgentChoice,
   CriterionVerdict,

@@ -4,7 +4,6 @@ import { plainLines } from '#base/shell/plain-text.ts';
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, oneLine, shortened } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import { type OpenConcern, openConcerns } from '#consensus/tasks/findings/released.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { legacyAnswer } from '#consensus/tasks/task/legacy-text.ts';
@@ -31,8 +30,6 @@ export interface TaskHistoryJson extends TaskJson {
 
 export interface RunHistory {
   readonly goal: GoalJson | null;
-  /** The concerns of agents that are still open. */
-  readonly concerns: readonly OpenConcern[];
   /** All that agents have noticed, including what is closed. */
   readonly findings: readonly Finding[];
   readonly run: RunJson;
@@ -54,7 +51,6 @@ export function describeRun({
 }): RunHistory {
   return {
     goal: run.goal ?? null,
-    concerns: openConcerns(tasks, run.goal),
     findings: listResultFindings(run.goal, tasks),
     run,
     tasks: tasks.map(describeTask),

@@ -23,7 +23,15 @@ export interface Break {
  * The intended differences from the latest release. Each has an upgrade step in the changelog. The list is emptied when
  * the next release is recorded.
  */
-const BREAKS: readonly Break[] = [];
+const BREAKS: readonly Break[] = [
+  {
+    name: '.concerns is gone',
+    in: ['exports', 'busy-swarm', 'project-runs', 'unattended-runs', 'backlog-runs', 'unfinished-runs'],
+    reason: 'The concerns of a run were an older form of its findings.',
+  },
+  { name: 'Concern is not exported', in: ['exports'], reason: 'These were the types of those concerns.' },
+  { name: '"remove" any more', in: ['exports'], reason: 'No plan of the quorum manager has ever removed a member.' },
+];
 
 /** The `differences` that no break explains. */
 export function unintended(comparison: Comparison, differences: readonly string[], breaks = BREAKS): readonly string[] {

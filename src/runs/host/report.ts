@@ -2,7 +2,6 @@
 
 import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
-import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import { isActive } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#consensus/tasks/task/task.ts';
@@ -142,7 +141,6 @@ export function reportJson(report: RunReport): unknown {
     ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks, pendingReverts: run.pendingReverts }),
     ...present({ landedPart: run.landedPart }),
     goal: run.goal ?? null,
-    concerns: openConcerns(tasks, run.goal),
     findings: listResultFindings(run.goal, tasks),
     ...rest,
     ...result,

@@ -1,7 +1,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
@@ -97,7 +96,6 @@ export class RunHandle implements Run {
     const tasks = await run.tasks();
     return {
       ...summaryOf(run.record),
-      concerns: openConcerns(tasks, run.record.goal),
       findings: collectFindings(tasks),
       tasks: tasks.map((task) => withVersion(task, tasks)),
     };

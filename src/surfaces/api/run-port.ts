@@ -2,7 +2,6 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import type { OpenConcern } from '#consensus/tasks/findings/released.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
@@ -112,8 +111,6 @@ export type RunSummary = Pick<
 };
 
 export interface RunStatus extends RunSummary {
-  /** What coders and reviewers have noticed, unless the tester has shown that it does not apply. */
-  readonly concerns: readonly OpenConcern[];
   /** All that agents have noticed, including what is closed. Abandoned and reverted tasks are left out. */
   readonly findings: readonly Finding[];
   /** The run's tasks in order of submission, with their ids as in the plan. */

@@ -32,7 +32,7 @@ export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
     ...toLines(sections),
     ...(folded.length === 0 ? [] : [{ heading: `not listed; ${see}`, items: folded }]),
   ];
-  const lists = Object.entries(releasedLists(sections, bySeverity(listResultFindings(goal, tasks)))).flatMap(
+  const lists = Object.entries(goalLists(sections, bySeverity(listResultFindings(goal, tasks)))).flatMap(
     ([key, all]) => {
       const rows = all.slice(0, key === 'criteria' ? MAX_CRITERIA : MAX_ITEMS).map(rowOf);
       const more = all.length > rows.length ? [{ text: `and ${all.length - rows.length} more; ${see}` }] : [];
@@ -73,17 +73,17 @@ function rowLine(row: ReportRow): string {
   return texts.map((text) => shortened(oneLine(text), MAX_TEXT_CHARS)).join(' Evidence: ');
 }
 
-type ReleasedRow = ReportRow & Partial<Pick<Finding, 'severity'>>;
+type GoalRow = ReportRow & Partial<Pick<Finding, 'severity'>>;
 
-/** The lists that `goal` has had since release 0.7.0 or earlier. They group findings by who has reported them. */
-function releasedLists(
+/** The lists of `goal`. They group findings by who has reported them. */
+function goalLists(
   sections: readonly ReportSection[],
   findings: readonly Finding[],
-): Record<string, readonly ReleasedRow[]> {
+): Record<string, readonly GoalRow[]> {
   const listed = (key: ReportSection['key']) => sections.flatMap((one) => (one.key === key ? one.items : []));
   const isDefect = (one: Finding): boolean => needsRepair(one) && one.state.role === 'tester';
   const others = findings.filter((one) => isOpenFinding(one) && !isDefect(one));
-  const findingRow = ({ evidence, raisedBy, severity, state, summary }: Finding): ReleasedRow => {
+  const findingRow = ({ evidence, raisedBy, severity, state, summary }: Finding): GoalRow => {
     const isConfirmed = state.is === 'reproduced' && state.role === 'tester' && raisedBy.role !== 'tester';
     const label = `${witnessName(raisedBy)}${isConfirmed ? ', confirmed by the tester' : ''}`;
     return { label, text: summary, ...present({ evidence }), ...(severity !== 'unrated' && { severity }) };
@@ -100,7 +100,7 @@ function releasedLists(
   };
 }
 
-function rowOf({ evidence, label, severity, status, text }: ReleasedRow) {
+function rowOf({ evidence, label, severity, status, text }: GoalRow) {
   const row = present({ id: label, status, severity, text: shortened(text, MAX_TEXT_CHARS) });
   return evidence ? { ...row, evidence: shortened(evidence, 2 * MAX_TEXT_CHARS) } : row;
 }

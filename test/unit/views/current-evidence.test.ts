@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { openConcerns } from '#consensus/tasks/findings/released.ts';
+import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
+import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { Evidence, Hold, Review } from '#consensus/tasks/task/evidence.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { runArchivesLines } from '#views/archived-files.ts';
@@ -163,14 +164,13 @@ test.each([
   { why: 'a review of revised work closes what it does not repeat', diff: 'revised', open: ['a#2'] },
   { why: 'a reviewer who was not given them closes nothing', diff: 'revised', isBlind: true, open: ['a#1', 'a#2'] },
   { why: 'a second review of the same work closes nothing', diff: REVIEW.diff, open: ['a#1', 'a#2'] },
-  { why: 'what the tester has reproduced stays open', diff: 'revised', confirmed: [['a#1']], open: ['a#1', 'a#2'] },
-])('concerns: $why', ({ confirmed = [], diff, isBlind, open }) => {
+])('concerns in an old log: $why', ({ diff, isBlind, open }) => {
   const reviews = [
     { ...REQUEST, concerns: ['Slow.', 'Racy.'] },
     { ...REVIEW, diff, concerns: ['Racy.'], ...(!isBlind && { restatesConcerns: true as const }) },
   ];
-  const check = { commit: 'c', tree: 't', uncovered: [], resolvedConcerns: [], confirmedConcerns: confirmed };
-  expect(openConcerns([mergedTask('a', { reviews })], { check }).map(({ id }) => id)).toEqual(open);
+  const concerns = findingsOfTask(mergedTask('a', { reviews })).filter(({ isChangeRequest }) => !isChangeRequest);
+  expect(concerns.filter(isOpenFinding).map(({ id }) => id)).toEqual(open);
 });
 
 test('the archives of many tasks get one line', () => {

@@ -74,7 +74,7 @@ test('a remaining defect leads the report of a run that succeeds, and each probl
   expect(text).toContain('criteria, but with 1 defect');
   expect(text).toContain('fix: broke; its work is kept on kept, or uncommitted in its worktree');
   expect(text.match(/\[.*/g)).toEqual(['[defect] Greets nobody.', '[unclassified] Slow.', '[unclassified] Colours.']);
-  expect(reportJson(report)).toMatchObject({ concerns: [{ confirmed: true, duplicates: [{ id: 'pack#3' }] }] });
+  expect(reportJson(report).findings[2]).toMatchObject({ id: 'pack#3', state: { is: 'duplicate', of: 'pack#2' } });
   expect(hasSucceeded(report)).toBe(true);
 });
 
@@ -92,27 +92,6 @@ test('a goal is not called met while a defect is being repaired', () => {
   log.check(0);
   expect(shown()[0]).toBe('goal met: 5 of 5 criteria');
   expect(runTable([log.run('r')], VIEW)[1]).toContain(' 2/2 ');
-});
-
-test.each([
-  { why: 'stays closed after its repair', isRepaired: true, confirmed: [], open: ['pack#2'] },
-  { why: 'is open if nothing has repaired it', isRepaired: false, confirmed: [], open: ['pack#1', 'pack#2'] },
-  {
-    why: 'is open if the last check confirms it',
-    isRepaired: true,
-    confirmed: [['pack#1']],
-    open: ['pack#1', 'pack#2'],
-  },
-])('the concern behind a defect that the last check omits $why', ({ confirmed, isRepaired, open }) => {
-  const found = { ...FOUND, resolvedConcerns: [] };
-  const defects = [{ summary: 'Slow.', evidence: '$ cli', concerns: ['pack#1'] }];
-  const first: TaskJson = {
-    ...CHECK,
-    result: { status: 'done', summary: '', check: { ...found, criteria: [], defects } },
-  };
-  const repair = { ...TASK, id: 'fix', merged: isRepaired, submittedIndex: first.submittedIndex + 1 };
-  const check = { ...found, task: 'check-2', confirmedConcerns: confirmed };
-  expect(describeRun(reportOf({ ...GOAL, check }, [WORK, first, repair])).concerns.map(({ id }) => id)).toEqual(open);
 });
 
 test('a report that exceeds the screen counts the met criteria, and keeps the defect', () => {
@@ -175,7 +154,7 @@ test('the page, JSON, the list of runs and the record of a task have the same fa
     /<h1>Greet<.*"bad"><strong>goal not met.*&lt;usage&gt;.*Slow.*Tasks/s,
   );
   for (const json of [reportJson(report), describeRun(report)])
-    expect(json).toMatchObject({ goal: GOAL, concerns: [{ id: 'pack#1' }] });
+    expect(json).toMatchObject({ goal: GOAL, findings: [{ id: 'pack#1' }, { id: 'pack#2' }] });
   expect(runTable([report.run], VIEW)[1]).toMatch(/goal unmet +Greet$/);
   expect(recordLines(CHECK).join('\n')).toMatch(/\[unmet\] greets: It greets\.\n +\$ cli/);
   expect(recordLines(WORK).join('\n')).toMatch(/open findings\n.*pack#1: Slow/);

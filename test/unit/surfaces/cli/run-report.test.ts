@@ -288,7 +288,6 @@ describe('the report', () => {
       run: 'release',
       state: 'finished',
       goal: null,
-      concerns: [],
       findings: [],
       budgetExhausted: exhausted,
       usage: NO_USAGE,
