@@ -45,9 +45,7 @@ const results = new Map<string, string>();
  */
 export function findBash(path: string): string {
   if (process.platform !== 'darwin') return 'bash';
-  const known = results.get(path) ?? firstStrictBash([...path.split(':'), ...MAC_FOLDERS]) ?? 'bash';
-  results.set(path, known);
-  return known;
+  return results.getOrInsertComputed(path, () => firstStrictBash([...path.split(':'), ...MAC_FOLDERS]) ?? 'bash');
 }
 
 /** The first `bash` in `folders` that ends at a failing test under `-e`. */

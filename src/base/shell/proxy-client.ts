@@ -7,7 +7,6 @@ const agents = new Map<string, ProxyAgent>();
 /** Uses the `fetch` of undici: that of Node is another version, which need not accept this dispatcher. */
 export function fetchThrough(proxy: string, url: URL, init: RequestInit): Promise<Response> {
   // Many proxies allow tunnels only to port 443, so plain HTTP is forwarded.
-  const dispatcher = agents.get(proxy) ?? new ProxyAgent({ uri: proxy, proxyTunnel: false });
-  agents.set(proxy, dispatcher);
+  const dispatcher = agents.getOrInsertComputed(proxy, () => new ProxyAgent({ uri: proxy, proxyTunnel: false }));
   return fetch(url, { ...(init as object), dispatcher }) as Promise<unknown> as Promise<Response>;
 }

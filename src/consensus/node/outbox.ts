@@ -43,9 +43,7 @@ export class Outbox {
   }
 
   #push(message: Message): void {
-    const frame = this.#ready.get(message.to);
-    if (frame === undefined) this.#ready.set(message.to, [message]);
-    else frame.push(message);
+    this.#ready.getOrInsert(message.to, []).push(message);
   }
 
   #isAwaited({ to, commitIndex }: CommitNotice): boolean {

@@ -271,9 +271,7 @@ export class Proposals<Result> {
   place(proposals: readonly Proposal<Result>[], firstIndex: LogIndex, term: Term): void {
     for (const proposal of proposals) if (proposal.stage !== 'settled') proposal.stage = 'placed';
     const batch = { term, firstIndex, proposals };
-    const rivals = this.#placed.get(firstIndex);
-    if (rivals === undefined) this.#placed.set(firstIndex, [batch]);
-    else rivals.push(batch);
+    this.#placed.getOrInsert(firstIndex, []).push(batch);
   }
 
   /** The term of the committed entry decides whose command it was. */

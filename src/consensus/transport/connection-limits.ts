@@ -193,8 +193,8 @@ export function createPendingConnections(onExcess: (address: RemoteAddress) => v
         return false;
       }
       open.set(address, count);
-      const sockets = waiting.get(address) ?? new Map<number, Socket>();
-      waiting.set(address, sockets.set(port, socket));
+      const sockets = waiting.getOrInsert(address, new Map());
+      sockets.set(port, socket);
       size += 1;
       socket.once('close', () => {
         forget(address, port);

@@ -58,11 +58,7 @@ export class BeadsGraph {
         issue,
         [...parents].flatMap((id) => issues.get(id) ?? []),
       );
-      for (const id of parents) {
-        const children = this.#children.get(id);
-        if (children === undefined) this.#children.set(id, [issue]);
-        else children.push(issue);
-      }
+      for (const id of parents) this.#children.getOrInsert(id, []).push(issue);
     }
   }
 

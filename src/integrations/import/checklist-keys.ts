@@ -66,10 +66,7 @@ function keysOf(roots: readonly Box[], problems: Problem[]): ReadonlyMap<string,
 function namesOf(boxes: readonly Box[]): ReadonlyMap<Box, string> {
   const namesakes = new Map<string, Box[]>();
   for (const box of boxes) {
-    const name = nameOf(box.text);
-    const known = namesakes.get(name);
-    if (known === undefined) namesakes.set(name, [box]);
-    else known.push(box);
+    namesakes.getOrInsert(nameOf(box.text), []).push(box);
   }
   const names = new Map<Box, string>();
   for (const [name, same] of namesakes) {

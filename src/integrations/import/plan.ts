@@ -178,11 +178,7 @@ function doubtfulMarks({ done }: ParsedSource, own: ReadonlyMap<string, KnownTas
 function blockedItems(items: readonly Item[], isKnown: (key: string) => boolean): ReadonlyMap<string, string> {
   const dependents = new Map<string, string[]>();
   for (const { after, key } of items) {
-    for (const other of after) {
-      const known = dependents.get(other);
-      if (known === undefined) dependents.set(other, [key]);
-      else known.push(key);
-    }
+    for (const other of after) dependents.getOrInsert(other, []).push(key);
   }
   const keys = new Set(items.map(({ key }) => key));
   const found = new Map<string, string>();

@@ -227,13 +227,11 @@ class Prompts {
   }
 
   #workOf(entry: Entry): string {
-    const known = this.#work.get(entry);
-    if (known !== undefined) return known;
-    const field = (name: string): string => textIn(this.#text, entry.node, name);
-    const sections = Object.entries(SECTIONS).map(([name, heading]) => field(name) && `${heading}:\n${field(name)}`);
-    const work = [field('title'), field('description'), ...sections].filter((part) => part !== '').join('\n\n');
-    this.#work.set(entry, work);
-    return work;
+    return this.#work.getOrInsertComputed(entry, () => {
+      const field = (name: string): string => textIn(this.#text, entry.node, name);
+      const sections = Object.entries(SECTIONS).map(([name, heading]) => field(name) && `${heading}:\n${field(name)}`);
+      return [field('title'), field('description'), ...sections].filter((part) => part !== '').join('\n\n');
+    });
   }
 }
 

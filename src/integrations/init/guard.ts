@@ -65,8 +65,7 @@ function* pathsByProject(paths: readonly string[], { cwd, project: own }: GuardR
   for (const path of paths) {
     const given = resolve(root, path);
     const folder = realPathOf(dirname(given));
-    const surroundings = seen.get(folder) ?? surroundingsOf(folder, own);
-    seen.set(folder, surroundings);
+    const surroundings = seen.getOrInsertComputed(folder, () => surroundingsOf(folder, own));
     for (const { project, tops } of [{ project: own, tops: surroundings.ownTops }, ...surroundings.others]) {
       yield { path, project, names: tops.map((one) => pathFrom(one, join(folder, basename(given)))) };
     }

@@ -110,7 +110,7 @@ export class ReviewQueue {
       const found = run.id === null ? { id: task.id, run, task } : await this.#project.task(run.fullId(task.id));
       if (run.id !== null && run.isStopped && found.run.isStopped) {
         await checkVersion(found, decision);
-        this.deferred.set(run.id, (this.deferred.get(run.id) ?? new Map()).set(task.id, decision));
+        this.deferred.getOrInsert(run.id, new Map()).set(task.id, decision);
       } else await decideTask(found, decision, by);
     } catch (error) {
       if (hasCode(error, 'STALE_VERSION')) this.#shown.delete(run.fullId(task.id));

@@ -81,11 +81,7 @@ async function readLog(log: LogReader, name: string): Promise<readonly SwarmCost
   const total = await log.defaultRunUsage();
   const runs = await log.runs();
   const byRun = new Map<string | null, TaskJson[]>();
-  for (const task of await log.tasks()) {
-    const tasks = byRun.get(task.runId ?? null) ?? [];
-    byRun.set(task.runId ?? null, tasks);
-    tasks.push(task);
-  }
+  for (const task of await log.tasks()) byRun.getOrInsert(task.runId ?? null, []).push(task);
   return [
     { swarm: name, spending: spendingOfSwarm(byRun.get(null) ?? [], total) },
     ...runs.map((run) => ({ swarm: run.key, runId: run.id, spending: spendingOfRun(run, byRun.get(run.id) ?? []) })),

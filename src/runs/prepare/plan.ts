@@ -244,9 +244,7 @@ export function stagesOf(tasks: readonly TaskSpec[]): readonly (readonly string[
   const depths = new Map<string, number>();
   // The task file has no cycles, and its size limits the depth.
   const depthOf = (id: string): number => {
-    const depth = depths.get(id) ?? Math.max(-1, ...(byId.get(id)?.dependsOn ?? []).map(depthOf)) + 1;
-    depths.set(id, depth);
-    return depth;
+    return depths.getOrInsertComputed(id, () => Math.max(-1, ...(byId.get(id)?.dependsOn ?? []).map(depthOf)) + 1);
   };
   const stages: string[][] = [];
   for (const { id } of tasks) {

@@ -251,8 +251,7 @@ export class CausalStability {
   readonly #known = new Map<NodeId, Map<string, Known>>();
 
   note(member: NodeId, name: string, latest: Known): void {
-    const known = this.#known.get(member) ?? new Map<string, Known>();
-    this.#known.set(member, known.set(name, latest));
+    this.#known.getOrInsert(member, new Map()).set(name, latest);
   }
 
   vectorOf(member: NodeId, name: string): Vector | undefined {

@@ -241,8 +241,7 @@ export class Watchers {
     }
     this.#count += 1;
     return new Promise((resolve) => {
-      const waiting = this.#waiting.get(name) ?? new Set();
-      this.#waiting.set(name, waiting);
+      const waiting = this.#waiting.getOrInsert(name, new Set());
       const wake = (): void => {
         cancel();
         waiting.delete(wake);

@@ -240,8 +240,7 @@ export class Gossip {
         this.#stableSince.delete(name);
         continue;
       }
-      const since = this.#stableSince.get(name) ?? clock.now();
-      this.#stableSince.set(name, since);
+      const since = this.#stableSince.getOrInsertComputed(name, () => clock.now());
       if (clock.now() - since < COLLECT_AFTER_MS || !mayCollect(name)) continue;
       documents.forget(name);
       this.#stability.forget(name);
@@ -356,9 +355,7 @@ class UpdateBroadcaster {
   }
 
   #outboxOf(id: NodeId): Outbox {
-    const outbox = this.#outboxes.get(id) ?? { isPushing: false, queue: [], bytes: 0 };
-    this.#outboxes.set(id, outbox);
-    return outbox;
+    return this.#outboxes.getOrInsert(id, { isPushing: false, queue: [], bytes: 0 });
   }
 }
 

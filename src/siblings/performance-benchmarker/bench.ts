@@ -154,14 +154,11 @@ class Sum {
     this.rounds.push({ perSecond: Math.round(10 * perSecond) / 10, p50Ms: p50, p99Ms: p99 });
     this.clientCpu.push(clientCpu);
     for (const node of nodes) {
-      const known = this.nodes.get(node.id) ?? { loopDelay: new Times(), seen: [] };
-      this.nodes.set(node.id, known);
+      const known = this.nodes.getOrInsertComputed(node.id, () => ({ loopDelay: new Times(), seen: [] }));
       known.loopDelay.add(node.loopDelay);
       known.seen.push(node);
       for (const [phase, encoded] of Object.entries(node.phases) as [Phase, string][]) {
-        const times = this.phases.get(phase) ?? new Times();
-        this.phases.set(phase, times);
-        times.add(encoded);
+        this.phases.getOrInsertComputed(phase, () => new Times()).add(encoded);
       }
     }
   }

@@ -114,8 +114,6 @@ export async function measureNode(host: PluginHost, forMs: Millis): Promise<Node
 /** Each command counts once, although those of one append are timed together. */
 function recordPhases(phases: Map<Phase, Times>, { entries, ...times }: CommandPhases): void {
   for (const [phase, ms] of Object.entries(times) as [Phase, Millis][]) {
-    const recorded = phases.get(phase) ?? new Times();
-    phases.set(phase, recorded);
-    recorded.record(ms, entries);
+    phases.getOrInsertComputed(phase, () => new Times()).record(ms, entries);
   }
 }

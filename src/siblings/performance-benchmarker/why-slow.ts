@@ -58,8 +58,7 @@ export function whySlow(facts: SwarmFacts, only?: string): WhySlow {
     if (reason === undefined && leaseOf(task) !== undefined) working += 1;
     if (reason === undefined) continue;
     const key = `${reason.cause} ${reason.on} ${reason.run?.id}`;
-    const group = groups.get(key) ?? { reason, tasks: 0, examples: [], longestMs: 0 };
-    groups.set(key, group);
+    const group = groups.getOrInsert(key, { reason, tasks: 0, examples: [], longestMs: 0 });
     group.tasks += 1;
     if (group.examples.length < EXAMPLES) group.examples.push(task.id);
     group.longestMs = Math.max(group.longestMs, facts.now - waits.since(task));

@@ -224,9 +224,7 @@ export class EventAggregator {
     const isFull = this.#entries.size >= MAX_AUDIT_TALLIES;
     const who = isFull ? OTHERS : subject;
     const name = keyOf(who, kind);
-    const entry = this.#entries.get(name) ?? { subject: who, kind, detail, count: 0, notBefore: 0 };
-    this.#entries.set(name, entry);
-    return entry;
+    return this.#entries.getOrInsert(name, { subject: who, kind, detail, count: 0, notBefore: 0 });
   }
 }
 

@@ -60,12 +60,10 @@ export class LocalQueues {
 
   read(name: string): QueueReading {
     const readings = this.#readings;
-    const reading = readings.get(name) ?? {
+    return readings.getOrInsertComputed(name, () => ({
       view: this.#machine.viewOfQueue(name),
       changed: async (signal: AbortSignal) => (readings === this.#readings ? this.#nextChange(signal) : undefined),
-    };
-    readings.set(name, reading);
-    return reading;
+    }));
   }
 
   /** Discards the shared views, and wakes their readers. Must be called when a queue may have changed. */

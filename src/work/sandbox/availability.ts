@@ -43,9 +43,7 @@ export async function sandboxProblem(environment: Environment): Promise<string |
   if (missing.length > 0) {
     return `the sandbox needs ${missing.join(', ')}; on Debian and Ubuntu, run: sudo apt-get install ${missing.join(' ')}`;
   }
-  const probe = probes.get(environment.PATH) ?? trySandbox(environment);
-  probes.set(environment.PATH, probe);
-  return probe;
+  return probes.getOrInsertComputed(environment.PATH, () => trySandbox(environment));
 }
 
 /**

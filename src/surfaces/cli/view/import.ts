@@ -132,11 +132,7 @@ export function followWarnings({ isInterrupted, unfinished, unwritten }: FollowR
   const waiting = unfinished.filter(({ state }) => state === 'queued').map(({ id }) => id);
   const stopped = unfinished.filter(({ state }) => state !== 'queued');
   const idsByReason = new Map<string, string[]>();
-  for (const { id, why } of unwritten) {
-    const ids = idsByReason.get(why);
-    if (ids === undefined) idsByReason.set(why, [id]);
-    else ids.push(id);
-  }
+  for (const { id, why } of unwritten) idsByReason.getOrInsert(why, []).push(id);
   return [
     ...[...idsByReason].flatMap(([why, ids]) =>
       idsLine(ids, `completed, but not marked as done at the source: ${why}`),

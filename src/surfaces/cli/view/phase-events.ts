@@ -32,8 +32,7 @@ export class PhaseEvents {
     for (const task of new Map(tasks.map((one) => [one.id, one])).values()) {
       for (const change of this.#changesOf(task, known.get(task.id))) {
         const key = JSON.stringify(change);
-        const group = groups.get(key) ?? { change, ids: [] };
-        groups.set(key, group);
+        const group = groups.getOrInsert(key, { change, ids: [] });
         group.ids.push(task.id);
       }
     }

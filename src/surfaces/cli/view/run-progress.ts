@@ -304,8 +304,7 @@ export class RunProgress {
       const ids = events.filter((event) => event.text === text).map(({ taskId }) => taskId);
       const lines = plainLines(text).filter((line) => line.trim() !== '');
       for (const id of ids) {
-        const printedLines = this.#printedLines.get(id) ?? new Set();
-        this.#printedLines.set(id, printedLines);
+        const printedLines = this.#printedLines.getOrInsert(id, new Set());
         for (const line of lines) printedLines.add(line);
       }
       return lines.map((line): ProgressEvent => ({ type: 'output', ...batched(ids), source: 'run', text: line }));

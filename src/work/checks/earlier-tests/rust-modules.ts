@@ -20,9 +20,8 @@ export function withEarlierModules(before: string, after: string): string | unde
   // Several modules may have one name, under different conditions.
   const texts = new Map<string, string[]>();
   for (const { end, isInline, name, start } of earlier.toReversed()) {
-    const same = texts.get(name) ?? [];
+    const same = texts.getOrInsert(name, []);
     if (isInline) same.push(before.slice(start, end));
-    texts.set(name, same);
   }
   let restored = '';
   let from = 0;

@@ -75,8 +75,7 @@ export class GoFormat implements Format {
 
   #add(name: string, status: TestStatus | undefined, test: string): void {
     if (this.#open.size > MAX_OPEN_PACKAGES) this.end();
-    const tests = this.#open.get(name) ?? new Tally();
-    this.#open.set(name, tests);
+    const tests = this.#open.getOrInsertComputed(name, () => new Tally());
     if (status !== undefined) tests.add(status, test);
   }
 

@@ -27,7 +27,7 @@ async function scriptsByDirectory(tree: Tree): Promise<ReadonlyMap<string, Reado
   const scripts = new Map<string, Set<string>>();
   for (const path of [...(await tree.paths())].filter(isWorkflow)) {
     for (const { directory, script } of listWorkflowSteps(await parseSettings(path, (await tree.read(path)) ?? '')))
-      if (script !== undefined) scripts.set(directory, (scripts.get(directory) ?? new Set()).add(script));
+      if (script !== undefined) scripts.getOrInsert(directory, new Set()).add(script);
   }
   return scripts;
 }

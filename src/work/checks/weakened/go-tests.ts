@@ -48,8 +48,7 @@ export async function findExcludedGoTests(
     if (first === undefined) continue;
     const expressions = [...next.keys()];
     const key = [test.constraint.expression, ...expressions].join('\n');
-    const isExcluded = verdicts.get(key) ?? isNarrower(test.constraint.expression, expressions);
-    verdicts.set(key, isExcluded);
+    const isExcluded = verdicts.getOrInsertComputed(key, () => isNarrower(test.constraint.expression, expressions));
     if (isExcluded) found.add(describe(test, first));
     await pauses.take();
   }
@@ -87,7 +86,7 @@ function successors(was: readonly GoTest[], is: readonly GoTest[]): (test: GoTes
   const index = new Map<string, Map<string, GoTest>>();
   for (const test of is) {
     for (const key of keysOf(test).slice(0, existing.has(test.id) ? 1 : undefined)) {
-      index.set(key, (index.get(key) ?? new Map()).set(test.constraint.expression, test));
+      index.getOrInsert(key, new Map()).set(test.constraint.expression, test);
     }
   }
   return (test) => keysOf(test).flatMap((key) => index.get(key) ?? [])[0] ?? new Map();

@@ -125,8 +125,6 @@ class Selections {
 
   of(directory: string, operands: readonly string[]): ReadonlySet<string> {
     const key = [directory, ...operands].join('\0');
-    const selected = this.#known.get(key) ?? selectedBy(operands, { directory, files: this.paths });
-    this.#known.set(key, selected);
-    return selected;
+    return this.#known.getOrInsertComputed(key, () => selectedBy(operands, { directory, files: this.paths }));
   }
 }

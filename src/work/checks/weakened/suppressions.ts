@@ -128,9 +128,8 @@ function inComments(language: Language, { code, comments }: SourceText): readonl
     if (name === undefined || (name.startsWith('eslint') && comment.startsWith('//'))) continue;
     const directive = name.replace(/ /g, '');
 
-    const same = open.get(directive) ?? [];
+    const same = open.getOrInsert(directive, []);
     same.push({ offset, text: text.trim(), directive, rules: rulesIn(withoutReason(name, rest)) });
-    open.set(directive, same);
   }
   return [...open.values()].flat();
 }

@@ -226,11 +226,7 @@ class Matches {
   constructor(cases: readonly TestCase[]) {
     this.#left = new Set(cases);
     for (const one of cases) {
-      for (const key of keysOf(one)) {
-        const same = this.#byKey.get(key);
-        if (same === undefined) this.#byKey.set(key, [one]);
-        else same.push(one);
-      }
+      for (const key of keysOf(one)) this.#byKey.getOrInsert(key, []).push(one);
     }
   }
 

@@ -193,7 +193,7 @@ async function stampWritten(top: string, { kept, missing }: Move, git: Git): Pro
   const add = (path: string, stamp: string): void => {
     const directory = dirname(path);
     if (directory !== '.' && !kept.has(directory)) add(directory, stampOf(join(top, directory)) ?? '');
-    kept.set(directory, (kept.get(directory) ?? new Map()).set(basename(path), stamp));
+    kept.getOrInsert(directory, new Map()).set(basename(path), stamp);
   };
   for (const [path, stamp] of written) if (!filters.has(path)) add(path, stamp);
 }

@@ -14,7 +14,7 @@ export async function readRunRefs(place: Repository): Promise<ReadonlyMap<string
   const line = /^(\S+) (refs\/(?:heads\/raft|raft-manager)\/([^/\n]+)\/.+)$/gm;
   for (const [, commit = '', ref = '', name = ''] of stdout.matchAll(line)) {
     const run = idOf(name);
-    runs.set(run, (runs.get(run) ?? new Map<string, string>()).set(ref, commit));
+    runs.getOrInsert(run, new Map()).set(ref, commit);
   }
   return runs;
 }

@@ -32,12 +32,10 @@ const redirections = new WeakMap<Worktree, Redirection>();
 
 /** The redirection into a worktree. It is cached, so the checkouts are listed once each time the worktree is opened. */
 export function redirectionTo(worktree: Worktree): Redirection {
-  const redirection = redirections.get(worktree) ?? {
+  return redirections.getOrInsertComputed(worktree, () => ({
     top: canonical(worktree.path),
     checkouts: checkoutsOf(worktree.place.repository),
-  };
-  redirections.set(worktree, redirection);
-  return redirection;
+  }));
 }
 
 /** The path in the worktree that corresponds to `path`. Undefined unless that leads into another checkout. */

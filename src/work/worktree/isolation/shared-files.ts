@@ -42,9 +42,7 @@ export async function unshareFiles(worktree: Worktree, since = 0): Promise<void>
     const stats = orElse(() => lstatSync(path, { bigint: true }), ifUnavailable);
     if (stats?.isDirectory()) return visitDirectory(path);
     if (!stats?.isFile() || stats.nlink === 1n) return;
-    const inode = inodes.get(stats.ino) ?? { links: stats.nlink, paths: [] };
-    inode.paths.push(path);
-    inodes.set(stats.ino, inode);
+    inodes.getOrInsert(stats.ino, { links: stats.nlink, paths: [] }).paths.push(path);
   };
   const visitDirectory = async (directory: string): Promise<void> => {
     // The Raft node in this process must keep answering.

@@ -63,9 +63,7 @@ export async function redirectImports(checkout: Worktree, imports: Imports): Pro
   const isChanged = (path: string): boolean => !isDirectory(path) && changesAt(checkout, path, changed).length > 0;
   const fileFor = (path: string, directory: string): string => {
     const key = isChanged(path) ? path : realPathIn(top, path);
-    const file = files.get(key) ?? (isChanged(path) ? join(directory, `.base-${randomUUID()}.txt`) : key);
-    files.set(key, file);
-    return file;
+    return files.getOrInsertComputed(key, () => (isChanged(path) ? join(directory, `.base-${randomUUID()}.txt`) : key));
   };
   const redirect = (importer: string, file: string) => (whole: string, written: string) => {
     const path = importedPath({ importer, written });
