@@ -1,7 +1,6 @@
 /** Shortens the absolute paths of this machine in text that others will read. */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { escapeRegExp } from '../values/text.ts';
 import { isWithin } from './files.ts';
 
 /** What may precede a path: anything but the rest of a URL or a relative path, an option such as `-I`, or an escape. */
@@ -19,7 +18,7 @@ const SYSTEM = /^\/(?:s?bin|dev|etc|lib|proc|sys|usr|var\/(?:lib|log|run))\//;
 export function pathShortener(checkout: string, home = '/'): (text: string) => string {
   // These directories are matched literally, because their names may have spaces.
   const roots = [checkout, dirname(checkout), home].filter((path) => /^\/./.test(path));
-  const literal = roots.toSorted((a, b) => b.length - a.length).map(escapeRegExp);
+  const literal = roots.toSorted((a, b) => b.length - a.length).map(RegExp.escape);
   const pattern = new RegExp(
     `${START}((?:${[...literal, SEGMENT].map((one) => `${one}(?![\\w-]|\\.\\w)`).join('|')})(?:${SEGMENT}){0,100})`,
     'gu',

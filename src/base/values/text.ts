@@ -50,11 +50,6 @@ export function asLines(items: readonly string[]): string {
   return items.map((item) => `${item}\n`).join('');
 }
 
-/** The source of a regular expression that matches `text` literally. */
-export function escapeRegExp(text: string): string {
-  return text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
-}
-
 /** Keeps `limit` UTF-16 code units: the first eighth and the end. Output starts with what was run and ends with what failed. */
 export function withoutMiddle(text: string, limit: number): string {
   const excess = text.length - limit;

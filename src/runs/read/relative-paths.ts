@@ -1,7 +1,6 @@
 /** Shortens the absolute paths in what an agent has said or done. */
 
 import type { BareId } from '#base/values/ids.ts';
-import { escapeRegExp } from '#base/values/text.ts';
 import { refName } from '#work/git/place.ts';
 import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '#work/worktree/checkout/directory-names.ts';
 
@@ -30,8 +29,8 @@ const MAX_ROOT_CHARS = 256;
 export function relativeTo({ mayShareCheckout, repository, run, taskId }: TaskPlace): (text: string) => string {
   const own = `/(?:${namesOf(run)})/(?:${namesOf(taskId)}|${MERGE_DIRECTORY_PATTERN})`;
   const directories = [
-    ...(repository !== undefined && mayShareCheckout ? [escapeRegExp(repository)] : []),
-    ...(repository === undefined ? [] : possibleRoots(repository).map((root) => escapeRegExp(root) + own)),
+    ...(repository !== undefined && mayShareCheckout ? [RegExp.escape(repository)] : []),
+    ...(repository === undefined ? [] : possibleRoots(repository).map((root) => RegExp.escape(root) + own)),
     String.raw`/[^\s"']{0,${MAX_ROOT_CHARS}}?${own}`,
   ];
   const pattern = new RegExp(String.raw`(?<=^|[\s"'\x60=(])(?:file://)?(?:${directories.join('|')})${BOUNDARY}`, 'g');
@@ -40,5 +39,5 @@ export function relativeTo({ mayShareCheckout, repository, run, taskId }: TaskPl
 
 /** A pattern for the two directory names that an id may have. The second is that of releases before 0.4.0. */
 function namesOf(id: string): string {
-  return [directoryName(id), refName(id)].map(escapeRegExp).join('|');
+  return [directoryName(id), refName(id)].map(RegExp.escape).join('|');
 }

@@ -1,7 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PACKAGE_ROOT } from '#base/package-root.ts';
-import { escapeRegExp } from '#base/values/text.ts';
 import { walkDirectory } from '#definitions/agents/directory-walk.ts';
 import { managedAgentFolder, projectAgentFolders, userAgentFolder } from '#definitions/agents/places.ts';
 import type { Session } from './session.ts';
@@ -32,7 +31,7 @@ export async function fileWithHooks(agentType: string, session: Session): Promis
 const HOOK_KEY = /^\s*["']?(hooks|pre|post|pre_task|post_task|pre_execution|post_execution)["']?\s*:/m;
 
 function namePattern(name: string): RegExp {
-  const literal = escapeRegExp(name);
+  const literal = RegExp.escape(name);
   return new RegExp(`^\\s*["']?name["']?\\s*:\\s*["']?${literal}["']?\\s*(#.*)?$`, 'm');
 }
 

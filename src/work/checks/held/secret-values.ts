@@ -2,7 +2,6 @@
 
 import { existsSync } from 'node:fs';
 import { spellingsOf } from '#base/shell/redaction.ts';
-import { escapeRegExp } from '#base/values/text.ts';
 import type { Match } from './tokens.ts';
 
 export interface SecretValue {
@@ -123,7 +122,7 @@ export function searchFor(values: readonly SecretValue[]): (text: string) => rea
       if (spelling.length >= 4) byValue.getOrInsert(spelling, []).push(one);
   }
   const longestFirst = [...byValue.keys()].sort((one, other) => other.length - one.length);
-  const pattern = new RegExp(longestFirst.map(escapeRegExp).join('|'), 'g');
+  const pattern = new RegExp(longestFirst.map(RegExp.escape).join('|'), 'g');
   return (text) =>
     [...text.matchAll(pattern)].flatMap(({ 0: value, index }) => {
       const before = text.slice(Math.max(0, index - 200), index);

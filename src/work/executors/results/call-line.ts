@@ -1,4 +1,4 @@
-import { escapeRegExp, oneLine, shortened } from '#base/values/text.ts';
+import { oneLine, shortened } from '#base/values/text.ts';
 
 /** Maximum length of a progress line, in UTF-16 code units. */
 const MAX_CALL_CHARS = 160;
@@ -40,6 +40,6 @@ export function readCallLine(line: string): Partial<Record<'argument' | 'name' |
 /** Makes the paths in the call lines of `text` relative to `directory`, in which the agent works. */
 export function withRelativeCalls(text: string, directory: string): string {
   return text.replace(/^→ .*/gm, (line) =>
-    line.replace(new RegExp(String.raw`(?<=[\s"'=])${escapeRegExp(directory)}/(?=[^\s"'/])`, 'g'), ''),
+    line.replace(new RegExp(String.raw`(?<=[\s"'=])${RegExp.escape(directory)}/(?=[^\s"'/])`, 'g'), ''),
   );
 }

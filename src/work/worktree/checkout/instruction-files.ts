@@ -1,11 +1,10 @@
 /** The files of a checkout from which the clients of agents read instructions. All paths are relative to its top. */
 import { basename, dirname, join, relative } from 'node:path';
-import { escapeRegExp } from '#base/values/text.ts';
 import { CLIENTS, clientEntries, clientFiles } from '../../clients/catalog.ts';
 import { canonical, readSettings } from '../../sandbox/paths.ts';
 
 /** A group of a regular expression that matches any of these literal texts. */
-const oneOf = (...texts: readonly string[]): string => `(?:${texts.map(escapeRegExp).join('|')})`;
+const oneOf = (...texts: readonly string[]): string => `(?:${texts.map(RegExp.escape).join('|')})`;
 
 /** Matches the paths in which one of these regular expressions matches from the start of a segment. */
 const atAnyDepth = (...patterns: readonly string[]): RegExp => new RegExp(`(?:^|/)(?:${patterns.join('|')})`);

@@ -3,7 +3,6 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { runGit } from '#base/shell/git.ts';
-import { escapeRegExp } from '#base/values/text.ts';
 import { Pauses } from '../../git/changes.ts';
 import type { Worktree } from '../../git/place.ts';
 import { DEPENDENCY_PATTERNS } from '../files/dependency-folders.ts';
@@ -226,5 +225,5 @@ function namesOf(path: string): readonly string[] {
 
 /** Whether `text` has the file name `name`, other than as a part of a longer one. */
 export function hasWord(text: string, name: string): boolean {
-  return new RegExp(`(?<![\\w.-])${escapeRegExp(name)}(?![\\w.-])`).test(text);
+  return new RegExp(`(?<![\\w.-])${RegExp.escape(name)}(?![\\w.-])`).test(text);
 }

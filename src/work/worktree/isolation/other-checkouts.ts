@@ -3,7 +3,6 @@ import { homedir } from 'node:os';
 import { join, relative } from 'node:path';
 import { isWithin } from '#base/shell/files.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
-import { escapeRegExp } from '#base/values/text.ts';
 import { listCheckouts } from '../../git/checkouts.ts';
 import type { Worktree } from '../../git/place.ts';
 import { canonical, unique } from '../../sandbox/paths.ts';
@@ -48,6 +47,6 @@ export function counterpartOf({ checkouts, top }: Redirection, path: string): st
 
 /** Matches the paths of `checkouts` in a script or a list of paths. */
 export function checkoutPattern(checkouts: readonly string[]): RegExp {
-  const literals = checkouts.map(escapeRegExp);
+  const literals = checkouts.map(RegExp.escape);
   return new RegExp(`(?<![\\w.-])(?:${literals.join('|')})(?=[/'"]|$)`, 'gm');
 }

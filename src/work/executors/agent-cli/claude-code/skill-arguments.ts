@@ -2,7 +2,6 @@
  * Fills in the arguments of a skill as Claude Code does.
  * Source: https://code.claude.com/docs/en/skills#available-string-substitutions
  */
-import { escapeRegExp } from '#base/values/text.ts';
 
 /** The text of a skill, split at its placeholders. */
 export type SkillTemplate = readonly Part[];
@@ -17,7 +16,7 @@ interface Part {
 /** Splits `text` at `$ARGUMENTS`, `$ARGUMENTS[N]`, `$N`, and the names that the skill's `frontmatter` declares. */
 export function skillTemplate({ frontmatter, text }: Record<'frontmatter' | 'text', string>): SkillTemplate {
   const names = argumentNames(frontmatter);
-  const named = names.map((name) => String.raw`${escapeRegExp(name)}(?![[\w])|`).join('');
+  const named = names.map((name) => String.raw`${RegExp.escape(name)}(?![[\w])|`).join('');
   // An amount such as `$1.00` is no placeholder. A single backslash escapes either.
   const placeholder = String.raw`((?<!\\)\\\$\d|(?:(?<!\\)\\)?\$(?:${named}ARGUMENTS(?:\[\d+\])?|(?:0|[1-9]\d*)(?!\w|[.,]\d)))`;
   return text.split(new RegExp(placeholder)).map((piece, at): Part => {

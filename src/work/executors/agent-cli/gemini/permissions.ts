@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { stringify } from 'smol-toml';
 import { SwarmError } from '#base/errors/errors.ts';
-import { escapeRegExp } from '#base/values/text.ts';
 import { compoundCause, QUOTED } from '../../permissions/exact-command.ts';
 import type { Grants, OfferedTool } from '../../permissions/grants.ts';
 import { allowsServer, serverOf } from '../../permissions/restrictions.ts';
@@ -126,17 +125,14 @@ function verifyRule(part: string): PolicyRule {
   return { ...exactRule(part), allowRedirection: true, ...(/[(`]/.test(part) && { allowCommandSubstitution: true }) };
 }
 
-/**
- * The policy rules that match `commands`, without a decision. `commandRegex` is matched against the command as JSON
- * text, so the closing quote marks its end.
- */
+/** The policy rules that match `commands`, without a decision. */
 function commandRules(commands: readonly string[]): readonly PolicyRule[] {
   return commands
     .filter((command) => !commands.includes(`${command} *`))
     .map((command) =>
       command.endsWith(' *')
         ? { toolName: SHELL, commandPrefix: command.slice(0, -' *'.length) }
-        : { toolName: SHELL, commandRegex: escapeRegExp(JSON.stringify(command).slice(1)) },
+        : { toolName: SHELL, commandRegex: geminiRegexOf(command) },
     );
 }
 
