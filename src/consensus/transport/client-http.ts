@@ -1,9 +1,10 @@
-import { createHash, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { get, type IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
 import { messageOf, SwarmError } from '#base/errors/errors.ts';
 import { HELLO_DEADLINE_MS } from '#base/limits/connections.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import type { Millis } from '#base/values/ids.ts';
 
 export interface JsonRequest {
@@ -85,7 +86,7 @@ export async function pinnedAuthority(url: string, pin: string): Promise<string>
     );
   }
   for (const certificate of await chainOf(new URL(url))) {
-    if (createHash('sha256').update(certificate).digest('hex') !== pin) continue;
+    if (sha256Of(certificate) !== pin) continue;
     const lines = certificate.toString('base64').match(/.{1,64}/g) ?? [];
     return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
   }

@@ -1,9 +1,9 @@
 /** The `Forge` for GitHub and Enterprise Server. Every request goes through the user's `gh`, one at a time. */
-import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import type { Mergeability } from '#consensus/tasks/run/follow.ts';
 import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply } from '../forge.ts';
 import { type GhRequest, ghErrorOf, runGh, tryGh } from '../import/gh.ts';
@@ -63,7 +63,7 @@ class GitHubForge implements Forge {
     const data = partialDataIn(result.stdout, queries.pollSchema);
     if (data === undefined && result.exitCode !== 0) throw ghErrorOf(result);
     const { nodes, rateLimit: quota } = data ?? dataIn(result.stdout, queries.pollSchema);
-    const digest = (node: object): string => createHash('sha256').update(JSON.stringify(node)).digest('hex');
+    const digest = (node: object): string => sha256Of(JSON.stringify(node));
     return {
       fingerprints: new Map(nodes.flatMap((node) => (node === null ? [] : [[node.id, digest(node)] as const]))),
       resumeAt: quota !== null && quota.remaining < RESERVED_QUOTA * quota.limit ? Date.parse(quota.resetAt) : 0,

@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
@@ -20,7 +20,7 @@ function bytesOf(body: TaskCommand): number {
 
 /** The same for the same tasks, so that a large submission that was interrupted continues when it is repeated. */
 export function keyOf(tasks: readonly TaskSpec[]): string {
-  return createHash('sha256').update(JSON.stringify(tasks)).digest('hex').slice(0, 32);
+  return sha256Of(JSON.stringify(tasks)).slice(0, 32);
 }
 
 export function isLarge(command: TaskCommand): command is SubmitCommand {

@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_BLOB_BYTES, MAX_STORED_BLOB_BYTES } from '#base/limits/tasks.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { mkdirSync, open, rename, rm, rmSync, syncFolder } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { BlobName } from '#consensus/tasks/commands/command.ts';
@@ -27,7 +27,7 @@ interface Stored {
 }
 
 export function nameOf(content: Uint8Array): BlobName {
-  return { sha256: createHash('sha256').update(content).digest('hex'), bytes: content.length };
+  return { sha256: sha256Of(content), bytes: content.length };
 }
 
 /**

@@ -1,7 +1,7 @@
 /** What the hooks have seen of a task list of Claude Code. They keep it because an update names only an entry's number. */
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { hasCode } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { mkdirSync } from '#base/shell/files.ts';
 import { retry } from '#base/time/request-retry.ts';
 import { lockFolder } from '#consensus/storage/folder-lock.ts';
@@ -37,7 +37,7 @@ const LOCK_TIMEOUT_MS = 8_000;
 
 /** The directory of a list, which several sessions may share. */
 export function taskListFolder(state: string, name: string): string {
-  return join(sessionsOf(state), `list-${createHash('sha256').update(name).digest('hex').slice(0, 16)}`);
+  return join(sessionsOf(state), `list-${sha256Of(name).slice(0, 16)}`);
 }
 
 export function readTaskList(folder: string): TaskList {

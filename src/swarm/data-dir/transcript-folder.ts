@@ -1,5 +1,4 @@
 /** Locations and retention of transcripts. They are outside the directories of swarms and runs, and outlive both. */
-import { createHash } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -11,6 +10,7 @@ import {
   MAX_TRANSCRIPT_FILES,
   TRANSCRIPT_PRUNE_INTERVAL_MS,
 } from '#base/limits/local.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { rm, rmdir, rmSync, writeFile } from '#base/shell/files.ts';
 import { TIMELINE_FILE } from '#base/state/timeline.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -35,7 +35,7 @@ const isRunFolder = (name: string): boolean => name === DEFAULT_RUN || RUN_KEY.t
 /** `KEY/ID.HASH`, with which the names of a task's files start. The hash separates ids that differ only in case. */
 export function historyName({ key = DEFAULT_RUN, id, submittedAt }: TaskOrigin): string {
   const bare = bareId(id);
-  const hash = createHash('sha256').update(`${bare} ${submittedAt}`).digest('hex').slice(0, 12);
+  const hash = sha256Of(`${bare} ${submittedAt}`).slice(0, 12);
   return `${RUN_KEY.test(key) ? key : DEFAULT_RUN}/${bare.replaceAll(/[^\w-]/g, '_').slice(0, MAX_ID_CHARS)}.${hash}`;
 }
 

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { sha256Of } from '#base/shell/digest.ts';
 import { systemClock, wallTimeOf } from '#base/time/clock.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { type AttemptJson, isFinished, readyAtOf, type TaskJson, type TaskRecord } from '#consensus/tasks/task/task.ts';
@@ -215,5 +215,5 @@ function spanOf(traceId: string, fence?: number, part?: number): string {
 }
 
 function digits(count: number, ...names: readonly (string | number)[]): string {
-  return createHash('sha256').update(JSON.stringify(names)).digest('hex').slice(0, count);
+  return sha256Of(JSON.stringify(names)).slice(0, count);
 }

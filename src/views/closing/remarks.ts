@@ -1,6 +1,6 @@
 /** What the closing message of a backlog may say about its findings, its changed tests and what was not checked. */
 
-import { createHash } from 'node:crypto';
+import { sha256Of } from '#base/shell/digest.ts';
 import { asData, listText } from '#base/values/text.ts';
 import { type Finding, isGap, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
@@ -54,8 +54,7 @@ export function hasFewFindings(remarks: readonly Remark[]): boolean {
 
 /** The identity of a remark, which changes with its words, its items, its rating and its state. */
 export function fingerprintOf({ items, rating, text, topic }: Remark): string {
-  const hash = createHash('sha256').update(JSON.stringify([topic, text, items, rating]));
-  return hash.digest('hex').slice(0, 16);
+  return sha256Of(JSON.stringify([topic, text, items, rating])).slice(0, 16);
 }
 
 /**

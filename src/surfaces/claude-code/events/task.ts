@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { sha256Of } from '#base/shell/digest.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import { isId } from '#base/values/ids.ts';
 import { asData } from '#base/values/text.ts';
@@ -173,7 +173,7 @@ function entryOf({ fields }: HookInput, list: string): TaskListEntry {
   const subject = textOf(fields, 'task_subject') ?? `#${number}`;
   const description = textOf(fields, 'task_description') ?? '';
   const stem = isId(number) ? `claude-${number.slice(0, 16)}` : 'claude';
-  const taskId = `${stem}-${createHash('sha256').update(`${list}\n${number}\n${subject}`).digest('hex').slice(0, 12)}`;
+  const taskId = `${stem}-${sha256Of(`${list}\n${number}\n${subject}`).slice(0, 12)}`;
   return { taskId, subject, description, status: 'pending', hasOwner: false, blockedBy: [], isMirrored: false };
 }
 
