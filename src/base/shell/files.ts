@@ -120,6 +120,29 @@ export async function withFile<T>(
   return await work(file);
 }
 
+/**
+ * Replaces a file atomically, even with several writers. A link in its place is replaced, not followed. `mode` applies
+ * whatever the umask is. With `flush`, a power cut leaves the old or the new content.
+ */
+export async function writeAtomically(
+  path: string,
+  content: string | Uint8Array,
+  { flush = false, mode }: { readonly flush?: boolean; readonly mode?: number | undefined },
+): Promise<void> {
+  const draft = join(dirname(path), `.${crypto.randomUUID()}.draft`);
+  try {
+    await using file = await open(draft, 'wx', mode);
+    await file.writeFile(content);
+    if (mode !== undefined) await file.chmod(mode);
+    if (flush) await file.sync();
+    await rename(draft, path);
+  } catch (error) {
+    // Callers try again while the disk is full, so drafts would pile up.
+    await rm(draft, { force: true });
+    throw error;
+  }
+}
+
 /** Makes the names of new and renamed files in a folder durable. */
 export async function syncFolder(folder: string): Promise<void> {
   await withFile(folder, 'r', (handle) => handle.sync());

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { ifMissing, SwarmError } from '#base/errors/errors.ts';
-import { rename, rm, syncFolder, writeFile } from '#base/shell/files.ts';
+import { syncFolder, writeAtomically } from '#base/shell/files.ts';
 import type { ClusterId } from '#base/values/ids.ts';
 import { copySnapshot } from '#consensus/storage/offline-log.ts';
 import { type ClientOptions, type ClusterClient, withClient } from '../client/client.ts';
@@ -77,13 +77,6 @@ function createBackupAt(
 
 /** Writes a file so that it is complete or absent, even after a power cut. */
 export async function writeDurably(path: string, bytes: Uint8Array): Promise<void> {
-  const draft = `${path}.${process.pid}.draft`;
-  try {
-    await writeFile(draft, bytes, { flag: 'wx', mode: 0o600, flush: true });
-    await rename(draft, path);
-    await syncFolder(dirname(path));
-  } catch (error) {
-    await rm(draft, { force: true });
-    throw error;
-  }
+  await writeAtomically(path, bytes, { mode: 0o600, flush: true });
+  await syncFolder(dirname(path));
 }

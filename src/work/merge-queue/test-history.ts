@@ -1,13 +1,12 @@
 /** Keeps the test results of recent trees in the git directory, where the next holder on this machine finds them. */
 
-import { randomUUID } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { hasCode, ifMissing, ifSwarmError, isSystemError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import { mkdir, rename, rm, writeFile } from '#base/shell/files.ts';
+import { mkdir, rm, writeAtomically } from '#base/shell/files.ts';
 import { confinementKey } from '#consensus/tasks/queue/check-key.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
@@ -71,10 +70,8 @@ export class StoredTestHistory implements TestHistory {
     const [folder, file] = [await this.#folder(), await this.#fileOf(checked)];
     const write = async (): Promise<void> => {
       const runs = [...(await readRuns(file)), run].slice(-MAX_RUNS);
-      const draft = join(folder, `draft-${randomUUID()}`);
       await mkdir(folder, { recursive: true, mode: 0o700 });
-      await writeFile(draft, JSON.stringify({ format: 1, runs }), { mode: 0o600 });
-      await rename(draft, file);
+      await writeAtomically(file, JSON.stringify({ format: 1, runs }), { mode: 0o600 });
       await removeOldest(folder);
     };
     await write().catch(ifUnusable);

@@ -1,10 +1,9 @@
-import { randomUUID } from 'node:crypto';
 import { constants, existsSync, type Stats } from 'node:fs';
 import { lstat, readlink, realpath, stat } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { ifSwarmError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import { mkdir, open, rename, rm, withFile } from '#base/shell/files.ts';
+import { mkdir, withFile, writeAtomically } from '#base/shell/files.ts';
 import { git } from '#base/shell/git.ts';
 import { asData } from '#base/values/text.ts';
 import { mayMean } from '#consensus/tasks/machine/glob.ts';
@@ -150,25 +149,10 @@ export async function writeText(
  * @returns the hash of the new content.
  */
 async function replaceText({ real }: WorkspacePath, text: string): Promise<string> {
-  const directory = dirname(real);
-  await mkdir(directory, { recursive: true });
+  await mkdir(dirname(real), { recursive: true });
   const before = await stat(real).catch(ifMissing);
-  const mode = before && before.mode & 0o777;
-  const temporary = join(directory, `.${basename(real).slice(0, 100)}.${randomUUID()}`);
-  try {
-    const file = await open(temporary, 'wx', mode ?? 0o666);
-    try {
-      await file.writeFile(text);
-      // `open` applies the process's umask to the mode.
-      if (mode !== undefined) await file.chmod(mode);
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, real);
-  } finally {
-    await rm(temporary, { force: true });
-  }
-  return sha256Of(Buffer.from(text));
+  await writeAtomically(real, text, { mode: before && before.mode & 0o777 });
+  return sha256Of(text);
 }
 
 /** Commands that can give a file another name, `git mv` included. */

@@ -1,12 +1,11 @@
-import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import * as z from 'zod';
 import { checked } from '#base/errors/checked.ts';
 import { ifMissing, ifSwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { rename, rm, writeFile } from '#base/shell/files.ts';
+import { rm, writeAtomically, writeFile } from '#base/shell/files.ts';
 import { machineFolder } from '../../git/locks.ts';
 import { gitFolder, type RunPlace, refName } from '../../git/place.ts';
 
@@ -225,13 +224,5 @@ export async function readStored<T>(path: string, schema: z.ZodType<T>, remedy =
  */
 export async function writeStored(path: string, fields: object | undefined): Promise<void> {
   if (fields === undefined) return rm(path, { force: true });
-  const draft = join(dirname(path), `draft-${randomUUID()}`);
-  try {
-    await writeFile(draft, JSON.stringify({ format: 1, ...fields }), { mode: 0o600, flush: true });
-    await rename(draft, path);
-  } catch (error) {
-    // The draft is removed so that drafts do not pile up: callers try again while the disk is full.
-    await rm(draft, { force: true });
-    throw error;
-  }
+  await writeAtomically(path, JSON.stringify({ format: 1, ...fields }), { mode: 0o600, flush: true });
 }
