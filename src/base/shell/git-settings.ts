@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { isSystemError } from '../errors/errors.ts';
+import { ifSystemError, orElse } from '../errors/errors.ts';
 import { basicVariables } from './git-environment.ts';
 
 export interface GitSetting {
@@ -101,10 +101,5 @@ function isCurrent({ files, variables }: Listing): boolean {
 }
 
 function contentOf(path: string): string | undefined {
-  try {
-    return existsSync(path) ? readFileSync(path, 'latin1') : undefined;
-  } catch (error) {
-    if (isSystemError(error)) return undefined;
-    throw error;
-  }
+  return existsSync(path) ? orElse(() => readFileSync(path, 'latin1'), ifSystemError) : undefined;
 }

@@ -2,7 +2,7 @@ import { accessSync, constants as files, realpathSync, statSync } from 'node:fs'
 import { Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { invariant, isCode, isSystemError } from '../errors/errors.ts';
+import { ifSystemError, invariant, isCode, isSystemError, orElse } from '../errors/errors.ts';
 import { shellWord } from '../values/shell-word.ts';
 import { openSync } from './files.ts';
 import { reportSession } from './processes.ts';
@@ -52,12 +52,7 @@ export function findParentShell(): string | undefined {
 }
 
 function hasDescriptorFiles(): boolean {
-  try {
-    return realpathSync.native('/dev/fd') === `/proc/${process.pid}/fd`;
-  } catch (error) {
-    if (isSystemError(error)) return false;
-    throw error;
-  }
+  return orElse(() => realpathSync.native('/dev/fd'), ifSystemError) === `/proc/${process.pid}/fd`;
 }
 
 /** Starts a program as the child of `shell`, a result of `findParentShell`. */

@@ -250,11 +250,7 @@ function wasInExec(pid: number): boolean {
 }
 
 function signalOne(pid: number, name: NodeJS.Signals): void {
-  try {
-    process.kill(pid, name);
-  } catch (error) {
-    if (!isCode(error, 'ESRCH', 'EPERM')) throw error;
-  }
+  orElse(() => process.kill(pid, name), ifCode('ESRCH', 'EPERM'));
 }
 
 /** The start of this process, by the path of proc(5). Every lock needs it, and `ps` blocks the event loop. */

@@ -1,5 +1,6 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { text as readText } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ErrorCode, externalError, SwarmError } from '#base/errors/errors.ts';
 import { BUSY_RETRY_AFTER_MS } from '#base/limits/log.ts';
@@ -166,14 +167,10 @@ export class EtcdGateway {
     }
   }
 
-  async #textOf(response: IncomingMessage): Promise<string> {
-    const chunks: Buffer[] = [];
-    try {
-      for await (const chunk of response) chunks.push(chunk as Buffer);
-    } catch (error) {
+  #textOf(response: IncomingMessage): Promise<string> {
+    return readText(response).catch((error: unknown) => {
       throw this.#lost(error);
-    }
-    return Buffer.concat(chunks).toString();
+    });
   }
 
   async #answerIn(response: IncomingMessage): Promise<unknown> {

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { threadId } from 'node:worker_threads';
-import { ifMissing, isCode, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { ifMissing, ifSystemError, isCode, orElse, SwarmError } from '#base/errors/errors.ts';
 import { parseStored } from '#base/protocol/stored-format.ts';
 import { linkSync, rmSync, truncateSync, utimesSync, writeFileSync } from '#base/shell/files.ts';
 import { processStart } from '#base/shell/processes.ts';
@@ -119,12 +119,8 @@ function hold(lock: string, holder: Holder): () => void {
 }
 
 function renew(lock: string): void {
-  try {
-    utimesSync(lock, new Date(), new Date());
-  } catch (error) {
-    // Another process has taken the lock over, or will.
-    if (!isSystemError(error)) throw error;
-  }
+  // After an error, another process has taken the lock over, or will.
+  orElse(() => utimesSync(lock, new Date(), new Date()), ifSystemError);
 }
 
 function giveBack(lock: string, holder: Holder): void {

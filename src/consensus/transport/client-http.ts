@@ -5,6 +5,7 @@ import { connect, type DetailedPeerCertificate } from 'node:tls';
 import { messageOf, SwarmError } from '#base/errors/errors.ts';
 import { HELLO_DEADLINE_MS } from '#base/limits/connections.ts';
 import { sha256Of } from '#base/shell/digest.ts';
+import { readLimited } from '#base/shell/read-limited.ts';
 import type { Millis } from '#base/values/ids.ts';
 
 export interface JsonRequest {
@@ -61,12 +62,9 @@ function send(target: URL, { ca, objection, timeoutMs, token }: JsonRequest): Pr
 }
 
 async function bodyOf(response: IncomingMessage, maxBytes: number): Promise<string> {
-  let text = '';
-  for await (const piece of response.setEncoding('utf8')) {
-    text += piece;
-    if (text.length > maxBytes) throw new Error('the response is too large to be from a swarm node');
-  }
-  return text;
+  const bytes = await readLimited(response, maxBytes);
+  if (bytes === undefined) throw new Error('the response is too large to be from a swarm node');
+  return bytes.toString();
 }
 
 /** Our own chains have two certificates. */

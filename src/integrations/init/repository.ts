@@ -9,7 +9,7 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { ifCode, ifSwarmError, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { ifCode, ifSwarmError, ifSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { encodingOf } from '#base/shell/encoding.ts';
 import { isWithin, mkdirSync, refusedLink, rmdirSync, rmSync } from '#base/shell/files.ts';
 import { type GitOptions, git } from '#base/shell/git.ts';
@@ -126,12 +126,8 @@ export function applyAll(changes: readonly FileChange[]): void {
  */
 export function rememberReplaced(path: string, text: string | undefined): void {
   if (text === undefined) return;
-  try {
-    writeWhole(replacedMarkerPath(path, text), '', 0o600);
-  } catch (error) {
-    // Without a writable home directory, undo requires --force.
-    if (!isSystemError(error)) throw error;
-  }
+  // Without a writable home directory, undo requires --force.
+  orElse(() => writeWhole(replacedMarkerPath(path, text), '', 0o600), ifSystemError);
 }
 
 /** Whether `init --force` on this machine has overwritten `text` in the file at `path`. */

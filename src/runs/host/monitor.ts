@@ -65,8 +65,7 @@ export class RunMonitor {
   readonly #closed = new AbortController();
   #held: RunFence | undefined;
   #phase: 'queueing' | 'following' | 'closing' | 'settled' = 'queueing';
-  #resolveSettled: () => void = () => undefined;
-  #rejectSettled: (error: unknown) => void = () => undefined;
+  readonly #settlement = Promise.withResolvers<void>();
   /** Aborted to end the grace period of `drain` early. */
   #grace: AbortController | undefined;
   /**
@@ -79,10 +78,7 @@ export class RunMonitor {
 
   constructor(options: MonitorOptions) {
     this.#options = options;
-    this.settled = new Promise((resolve, reject) => {
-      this.#resolveSettled = resolve;
-      this.#rejectSettled = reject;
-    });
+    this.settled = this.#settlement.promise;
     // Until the caller awaits it, a rejection must not count as unhandled.
     this.settled.catch(() => undefined);
   }
@@ -133,7 +129,7 @@ export class RunMonitor {
   /** Rejects `settled`. */
   fail(error: unknown): void {
     this.#settling.abort();
-    this.#rejectSettled(error);
+    this.#settlement.reject(error);
   }
 
   /**
@@ -207,7 +203,7 @@ export class RunMonitor {
   #settle(): void {
     this.#phase = 'settled';
     this.#settling.abort();
-    this.#resolveSettled();
+    this.#settlement.resolve();
   }
 
   async #catchUp(): Promise<void> {

@@ -44,16 +44,13 @@ export class Notices {
 
   /** Resolves when the node has confirmed the watch, so that no event is missed. */
   async #connect(): Promise<Pick<Swarm, 'close'>> {
-    let watched: () => void = () => undefined;
-    const isWatched = new Promise<void>((resolve) => {
-      watched = resolve;
-    });
+    const watched = Promise.withResolvers<void>();
     const connection = await this.#open((change) => {
-      if (change.type === 'resync') watched();
+      if (change.type === 'resync') watched.resolve();
       // A `resync` follows it.
       if (change.type !== 'restored') this.#emit(change);
     });
-    await isWatched;
+    await watched.promise;
     return connection;
   }
 

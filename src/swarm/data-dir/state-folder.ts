@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
-import { ifCode, isBadInput, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { ifCode, ifSystemError, isBadInput, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 import { git, gitFolderOf } from '#base/shell/git.ts';
 import { actForClone, hostName, MACHINE_NAME_FILE, storedMachineName } from '#base/shell/machine-name.ts';
@@ -193,12 +193,8 @@ export function prepareStateFolder(state: string): void {
   }
   if (readMark(state)?.isSigned !== true) markAsOwn(state);
   if (storedMachineName(state) !== undefined) return;
-  try {
-    storeMachineName(state, hostName());
-  } catch (error) {
-    // On a full disk the host name serves until the next start.
-    if (!isSystemError(error)) throw error;
-  }
+  // On a full disk the host name serves until the next start.
+  orElse(() => storeMachineName(state, hostName()), ifSystemError);
 }
 
 /** Names this machine for all processes of a clone. Instances that are running keep their name until they restart. */

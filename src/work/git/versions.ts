@@ -2,7 +2,7 @@
 import { existsSync, lstatSync, readlinkSync, type Stats } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isCode } from '#base/errors/errors.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
 import { inTemporaryFolder } from '#base/shell/files.ts';
 import type { GitRun } from '#base/shell/git.ts';
 import { isBeyondLink } from './linked-paths.ts';
@@ -120,12 +120,7 @@ export async function emptyTree(worktree: Worktree): Promise<string> {
 /** The `lstat` of a path in a worktree. Undefined if the path does not exist, or leads through a symbolic link. */
 export function statIn({ path: top }: Pick<Worktree, 'path'>, path: string): Stats | undefined {
   if (isBeyondLink(top, path)) return undefined;
-  try {
-    return lstatSync(join(top, path), { throwIfNoEntry: false });
-  } catch (error) {
-    if (isCode(error, 'ENOTDIR')) return undefined;
-    throw error;
-  }
+  return orElse(() => lstatSync(join(top, path), { throwIfNoEntry: false }), ifCode('ENOTDIR'));
 }
 
 /** What `git add` would stage for each path. A directory has no version, unless it is a submodule. */

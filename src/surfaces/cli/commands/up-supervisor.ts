@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, isSystemError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { hasCode, ifSystemError, messageOf, orElse, SwarmError } from '#base/errors/errors.ts';
 import { sendToParent } from '#base/shell/parent-channel.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
@@ -164,12 +164,8 @@ function keeperOptions(folder: SwarmFolder, options: SupervisorOptions, stopping
 }
 
 function log(text: string): void {
-  try {
-    warn(text);
-  } catch (error) {
-    // The log may be on the same disk as the instances; if that disk fails, they still need their supervisor.
-    if (!isSystemError(error)) throw error;
-  }
+  // The log may be on the same disk as the instances; if that disk fails, they still need their supervisor.
+  orElse(() => warn(text), ifSystemError);
 }
 
 /** Prints the result of `up`. */

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '#base/time/abortable-wait.ts';
 import { isNoTaskNow } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -77,11 +77,6 @@ export async function tryClaim(claim: () => Promise<TaskFence>): Promise<ClaimAt
     // Another client claimed the task first; another task may be ready.
     return { kind: error.code === 'NOTHING_READY' ? 'too-late' : 'refused', why: error.message };
   }
-}
-
-/** Resolves early on abort. */
-async function sleep(ms: Millis, signal: AbortSignal): Promise<void> {
-  if (ms > 0) await delay(ms, undefined, { signal }).catch(() => undefined);
 }
 
 /** Output, turns and notes of workers make no task ready. */

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { type BigIntStats, lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isCode } from '#base/errors/errors.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
 import { runGit } from '#base/shell/git.ts';
 import type { Worktree } from '../../git/place.ts';
 import { DEPENDENCY_PATTERNS, isInOneOf, markedFolders } from './dependency-folders.ts';
@@ -157,10 +157,5 @@ export class FileState {
 }
 
 function unlessUnreadable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (isCode(error, 'ENOENT', 'ENOTDIR', 'EACCES', 'ENAMETOOLONG')) return undefined;
-    throw error;
-  }
+  return orElse(read, ifCode('ENOENT', 'ENOTDIR', 'EACCES', 'ENAMETOOLONG'));
 }
