@@ -79,8 +79,7 @@ function namesOf({ dependsOn, id }: TaskDetail): Pick<TaskDetail, 'dependsOn' | 
 }
 
 function checkedText(given: string): string {
-  // The log cannot store half of a surrogate pair.
-  const text = given.replaceAll(/\p{Cs}/gu, '\uFFFD').trim();
+  const text = given.trim();
   if (text === '') throw new SwarmError('BAD_INPUT', 'the message is empty; give the text to send to the agent');
   if (text.length <= MAX_NOTE_CHARS) return text;
   throw new SwarmError(

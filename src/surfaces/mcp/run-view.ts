@@ -3,7 +3,7 @@
 import { withoutMarkers } from '#base/values/markers.ts';
 import { present } from '#base/values/present.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
-import { asData, clip, shortened } from '#base/values/text.ts';
+import { asData, clip, lastChars, shortened } from '#base/values/text.ts';
 import { isLeftOut } from '#consensus/tasks/goal/item.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
@@ -175,8 +175,7 @@ function headOf(run: RunJson): string {
 function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
   const { id, merged, reason, state, title, verified } = task;
   const output = withoutSequences(task.output);
-  // The cut may split a character.
-  const tail = output.slice(-MAX_OUTPUT_CHARS).replace(/^\p{Surrogate}/u, '');
+  const tail = lastChars(output, MAX_OUTPUT_CHARS);
   const denials = present({ deniedCommands: task.deniedCommands, ungrantable: task.ungrantable });
   const review = choices.length === 0 ? {} : { choices, version: task.version, output: tail, ...denials };
   const summary = withoutMarkers(task.result?.summary || (task.isPrompt && state === 'completed' ? output : ''));
