@@ -154,7 +154,7 @@ test('the page, JSON, the list of runs and the record of a task have the same fa
     /<h1>Greet<.*"bad"><strong>goal not met.*&lt;usage&gt;.*Slow.*Tasks/s,
   );
   for (const json of [reportJson(report), describeRun(report)])
-    expect(json).toMatchObject({ goal: GOAL, findings: [{ id: 'pack#1' }, { id: 'pack#2' }] });
+    expect(json).toMatchObject({ goal: GOAL, findings: [{ id: 'pack#1' }, { id: 'pack#2' }, { id: 'check#1' }] });
   expect(runTable([report.run], VIEW)[1]).toMatch(/goal unmet +Greet$/);
   expect(recordLines(CHECK).join('\n')).toMatch(/\[unmet\] greets: It greets\.\n +\$ cli/);
   expect(recordLines(WORK).join('\n')).toMatch(/open findings\n.*pack#1: Slow/);
