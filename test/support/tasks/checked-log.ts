@@ -18,7 +18,7 @@ export const found = (summary: string, more = {}) => ({
 export class CheckedLog extends GoalLog {
   constructor({ concerns = [], level = LATEST_LEVEL } = {}) {
     super();
-    this.ok({ kind: 'raise-level', level });
+    this.upgrade(level);
     this.add('a');
     this.enqueue('a');
     this.merge('a');

@@ -18,7 +18,13 @@ export class GoalLog extends MergeLog {
     super();
     this.ok({ kind: 'raise-level', level: UNATTENDED_LEVEL });
     this.resume(goal, more);
+  }
+
+  /** Raises the level as an upgrade does, after which the worker and the holder of the queue start again. */
+  upgrade(level: number): void {
+    this.ok({ kind: 'raise-level', level });
     this.addWorker('worker', 10);
+    this.holder = this.take('holder');
   }
 
   resume(changes: object = {}, more: object = {}): void {
@@ -27,6 +33,7 @@ export class GoalLog extends MergeLog {
     );
     this.hosted = this.start('r', { plan: { ...PLAN, base: BASE, goal }, ...more });
     this.holder = this.take('holder');
+    if (!this.machine.instances.has('worker')) this.addWorker('worker', 10);
   }
 
   override held(name: string): TaskFence {

@@ -28,7 +28,7 @@ const BACKLOG = {
 class Night extends GoalLog {
   constructor(goal: object = {}, passFindings: readonly object[] = []) {
     super();
-    this.ok({ kind: 'raise-level', level: LATEST_LEVEL });
+    this.upgrade(LATEST_LEVEL);
     this.resume(goal);
     this.work('a');
     this.work('b');

@@ -18,7 +18,7 @@ import { BASE, commitId } from '../../../../support/tasks/merge-log.ts';
 
 function logAt(level: number, goal: object = {}): GoalLog {
   const log = new GoalLog({ planner: undefined, ...goal });
-  log.ok({ kind: 'raise-level', level });
+  log.upgrade(level);
   return log;
 }
 

@@ -346,7 +346,7 @@ describe('below the log level of turns and usage', () => {
     log.submit('a');
     log.claim('a');
     expect(log.code(body)).toBe('MALFORMED');
-    log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
+    log.ok({ kind: 'raise-level', level: 3 });
     expect(log.code(body)).toBe('ok');
   });
 
