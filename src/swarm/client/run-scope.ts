@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import { RUN_LEVEL, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { loneRunOf } from '../data-dir/discovery.ts';
 import type { Swarm } from '../port.ts';
 
@@ -37,10 +37,9 @@ export function runListText(runs: readonly Pick<RunJson, 'id' | 'state'>[]): str
   return listed.join(', ') + (runs.length > MAX_LISTED ? `, and ${runs.length - MAX_LISTED} more` : '');
 }
 
-/** The runs in the log of a swarm, newest first. None if the log is below level 6. */
+/** The runs in the log of a swarm, newest first. */
 export async function queryRuns(client: Pick<Swarm, 'query'>): Promise<readonly RunJson[]> {
-  const { level } = await client.query({ kind: 'overview' });
-  return level < RUN_LEVEL ? [] : (await client.query({ kind: 'runs' })).toReversed();
+  return (await client.query({ kind: 'runs' })).toReversed();
 }
 
 /** The run of the calling task. Undefined if `folder` is not its swarm: a task may also talk to another one, with --dir. */

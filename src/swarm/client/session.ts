@@ -24,7 +24,7 @@ interface SessionOptions {
 
 interface OpenSession {
   readonly id: string;
-  /** The index at which the log opened the session; undefined while the log is below level 5. */
+  /** The index at which the log opened the session. */
   readonly openedIndex: number | undefined;
   /** Sequence numbers of unanswered commands, the lowest first. */
   readonly pending: Set<number>;
