@@ -6,6 +6,7 @@ import { recordBacklogRuns } from './backlog-runs.ts';
 import { recordBusySwarm } from './busy-swarm.ts';
 import { recordCrashedSwarm } from './crashed-swarm.ts';
 import { recordEtcdSwarm } from './etcd-swarm.ts';
+import { recordKilledEtcdRun, recordKilledRun } from './killed-run.ts';
 import { recordProjectRuns } from './project-runs.ts';
 import { pack, RECORDED_IN } from './recording.ts';
 import { recordRefusedSessions } from './refused-sessions.ts';
@@ -29,6 +30,8 @@ const SUBJECTS = {
   'crashed-swarm': recordCrashedSwarm,
   'etcd-swarm': recordEtcdSwarm,
   'project-runs': recordProjectRuns,
+  'killed-run': recordKilledRun,
+  'killed-etcd-run': recordKilledEtcdRun,
   'unattended-runs': recordUnattendedRuns,
   'backlog-runs': recordBacklogRuns,
   'unfinished-runs': recordUnfinishedRuns,
