@@ -1,15 +1,16 @@
 import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { stateOf } from '#base/state/state-layout.ts';
 import type { Answers } from '#index.ts';
 import { eventually, type HashFact, hashOf, hideAddresses, withSwarm } from './driver.ts';
-import { createRepository, git } from './git-repository.ts';
+import { createRepository } from './git-repository.ts';
 import { placeOfRun } from './project-runs.ts';
 import type { Release } from './release.ts';
 
 export interface BacklogRunsFacts {
   /** The ids of the runs, by the names of their task files. */
   readonly ids: Readonly<Record<keyof typeof PLANS, string>>;
-  /** Those runs and the hash of the log, just before the state directory was deleted. */
+  /** Those runs and the hash of the log, just before the interruption. */
   readonly runs: Answers['runs'];
   readonly last: HashFact;
 }
@@ -58,9 +59,9 @@ tasks: [{ id: rules, prompt: Change CLAUDE.md. }]`,
 };
 
 /**
- * A project with a backlog that has landed as one commit for each item, except for an open one. `git clean` has deleted its
- * state directory during a second run, so only the saved state is left. The worktree of that run is as after a crash in a
- * second pass, with substituted instructions.
+ * A project with a backlog that has landed as one commit for each item, except for an open one. The worktree of a second run
+ * is as after a crash in a second pass, with substituted instructions. In the recordings up to 0.11.0, `git clean` has also
+ * deleted the state directory, so only the saved state is left.
  */
 export async function recordBacklogRuns(release: Release, folder: string): Promise<BacklogRunsFacts> {
   const place = placeOfRun(folder);
@@ -75,18 +76,14 @@ export async function recordBacklogRuns(release: Release, folder: string): Promi
   const copy = { recursive: true, filter: (path: string) => !path.endsWith('/endpoint.json') };
   try {
     await eventually('the second pass', async () => existsSync(join(folder, 'passing')));
-    const facts = await withSwarm(release, join(place.cwd, '.raft-manager'), async (swarm) => {
+    const facts = await withSwarm(release, stateOf(place.cwd), async (swarm) => {
       await hideAddresses(swarm);
       const runs = await swarm.query({ kind: 'runs' });
       return { ids: Object.fromEntries(runs.map(({ id }) => [id.split('-')[0], id])), runs, last: await hashOf(swarm) };
     });
     cpSync(folder, image, copy);
-    git(place.cwd, 'clean', '--quiet', '-fdx');
+    running.signal('SIGINT');
     await running.ended;
-    for (const path of ['repository/.raft-manager', 'repository/.git/raft-manager/saved', 'trust']) {
-      rmSync(join(image, path), { recursive: true });
-      if (existsSync(join(folder, path))) cpSync(join(folder, path), join(image, path), copy);
-    }
     rmSync(folder, { recursive: true });
     renameSync(image, folder);
     return facts;

@@ -1,4 +1,4 @@
-import { realpathSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sha256Of } from '#base/shell/digest.ts';
 import type { BacklogRunsFacts } from './backlog-runs.ts';
@@ -27,12 +27,13 @@ const PLAN = {
   tasks: [{ id: 'greet', title: 'Greet', prompt: 'Write a greeting.' }],
 };
 
-/** Unpacks the recording. The record of its swarm's loss is named after a path, so it gets the name for `folder`. */
+/** Unpacks the recording. The record of a lost swarm, if it has one, is named after a path, so it is renamed. */
 export function unpackBacklogRuns(release: string, folder: string): BacklogRunsFacts {
   const facts = unpack<BacklogRunsFacts>(release, 'backlog-runs', folder);
   const recordFor = (top: string): string =>
     join(folder, 'trust/running', sha256Of(join(top, 'repository/.raft-manager/swarm')));
-  renameSync(recordFor(join(RECORDED_IN, 'backlog-runs')), recordFor(realpathSync(folder)));
+  const recorded = recordFor(join(RECORDED_IN, 'backlog-runs'));
+  if (existsSync(recorded)) renameSync(recorded, recordFor(realpathSync(folder)));
   return facts;
 }
 

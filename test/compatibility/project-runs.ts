@@ -1,5 +1,6 @@
 import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { stateOf } from '#base/state/state-layout.ts';
 import type { Answers, Swarm } from '#index.ts';
 import { eventually, type HashFact, hashOf, hideAddresses, leaseOn, placeIn, USAGE, withSwarm } from './driver.ts';
 import { createRepository } from './git-repository.ts';
@@ -73,8 +74,8 @@ export async function recordProjectRuns(release: Release, folder: string): Promi
   const image = `${folder}.image`;
   const facts = await runPlans(release, { folder, image });
   // Written when a run stops.
-  const costs = 'repository/.raft-manager/costs';
-  cpSync(join(folder, costs), join(image, costs), { recursive: true });
+  const costsIn = (top: string): string => join(stateOf(join(top, 'repository')), 'costs');
+  cpSync(costsIn(folder), costsIn(image), { recursive: true });
   rmSync(folder, { recursive: true });
   renameSync(image, folder);
   return facts;
@@ -99,7 +100,7 @@ async function runPlans(
     for (const name of ['begun', 'verifying'])
       await eventually(`the file ${name}`, async () => existsSync(join(folder, name)));
     await start('separate', '--verify-every', '1h', '--agent-file', 'coder.md').ended;
-    const facts = await withSwarm(release, join(place.cwd, '.raft-manager'), factsOf);
+    const facts = await withSwarm(release, stateOf(place.cwd), factsOf);
     await release.run(['backup', join(folder, 'swarm.backup')], place);
     // Tests must not dial the recorded ports.
     cpSync(folder, image, { recursive: true, filter: (path) => !path.endsWith('/endpoint.json') });

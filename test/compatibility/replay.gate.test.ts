@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { stateOf } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { HashFact } from './driver.ts';
@@ -50,6 +51,6 @@ test.each(releasesWith('project-runs'))('the log of the runs of %s leads to the 
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const { last } = unpack<ProjectRunsFacts>(release, 'project-runs', folder);
   // The learner has no snapshot, so all entries are applied.
-  const { hashes } = await replay(join(folder, 'repository/.raft-manager/swarm/nodes/coder-2/wal'));
+  const { hashes } = await replay(join(stateOf(join(folder, 'repository')), 'swarm/nodes/coder-2/wal'));
   expect(hashesAt(hashes, [last])).toEqual([last]);
 });

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { swarmFolder } from '#base/state/state-layout.ts';
+import { stateOf, swarmFolder } from '#base/state/state-layout.ts';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
 import { abandonedBy } from '#consensus/storage/folder-lock.ts';
 import { openWal } from '#consensus/storage/wal.ts';
@@ -66,7 +66,7 @@ const onlyFileIn = (folder: string): string => join(folder, readdirSync(folder)[
 function checksOfSingleRun(repository: string, run: InterruptedRunFacts): Checks {
   return {
     'run.json'() {
-      expect(readReleasedRun(swarmFolder(onlyFileIn(join(repository, '.raft-manager/runs'))))).toMatchObject({
+      expect(readReleasedRun(swarmFolder(onlyFileIn(join(stateOf(repository), 'runs'))))).toMatchObject({
         tasks: run.tasks.map((task) => ({ id: task?.id })),
         worktrees: { repository, run: run.run, into: 'main' },
       });
@@ -75,7 +75,7 @@ function checksOfSingleRun(repository: string, run: InterruptedRunFacts): Checks
 }
 
 function checksOfProjectRuns(repository: string, { ids, runs }: ProjectRunsFacts): Checks {
-  const state = join(repository, '.raft-manager');
+  const state = stateOf(repository);
   const project = { runs: join(state, 'runs') };
   const keyOf = (id: string): string => runs.find((run) => run.id === id)?.key ?? '';
   const parked = {
@@ -194,7 +194,7 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
     quarantined: () =>
       expect(quarantineOf(crashed.swarm, crashed.quarantined as NodeId)?.why).toBe('its state differs'),
     'costs/RUN.json'() {
-      const costs = readCosts(onlyFileIn(join(repository, '.raft-manager/costs')));
+      const costs = readCosts(onlyFileIn(join(stateOf(repository), 'costs')));
       expect(costs).toMatchObject([{ task: 'long', usage: USAGE }]);
     },
     'host.json'() {
@@ -235,7 +235,7 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
 
   test('a run keeps the file that has the role of its coder, if the release knows roles', () => {
     const parked = 'ids' in run ? run.runs.find(({ id }) => id === run.ids.parked) : undefined;
-    const { roster } = (parked && settingsOf({ runs: join(repository, '.raft-manager/runs') }, parked)) ?? {};
+    const { roster } = (parked && settingsOf({ runs: join(stateOf(repository), 'runs') }, parked)) ?? {};
     expect(roster?.roleFiles).toEqual(hasRoles ? { coder: join(repository, CODER_FILE) } : undefined);
   });
 

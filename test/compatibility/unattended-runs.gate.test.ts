@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { storedMachineName } from '#base/shell/machine-name.ts';
+import { stateOf } from '#base/state/state-layout.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { journalOf } from '#runs/record/follow-journal.ts';
@@ -32,7 +33,7 @@ describe.each(releasesWith('unattended-runs'))('the unattended runs of release %
   const { ids, last, runs, tasks } = unpack<UnattendedRunsFacts>(release, 'unattended-runs', folder);
   const repository = join(folder, 'repository');
   const logIn = (clone: string) =>
-    replay(join(pathsIn(join(folder, clone, '.raft-manager/swarm/nodes'))[0] ?? '', 'wal'));
+    replay(join(pathsIn(join(stateOf(join(folder, clone)), 'swarm/nodes'))[0] ?? '', 'wal'));
 
   test.each(['repository', 'member'])('the log in %s leads to the recorded state hash', async (clone) => {
     expect((await logIn(clone)).hashes.get(last.index)).toBe(last.stateHash);
@@ -91,7 +92,7 @@ describe.each(releasesWith('unattended-runs'))('the unattended runs of release %
         sharing: { helpers: 'joined', isHelped: true },
         counts: { completed: 2, running: 1 },
       });
-      const { worktrees } = settingsOf({ runs: join(repository, '.raft-manager/runs') }, run);
+      const { worktrees } = settingsOf({ runs: join(stateOf(repository), 'runs') }, run);
       expect(worktrees).toMatchObject({ repository, remote: 'origin' });
       const workers = ['left', 'right'].map((id) => machine.tasks.get(`${ids.shared}/${id}`)?.last?.agent ?? '');
       expect(workers.map((id) => machine.instances.get(id)?.isJoined).sort()).toEqual([true, undefined]);
@@ -129,7 +130,7 @@ describe.each(releasesSince('077b648a'))('the local records of release %s', (rel
   afterAll(() => rmSync(folder, { recursive: true }));
   const { ids, runs } = unpack<UnattendedRunsFacts>(release, 'unattended-runs', folder);
   const repository = join(folder, 'repository');
-  const state = join(repository, '.raft-manager');
+  const state = stateOf(repository);
 
   test('have the cost of planning, with and without a run', () => {
     const project = { planningCosts: join(state, 'costs/planning'), runs: join(state, 'runs') };
@@ -152,7 +153,7 @@ test.each(releasesSince('cf112258'))("the planner's question about an issue is r
   const folder = mkdtempSync(join(tmpdir(), 'raft-manager-recorded-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   unpack(release, 'unattended-runs', folder);
-  const state = join(folder, 'repository/.raft-manager');
+  const state = stateOf(join(folder, 'repository'));
   const [planning] = readPlannings({ plannings: join(state, 'plannings'), state });
   expect(Object.keys(planning?.marks ?? {})).toEqual([expect.stringMatching(/acme\/app#7$/)]);
   expect(Object.values(planning?.outcomes ?? {})).toEqual([OPEN_OUTCOME]);

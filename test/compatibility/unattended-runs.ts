@@ -1,6 +1,7 @@
 import { cpSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { stateOf } from '#base/state/state-layout.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { Answers, Swarm } from '#index.ts';
 import type { Invitation } from '#runs/machines/invite.ts';
@@ -120,7 +121,7 @@ async function runPlans(
   const { cwd, environment } = placeOfRun(folder);
   const place = { cwd, environment: { ...environment, ...github.environment, RAFT_MANAGER_POLL_INTERVAL: '300ms' } };
   const member = { cwd: join(folder, 'member'), environment };
-  const state = join(cwd, '.raft-manager');
+  const state = stateOf(cwd);
   for (const [name, text] of Object.entries(PLANS)) writeFileSync(join(folder, `${name}.yaml`), text);
   const run = (name: keyof typeof PLANS): readonly string[] => ['run', `../${name}.yaml`, ...WORKERS];
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { locateProject } from '#base/state/state-layout.ts';
+import { locateProject, stateOf } from '#base/state/state-layout.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { isUnedited } from '#runs/planning/plan-path.ts';
 import type { RunContext } from '#runs/record/context.ts';
@@ -18,7 +18,7 @@ describe.each(releasesWith('unfinished-runs'))('the unfinished backlog of releas
   afterAll(() => rmSync(folder, { recursive: true }));
   const { last, run, tasks } = unpack<UnfinishedRunsFacts>(release, 'unfinished-runs', folder);
   const repository = join(folder, 'repository');
-  const state = join(repository, '.raft-manager');
+  const state = stateOf(repository);
 
   test('has a landed item, one that was taken out, and one that waits', async () => {
     const { hashes, machine } = await replay(join(folder, 'whole-log'));

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { stateOf } from '#base/state/state-layout.ts';
 import type { Answers } from '#index.ts';
 import { copyLog } from './busy-swarm.ts';
 import { type HashFact, hashOf, hideAddresses, tasksOf, withSwarm } from './driver.ts';
@@ -76,7 +77,7 @@ export async function recordUnfinishedRuns(release: Release, folder: string): Pr
   try {
     const { stderr, stdout } = await planWith('planner.sh');
     await planWith('failing-planner.sh', '--verify', TRIED_VERIFY);
-    const state = join(place.cwd, '.raft-manager');
+    const state = stateOf(place.cwd);
     return await withSwarm(release, state, async (swarm) => {
       await hideAddresses(swarm);
       const [run] = await swarm.query({ kind: 'runs' });
