@@ -3,15 +3,9 @@ import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
 import type { FailureCause } from '#consensus/tasks/task/cause.ts';
-import { legacyCause } from '#consensus/tasks/task/legacy-text.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 
 type Explanation = Pick<FailureCause, 'problem' | 'remedy'>;
-
-/** The cause for which a task waits, in a log of any level. */
-export function failureCauseOf(task: TaskJson): FailureCause | undefined {
-  return task.cause === undefined ? legacyCause(task, wordsOf(task)) : (task.cause ?? undefined);
-}
 
 /** The problem, the agent's `words` if they are given, and the remedy. */
 export function causeText({ problem, remedy }: Explanation, words?: string): string {
@@ -42,8 +36,8 @@ export function causeLines(task: TaskJson): readonly string[] {
 
 /** The cause of a denial, without the long parts that the task's evidence shows in full. */
 function denialText(task: TaskJson): string {
-  const cause = failureCauseOf(task);
-  if (cause === undefined) return task.reason;
+  const { cause } = task;
+  if (cause == null) return task.reason;
   // Quote the agent for a role or a `done` result, because the evidence at the end of a run omits its words then.
   const words = task.role !== undefined || (task.result?.status ?? 'done') === 'done' ? wordsOf(task) : undefined;
   if (cause.kind === 'ungrantable') return `command denied: ${causeText(cause, words)}`;

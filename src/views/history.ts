@@ -6,7 +6,6 @@ import { counted, oneLine, shortened } from '#base/values/text.ts';
 import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { legacyAnswer } from '#consensus/tasks/task/legacy-text.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
@@ -78,11 +77,8 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
  * The answer that describes a completed task. A result's summary has the answers of all rounds, oldest first, and a user's
  * message may have outdated the first. After a message, only the last answer is therefore shown.
  */
-function answerOf(task: TaskJson): string {
-  const { isPrompt, messages, notes, output, result } = task;
-  // Records below `CAUSE_LEVEL` have neither `answer` nor note kinds, so their answer is parsed from the output.
-  const isLegacy = result?.answer === undefined && notes.every(({ kind }) => kind === undefined);
-  const answer = (messages && (isLegacy ? legacyAnswer(task) : result?.answer)) || result?.summary || output;
+function answerOf({ isPrompt, messages, output, result }: TaskJson): string {
+  const answer = (messages && result?.answer) || result?.summary || output;
   return isPrompt ? withoutMarkers(answer) : answer;
 }
 

@@ -2,7 +2,6 @@
 
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
-import { shortName } from '#consensus/tasks/machine/sites.ts';
 
 /** `claude-code@laptop is paused until 14:00: reason`. `timeText` formats a wall clock time in ms. The caller makes it safe to show. */
 export function holdText(
@@ -10,6 +9,5 @@ export function holdText(
   timeText: (at: number) => string,
 ): string {
   const state = isAccountPause(code) ? 'is paused' : 'stands aside';
-  // Below log level 9, the account of a reviewer or a role may be a command line.
-  return `${shortName(account)} ${state} until ${code === 'UNFIT' ? 'it is restarted' : timeText(until)}: ${reason}`;
+  return `${account} ${state} until ${code === 'UNFIT' ? 'it is restarted' : timeText(until)}: ${reason}`;
 }

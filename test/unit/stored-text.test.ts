@@ -3,17 +3,16 @@
 import { expect, test } from 'vitest';
 import { heldBackReason, sandboxObstacleIn } from '#base/errors/reasons.ts';
 import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
+import { noteKind, parseCause, withCoverage } from '#consensus/tasks/old-records/texts.ts';
 import { baseFailureNotice, changedFilesNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import { isHeldBack } from '#consensus/tasks/task/decision.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
-import { noteKind } from '#consensus/tasks/task/legacy-text.ts';
 import { grantNote } from '#consensus/tasks/task/note.ts';
-import { markedSummary, withCoverage } from '#consensus/tasks/task/review-coverage.ts';
 import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.ts';
 import { asBlock, hasBlock } from '#prompts/blocks.ts';
 import { REPORT, withMarkers } from '#prompts/feedback.ts';
-import { causeLines, failureCauseOf } from '#views/cause-text.ts';
+import { causeLines } from '#views/cause-text.ts';
 import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
 import { nextInstructionNote, readInstructionNote } from '#views/instruction-note.ts';
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
@@ -95,8 +94,10 @@ test.each([
   const reported = { result: { status: 'blocked', summary }, ungrantable } as const;
   const { cause, ...stop } = stopOf({ ...reported, denied: ['a; b'] }, TASK.id) ?? {};
   const legacy = { ...TASK, ...reported, ...stop, deniedCommands: ['a; b'] };
-  expect(failureCauseOf(legacy)).toEqual(parts);
-  expect(causeLines({ ...legacy, ...(cause && { cause }), reason: 'other words' })).toEqual(causeLines(legacy));
+  expect(parseCause(legacy)).toEqual(parts);
+  expect(causeLines({ ...legacy, ...(cause && { cause }), reason: 'other words' })).toEqual(
+    causeLines({ ...legacy, cause: parseCause(legacy) ?? null }),
+  );
 });
 
 test.each(['question', 'blocked'] as const)('the note of an agent with the status %s', async (status) => {
@@ -189,10 +190,10 @@ test('a reason names the kind of limit to remove, and whose it is', () => {
   const words = { why: 'Codex does not report this usage', advice: ', or use another executor' };
   expect(unenforcedBudget('cost', { runId: 'plan-1' }, words)).toEqual({
     reason,
-    cause: failureCauseOf({ ...TASK, reason }),
+    cause: parseCause({ ...TASK, reason }),
   });
   const limits = ([{}, 'task'] as const).map(
-    (owner) => failureCauseOf({ ...TASK, reason: unenforcedBudget('token', owner, words).reason })?.limit,
+    (owner) => parseCause({ ...TASK, reason: unenforcedBudget('token', owner, words).reason })?.limit,
   );
   expect(limits).toEqual([{ kind: 'token' }, undefined]);
 });
@@ -202,8 +203,7 @@ test.each([
   { summary: '(may be a partial review) Fine.', coverage: 'unknown' },
   { summary: 'Fine.', coverage: undefined },
 ])('the summary $summary has the coverage $coverage', ({ coverage, summary }) => {
-  const review = withCoverage({ summary } as Review);
-  expect([review, markedSummary(review)]).toEqual([{ summary: 'Fine.', coverage }, summary]);
+  expect(withCoverage({ summary } as Review)).toEqual({ summary: 'Fine.', coverage });
 });
 
 test('an outage of the sandbox', () => {

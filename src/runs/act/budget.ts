@@ -2,7 +2,6 @@
 import { ifCode } from '#base/errors/errors.ts';
 import { limitsOfRun } from '#consensus/tasks/run/run.ts';
 import { hardByDefault, isBound, type UsageLimits } from '#consensus/tasks/task/usage.ts';
-import { failureCauseOf } from '#views/cause-text.ts';
 import type { Run } from '../project/run.ts';
 
 /** Changes the budget of a run, or that of the tasks outside runs, and returns the new one. */
@@ -20,9 +19,8 @@ export async function retryWithoutLimit(run: Run, budget: UsageLimits): Promise<
   // The budget of the swarm may also limit the tasks of runs.
   const tasks = await (run.id === null ? run.log.tasks() : run.tasks());
   const ids = tasks
-    .filter(({ state }) => state === 'parked')
-    .filter((task) => {
-      const limit = failureCauseOf(task)?.limit;
+    .filter(({ cause }) => {
+      const limit = cause?.limit;
       return limit !== undefined && limit.runId === run.record?.id && !isBound(limits[limit.kind]);
     })
     .map(({ id }) => id);

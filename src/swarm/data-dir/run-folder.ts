@@ -9,6 +9,7 @@ import { type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/st
 import type { FullId } from '#base/values/ids.ts';
 import { abandonedBy, holderOf, holdOf, lockFolder } from '#consensus/storage/folder-lock.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { convertTask } from '#consensus/tasks/old-records/convert.ts';
 import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -182,7 +183,8 @@ export function saveArchive({ root }: SwarmFolder, archive: RunArchive): void {
 }
 
 export function readArchive(folder: SwarmFolder): RunArchive | undefined {
-  return readStored(folder, ARCHIVE);
+  const archive = readStored<RunArchive>(folder, ARCHIVE);
+  return archive && { ...archive, tasks: archive.tasks.map((task) => ({ ...task, detail: convertTask(task.detail) })) };
 }
 
 /** Whether nothing but the archive is left of a run. */

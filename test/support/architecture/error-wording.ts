@@ -12,7 +12,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/consensus/tasks/queue/queue-record.ts': 'notice',
   'src/consensus/tasks/task/submission-gate.ts': 'reason',
   // It reads the records of earlier log levels.
-  'src/consensus/tasks/task/legacy-text.ts': 'reason',
+  'src/consensus/tasks/old-records/texts.ts': 'reason',
   // They classify the errors of the program or library that they call.
   'src/definitions/agents/yaml-causes.ts': 'message',
   'src/consensus/etcd/gateway.ts': 'reason',

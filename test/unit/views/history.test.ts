@@ -20,23 +20,7 @@ test.each([
   },
   {
     why: "the answer to a user's message replaces the first",
-    task: { isPrompt: true, result, messages, output: 'Did b.' },
-    is: { summary: 'Did b.', result },
-  },
-  {
-    why: 'a stored answer counts, whatever the output is',
     task: { isPrompt: true, result: { ...result, answer: 'Did b.' }, messages, output: 'loading' },
-    is: { summary: 'Did b.' },
-  },
-  {
-    why: 'from level 10, a single summary is not compared with the output',
-    task: {
-      isPrompt: true,
-      result: { status: 'done', summary: 'Did b.' },
-      messages,
-      notes: [{ at: 1, index: 1, agent: 'ann', text: 'Do b.', kind: 'message' }],
-      output: 'Did b.\n3 tokens',
-    },
     is: { summary: 'Did b.' },
   },
   {

@@ -1,10 +1,10 @@
 /** Derives the findings of a run or a task from the reports in the log. Prompts and views read nothing else. */
 import { present } from '#base/values/present.ts';
+import { listOmissions, readOldReports } from '../old-records/finding-lists.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
-import { type Finding, isOpenFinding, type LoggedReport, listFindingItems } from './finding.ts';
+import { type Finding, type LoggedReport, listFindingItems } from './finding.ts';
 import { FindingSet } from './finding-set.ts';
-import { readOldReports } from './old-logs.ts';
 
 /** The fields of a task that findings are derived from. */
 export type ReportingTask = Pick<
@@ -95,19 +95,7 @@ function replay(tasks: readonly ReportingTask[], level?: number): readonly Findi
   for (const { report, task } of steps.sort((one, other) => one.index - other.index)) {
     const commit = report?.commit ?? task.result?.check?.commit;
     const witness = { task: bareId(task.id), role: report?.role ?? 'tester', ...present({ commit }) };
-    for (const one of report ? [report] : omissions(task, findings, areas)) findings.apply(one, witness);
+    for (const one of report ? [report] : listOmissions(task, findings, areas)) findings.apply(one, witness);
   }
   return findings.all;
-}
-
-/** A check of an old log lists all that is still open in its area. These reports precede its own, and close the rest. */
-function omissions(
-  { area }: ReportingTask,
-  findings: FindingSet,
-  areas: ReadonlyMap<string, string | undefined>,
-): readonly Pick<LoggedReport, 'id' | 'is'>[] {
-  return findings.all
-    .filter((finding) => isOpenFinding(finding) && finding.state.role === 'tester')
-    .filter(({ state }) => area === undefined || (areas.get(state.task) ?? area) === area)
-    .map(({ id }) => ({ id, is: 'not-reported-again' }));
 }

@@ -4,10 +4,10 @@ import { MAX_FINDING_REPORTS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { applies } from '../commands/level-rules.ts';
 import type { Change } from '../machine/change.ts';
+import { readOldReports } from '../old-records/finding-lists.ts';
 import type { AgentResult, Review } from '../task/evidence.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { type FindingReport, formatFindingId, type LoggedReport, listFindingItems, type Witness } from './finding.ts';
-import { readOldReports } from './old-logs.ts';
 import { reportOfConcern, reportsOfReview } from './reports.ts';
 
 /** One answer of an agent, and the commit that it is about. */

@@ -10,6 +10,7 @@ import { settleBacklogs } from '../goal/give-up.ts';
 import { recordDigest } from '../goal/record-digest.ts';
 import { endFinishedRepairs } from '../goal/repair.ts';
 import { advanceRounds } from '../goal/round-progress.ts';
+import { convertHold } from '../old-records/convert.ts';
 import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
 import { awaitedMachine, mayLeaveBase } from '../queue/machines.ts';
 import { decideLanding, decideMerge, recordMerge, rejectMerge } from '../queue/merge-decision.ts';
@@ -228,7 +229,7 @@ export class TaskMachine {
 
   /** Accounts of executors that are on hold, or were lately. */
   get holds(): readonly (AccountHold & { readonly account: string })[] {
-    return [...this.#state.holds.values()];
+    return [...this.#state.holds.values()].map(convertHold);
   }
 
   /** Total of all tasks, including those removed from the history. */

@@ -17,6 +17,7 @@ import { grantedBefore, grantNext } from '../machine/scheduler.ts';
 import { countFailure, countSuccess, excludeFromRun, UNFIT_FOR_RUN } from '../machine/stand-aside.ts';
 import type { MachineState } from '../machine/state.ts';
 import { withoutDeclines } from '../machine/takers.ts';
+import { noteKind } from '../old-records/texts.ts';
 import { whyDecided } from '../queue/merge-request.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
 import { noteHold } from '../run/incidents.ts';
@@ -26,7 +27,6 @@ import type { Attempt } from './attempt-record.ts';
 import { resumesAfterRevision, withoutConversation } from './conversation.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
 import { declineLease, endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
-import { noteKind } from './legacy-text.ts';
 import { addMessage } from './messages.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { hasMessageAfter } from './note.ts';
@@ -54,7 +54,7 @@ export function note(change: Change, command: CommandOf<'note'>): TaskResult<'no
   if (!held.ok) return held;
   const { record, lease } = held;
   const renewedRecord = { ...record, phase: renewed(record.phase, change.index) };
-  // A claimant may be of a release without `isStop`, whatever the level of the log.
+  // Logs of every level may have the question of a claimant without `isStop`.
   const unmarked = change.state.instances.has(lease.holder) ? 'remark' : noteKind({ text: command.text });
   addNote(change, renewedRecord, { agent: lease.holder, text: command.text, kind: command.isStop ? 'stop' : unmarked });
   return accept(fenceOf(command));

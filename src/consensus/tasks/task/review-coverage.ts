@@ -1,17 +1,9 @@
 /** Writes and reads the coverage of a review as the start of its summary, which is its place below log level 11. */
-import { REVIEW_COVERAGES, type Review } from './evidence.ts';
+import type { Review } from './evidence.ts';
 
 const MARKS = { partial: '(partial review) ', unknown: '(may be a partial review) ' } as const;
 
 /** The summary of a review, after the mark of its coverage. */
 export function markedSummary({ coverage, summary }: Pick<Review, 'coverage' | 'summary'>): string {
   return coverage === undefined ? summary : `${MARKS[coverage]}${summary}`;
-}
-
-/** The review with a `coverage` in place of the mark in its summary. */
-export function withCoverage(review: Review): Review {
-  const coverage = REVIEW_COVERAGES.find((one) => review.summary.startsWith(MARKS[one]));
-  return coverage === undefined
-    ? review
-    : { coverage, ...review, summary: review.summary.slice(MARKS[coverage].length) };
 }

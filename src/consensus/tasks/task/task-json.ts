@@ -2,12 +2,12 @@
 
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
+import { approvedCommitOf, convertTask } from '../old-records/convert.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
 import { markParked } from './attempt-outcome.ts';
 import type { Attempt } from './attempt-record.ts';
 import type { Evidence } from './evidence.ts';
 import { hasMessageAfter, messagesIn } from './note.ts';
-import { withCoverage } from './review-coverage.ts';
 import type { PendingReview } from './review-record.ts';
 import { sandboxSpecOf } from './sandbox.ts';
 import {
@@ -30,7 +30,7 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
   const lease = leaseOf(record);
   const last = lease === undefined ? record.last : undefined;
   const startedAt = phase.state === 'running' ? phase.startedAt : last?.startedAt;
-  return {
+  return convertTask({
     id: record.id,
     runId,
     title: spec.title,
@@ -79,7 +79,7 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
     ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted, secondPass: record.secondPass }),
     ...present({ findingReports: record.findingReports, digest: record.digest }),
     ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
-  };
+  });
 }
 
 /** The mark of a task that belongs to a failed repair. It no longer applies once a user has retried the task. */
@@ -136,22 +136,13 @@ function workOf(
   return { branch, commit, merged, verified, ...present({ diffstat, parts, archived: last?.work?.archived }) };
 }
 
-/**
- * The commit whose approval is the user's last word. From log level 9, the delivery of a message removes `approvedCommit`.
- * An earlier log keeps it, and only the times tell which came last.
- */
-function approvedCommitOf({ approvals, approvedCommit, notes }: TaskRecord): string | undefined {
-  const approvedAt = approvals?.at(-1)?.at ?? Infinity;
-  return notes.some(({ deliveredAt }) => (deliveredAt ?? 0) > approvedAt) ? undefined : approvedCommit;
-}
-
 function evidenceOf(record: TaskRecord, last: Attempt | undefined): Evidence | undefined {
   const { approvals = [], merge, reviewDropped, reviews = [] } = record;
   const checks = (isInQueue(merge) || isDecided(merge) ? merge?.result : (last ?? merge?.result))?.work?.checks;
   const approvalWithdrawn = (approvals.length > 0 && approvedCommitOf(record) === undefined) || undefined;
   return (checks ?? reviewDropped) === undefined && approvals.length + reviews.length === 0
     ? undefined
-    : { ...checks, reviews: reviews.map(withCoverage), approvals, ...present({ approvalWithdrawn, reviewDropped }) };
+    : { ...checks, reviews, approvals, ...present({ approvalWithdrawn, reviewDropped }) };
 }
 
 function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson, 'reviewUsage' | 'usage' | 'turn'> {

@@ -243,7 +243,7 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly history?: readonly AttemptJson[];
   /** Machine-readable outcome of the latest attempt. */
   readonly code: string | null;
-  /** Why the latest attempt has parked the task; null for a worker's failure that `FailureCause` does not list. From log level 10. */
+  /** Why the latest attempt has parked the task; null for a worker's failure that `FailureCause` does not list. */
   readonly cause?: FailureCause | null;
   /** Total of all attempts. */
   readonly usage: Usage | null;

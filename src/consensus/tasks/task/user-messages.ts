@@ -1,7 +1,6 @@
 /** The messages of users, for the agents that build on the work of a task, judge it or repair it. */
 
 import { present } from '#base/values/present.ts';
-import { noteKind } from './legacy-text.ts';
 import { isUndelivered, type Note } from './note.ts';
 import type { ResultMessage, UserMessage } from './planned.ts';
 import { markReverted } from './reverts.ts';
@@ -14,7 +13,7 @@ export function messagesTo({ notes }: Pick<TaskJson, 'notes'>): readonly UserMes
 }
 
 function messageOf(note: Note, notes: readonly Note[]): UserMessage {
-  const before = notes.slice(0, notes.indexOf(note)).findLast((one) => noteKind(one) !== 'remark');
+  const before = notes.slice(0, notes.indexOf(note)).findLast(({ kind }) => kind !== 'remark');
   return { ...present({ inReplyTo: before?.isAnswer ? undefined : before?.text }), by: note.agent, text: note.text };
 }
 
@@ -43,7 +42,7 @@ export function resultMessages(
 }
 
 function isInstruction(note: Note): boolean {
-  return noteKind(note) === 'message' && !isUndelivered(note);
+  return note.kind === 'message' && !isUndelivered(note);
 }
 
 /** The identity of a message. Each tester of a round has a copy of it, which a later entry of the log may have added. */

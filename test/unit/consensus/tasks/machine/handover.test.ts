@@ -171,7 +171,11 @@ describe('after a hold, the task', () => {
 
   test.each([
     { why: 'has a hash in the log', level: 9, account: 'exec-fee9a3@alpha' },
-    { why: 'keeps its name in the log at level 8', level: 8, account: 'exec: agent --key secret@alpha' },
+    {
+      why: 'gets a hash when it leaves a log of level 8',
+      level: 8,
+      account: shortName('exec: agent --key secret@alpha'),
+    },
   ])('of a role with a command line $why, and is never shown with the command', ({ account, level }) => {
     const log = new Swarm([], level);
     log.start('r');

@@ -2,12 +2,10 @@ import { expect, test } from 'vitest';
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { noteKind } from '#consensus/tasks/task/legacy-text.ts';
 import { grantNote } from '#consensus/tasks/task/note.ts';
 import { PROMPT_WORK } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
-import { failureCauseOf } from '#views/cause-text.ts';
 import { unenforcedBudget } from '#work/executors/results/causes.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
@@ -66,7 +64,7 @@ test.each([
   log.ok({ ...PARK, ...held });
   log.ok({ kind: 'grant', taskId: 'a', by: 'ann', scope: 'task', commands: ['make'] });
   log.ok({ kind: 'comment', taskId: 'a', by: 'ann', text: grantNote('task', []) });
-  expect(log.task('a').notes.map(noteKind)).toEqual(kinds);
+  expect(toJson(log.task('a')).notes.map(({ kind }) => kind)).toEqual(kinds);
 });
 
 test("a reply refers to the question of an earlier release's claimant", () => {
@@ -85,5 +83,5 @@ test.each([
 ])('the cause in a reason of $why', ({ holder, kind, level }) => {
   const { held, log } = heldAt(level, holder);
   log.ok({ ...PARK, ...held, reason: unenforcedBudget('cost', {}, { why: 'no price', advice: '' }).reason });
-  expect(failureCauseOf(toJson(log.task('a')))?.kind).toBe(kind);
+  expect(toJson(log.task('a')).cause?.kind).toBe(kind);
 });

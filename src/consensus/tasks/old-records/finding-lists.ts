@@ -1,12 +1,19 @@
 /** Reads the lists in which logs have their findings before the rule `loggedFindings`. */
 import { present } from '#base/values/present.ts';
 import { RULE_LEVELS } from '../commands/level-rules.ts';
+import {
+  type FindingReport,
+  formatFindingId,
+  isOpenFinding,
+  type LoggedReport,
+  withFindingIds,
+} from '../findings/finding.ts';
+import type { FindingSet } from '../findings/finding-set.ts';
+import { reportOfComment, reportOfConcern } from '../findings/reports.ts';
 import type { GoalCheck } from '../goal/goal.ts';
 import { findingName, severityOf } from '../goal/severity.ts';
 import type { AgentResult, Evidence, Review } from '../task/evidence.ts';
 import type { TaskJson } from '../task/task.ts';
-import { type FindingReport, formatFindingId, type LoggedReport, withFindingIds } from './finding.ts';
-import { reportOfComment, reportOfConcern } from './reports.ts';
 
 interface OldTask extends Pick<TaskJson, 'commit' | 'id' | 'submittedIndex'> {
   readonly evidence?: Pick<Evidence, 'reviews'>;
@@ -72,4 +79,16 @@ function reportsOfCheck(check: GoalCheck): readonly FindingReport[] {
       return { ...reproduced(defect.summary), ...defect, duplicates, kind: 'defect', isChangeRequest: true };
     }),
   ];
+}
+
+/** A check of an old log lists all that is still open in its area. These reports precede its own, and close the rest. */
+export function listOmissions(
+  { area }: Pick<TaskJson, 'area'>,
+  findings: FindingSet,
+  areas: ReadonlyMap<string, string | undefined>,
+): readonly Pick<LoggedReport, 'id' | 'is'>[] {
+  return findings.all
+    .filter((finding) => isOpenFinding(finding) && finding.state.role === 'tester')
+    .filter(({ state }) => area === undefined || (areas.get(state.task) ?? area) === area)
+    .map(({ id }) => ({ id, is: 'not-reported-again' }));
 }

@@ -1,19 +1,23 @@
 /**
- * Recovers the fields of `CAUSE_LEVEL` from the sentences of records that lack them. The patterns are the wording of released
- * logs, which a swarm below that level must keep writing.
+ * Recovers the facts that old records have only as sentences. The patterns are the wording of stored data, so they do not
+ * follow a change of today's wording.
  */
+import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
-import { type FailureCause, LIMIT_KINDS } from './cause.ts';
-import { grantableCommands } from './denial.ts';
-import type { Note, NoteKind } from './note.ts';
-import type { TaskJson } from './task.ts';
+import { type FailureCause, LIMIT_KINDS } from '../task/cause.ts';
+import { grantableCommands } from '../task/denial.ts';
+import { REVIEW_COVERAGES, type Review } from '../task/evidence.ts';
+import type { Note, NoteKind } from '../task/note.ts';
+import type { TaskJson } from '../task/task.ts';
 
 const UNENFORCED_BUDGET =
   /(cannot enforce the (\w+) budget.*); (remove the budget with "raft-manager swarm budget --none(?: --run (\S+))?".*)/;
 
-/** The cause that the reason of a task names. `words` is the agent's report, which the reason of a denial quotes. */
-export function legacyCause(task: TaskJson, words: string): FailureCause | undefined {
-  if (task.code === 'PERMISSION_DENIED') return legacyDenial(task, words);
+const COVERAGE_MARKS = { partial: '(partial review) ', unknown: '(may be a partial review) ' } as const;
+
+/** The cause that the reason of a task names. */
+export function parseCause(task: TaskJson): FailureCause | undefined {
+  if (task.code === 'PERMISSION_DENIED') return parseDenial(task);
   const [, problem = '', name, remedy = '', runId] = UNENFORCED_BUDGET.exec(task.reason) ?? [];
   const kind = LIMIT_KINDS.find((one) => one === name);
   return kind && { kind: 'unenforced-budget', problem, remedy, limit: { kind, ...present({ runId }) } };
@@ -23,20 +27,22 @@ export function legacyCause(task: TaskJson, words: string): FailureCause | undef
  * Parses the cause from the reason of a denial: `PROBLEM; WORDS…; REMEDY`, where WORDS is the start of the agent's
  * report. A reason with the whole report is shown as it is, and needs no cause.
  */
-function legacyDenial(task: TaskJson, words: string): FailureCause | undefined {
-  const { reason, ungrantable } = task;
+function parseDenial(task: TaskJson): FailureCause | undefined {
+  const { reason, result, ungrantable } = task;
   const problem = grantableCommands(task).length === 0 ? ungrantable?.at(-1)?.cause : undefined;
   // A task that was parked for a denied edit may also have denied commands.
   if (problem !== undefined && reason.endsWith(problem)) return { kind: 'ungrantable', problem };
+  const label = ['blocked', 'question'].find((one) => one === result?.status) ?? 'the agent made no changes';
+  const words = `; ${label}: ${plain(result?.summary ?? '')}`.replaceAll(/ {2,}/g, ' ');
   const cut = reason.lastIndexOf('…; ');
   const start = [...reason.matchAll(/; /g)].find(
-    ({ index }) => index < cut && `; ${words}`.startsWith(reason.slice(index, cut)),
+    ({ index }) => index < cut && words.startsWith(reason.slice(index, cut)),
   );
   return start && { kind: 'denied', problem: reason.slice(0, start.index), remedy: reason.slice(cut + '…; '.length) };
 }
 
 /** The agent's last answer: the output of its task, unless that starts with text that is not in the summary. */
-export function legacyAnswer({ output, result }: TaskJson): string | undefined {
+export function parseAnswer({ output, result }: TaskJson): string | undefined {
   const [opening] = output.trim().split('\n', 1);
   return opening && result?.summary.includes(opening) ? output : undefined;
 }
@@ -46,4 +52,12 @@ export function noteKind({ isAnswer, kind, text }: Pick<Note, 'isAnswer' | 'kind
   if (kind !== undefined) return kind;
   if (isAnswer) return text.startsWith('I have allowed these commands for this ') ? 'grant' : 'message';
   return /^(?:question|blocked): /.test(text) ? 'stop' : 'remark';
+}
+
+/** The review with a `coverage` in place of the mark at the start of its summary. */
+export function withCoverage(review: Review): Review {
+  const coverage = REVIEW_COVERAGES.find((one) => review.summary.startsWith(COVERAGE_MARKS[one]));
+  return coverage === undefined
+    ? review
+    : { coverage, ...review, summary: review.summary.slice(COVERAGE_MARKS[coverage].length) };
 }

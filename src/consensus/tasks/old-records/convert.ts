@@ -1,0 +1,56 @@
+/**
+ * Converts the records of earlier log levels to today's fields, where they leave the state machine or an archive.
+ *
+ * Stored records never change, because the state hash covers them. Each conversion is chosen by what a record lacks, not by
+ * the level of the log: a log keeps its old records after a raise, and an archive has no level. A converted record converts
+ * to itself. The findings of a run depend on all its tasks, so `findings/collect.ts` calls `finding-lists.ts` for them.
+ */
+import type { AccountHold } from '../commands/command.ts';
+import { shortName } from '../machine/sites.ts';
+import type { TaskJson, TaskRecord } from '../task/task.ts';
+import { noteKind, parseAnswer, parseCause, withCoverage } from './texts.ts';
+
+/** The task with the cause of its failure, its last answer, the kinds of its notes and the coverage of its reviews. */
+export function convertTask<Task extends TaskJson>(task: Task): Task {
+  // `withAnswer` recognizes an old record by its notes, so it precedes their conversion.
+  return withCoverages(withNoteKinds(withAnswer(withCause(task))));
+}
+
+/** A claimant may also leave out the cause. A worker that has none states null. */
+function withCause<Task extends TaskJson>(task: Task): Task {
+  const cause = task.state === 'parked' && task.cause === undefined ? parseCause(task) : undefined;
+  return cause === undefined ? task : { ...task, cause };
+}
+
+/** The last answer matters only after a message, which may have outdated the start of the summary. */
+function withAnswer<Task extends TaskJson>(task: Task): Task {
+  const { messages, notes, result, state } = task;
+  if (state !== 'completed' || messages === undefined || result?.answer !== undefined) return task;
+  const answer = notes.some(({ kind }) => kind !== undefined) ? undefined : parseAnswer(task);
+  return answer === undefined ? task : { ...task, result: { ...result, answer } };
+}
+
+function withNoteKinds<Task extends TaskJson>(task: Task): Task {
+  if (task.notes.every(({ kind }) => kind !== undefined)) return task;
+  return { ...task, notes: task.notes.map((note) => ({ ...note, kind: noteKind(note) })) };
+}
+
+function withCoverages<Task extends TaskJson>(task: Task): Task {
+  const { evidence } = task;
+  if (evidence === undefined || evidence.reviews.every((review) => withCoverage(review) === review)) return task;
+  return { ...task, evidence: { ...evidence, reviews: evidence.reviews.map(withCoverage) } };
+}
+
+/**
+ * The commit whose approval is the user's last word. Before the rule `messageWithdrawsApproval`, a record kept
+ * `approvedCommit` after a message, and only the times tell which came last.
+ */
+export function approvedCommitOf({ approvals, approvedCommit, notes }: TaskRecord): string | undefined {
+  const approvedAt = approvals?.at(-1)?.at ?? Infinity;
+  return notes.some(({ deliveredAt }) => (deliveredAt ?? 0) > approvedAt) ? undefined : approvedCommit;
+}
+
+/** The hold with a name that can be shown. Before the rule `shortAccountNames`, it could be a command line with a key. */
+export function convertHold<Hold extends AccountHold & { readonly account: string }>(hold: Hold): Hold {
+  return { ...hold, account: shortName(hold.account) };
+}
