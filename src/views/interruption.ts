@@ -1,7 +1,5 @@
 /** How all surfaces say that a run is interrupted, and how it is resumed. */
 
-import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { countsText } from '#consensus/tasks/task/task.ts';
 import { workCountsOf } from './run-result.ts';
@@ -39,11 +37,4 @@ export function runCountsText({
   const counts = { ...work, completed: work.completed - reverted, reverted };
   const { assigned, running, ...others } = counts;
   return countsText(state === 'running' ? counts : { ...others, interrupted: assigned + running });
-}
-
-/** The merge queue of a run for display. The log may still have a holder for an interrupted run, but nothing runs it. */
-export function shownQueue({ queue = null, state }: RunJson): QueueJson | null {
-  if (queue === null || state !== 'interrupted') return queue;
-  const waitsFor = queue.waitsFor === WAITING_FOR_TURN ? null : queue.waitsFor;
-  return { ...queue, holder: null, waitsFor, verifying: [], waiting: [...queue.verifying, ...queue.waiting] };
 }

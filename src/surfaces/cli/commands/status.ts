@@ -24,7 +24,7 @@ import {
 } from '#swarm/data-dir/discovery.ts';
 import { hasLostHost, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import type { Overview } from '#swarm/port.ts';
-import { interruptionLine, shownQueue } from '#views/interruption.ts';
+import { interruptionLine } from '#views/interruption.ts';
 import { agentsDownText } from '#views/machines.ts';
 import { SANDBOX_VARIABLE } from '#work/sandbox/launch.ts';
 import { EXIT, warn } from '../exit.ts';
@@ -219,8 +219,7 @@ interface ShowOptions extends Pick<ReachOptions, 'json'> {
 
 function screenLines(look: Look, options: ShowOptions): readonly string[] {
   const { blackboard, isOwn, overview, runs = [], waiting = [] } = look;
-  const shown = runs.map((run) => ({ ...run, queue: shownQueue(run) }));
-  const queues = queuesOf({ overview, runs: shown }).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
+  const queues = queuesOf({ overview, runs }).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
   const swarm = swarmLines(look, options);
   const rest = [...queues, ...wordLines(blackboard)];
   // A swarm that only serves tasks without a run needs no advice on starting one.
@@ -229,17 +228,16 @@ function screenLines(look: Look, options: ShowOptions): readonly string[] {
 }
 
 function swarmLines(look: Look, { verbose }: ShowOptions): readonly string[] {
-  const { clusterStatus, isIdle, isMachineDown, isOwn, overview, runId } = look;
+  const { clusterStatus, isIdle, isMachineDown, isOwn, runId } = look;
   const isQuarantined = clusterStatus.nodes.some(({ quarantined }) => quarantined !== null);
   if (isIdle && !verbose && !isQuarantined && clusterStatus.engine === null) {
     if (isMachineDown) return [agentsDownText(ownCommand())];
     if (isOwn) return [`no swarm is running; start it with "${ownCommand()} up"`];
     return look.runs === undefined ? ['no swarm is running'] : [];
   }
-  const counts = look.runs?.find(({ id }) => id === runId)?.workCounts;
   const hidesCluster = !isOwn && !verbose && clusterStatus.quorum;
   return [
-    ...statusLines(clusterStatus, overview && { ...overview, ...present({ counts }) }, {
+    ...statusLines(clusterStatus, shownOverview(look), {
       hidesCluster,
       isIdle,
       runId,
@@ -248,6 +246,11 @@ function swarmLines(look: Look, { verbose }: ShowOptions): readonly string[] {
     }),
     ...quorumLines(look),
   ];
+}
+
+/** The overview, in which a run counts only its work. */
+function shownOverview({ overview, runId, runs }: Look): Overview | undefined {
+  return overview && { ...overview, ...present({ counts: runs?.find(({ id }) => id === runId)?.workCounts }) };
 }
 
 function quorumLines({ clusterStatus: { engine, nodes, quorum }, folder, isIdle }: Look): readonly string[] {
@@ -268,7 +271,7 @@ function agendaScreen(
 }
 
 function showOnce(look: Look, options: ShowOptions): void {
-  const { blackboard, clusterStatus, overview } = look;
+  const { blackboard, clusterStatus } = look;
   if (options.brief) return printLine(briefLine(look));
   const {
     budget = null,
@@ -279,7 +282,7 @@ function showOnce(look: Look, options: ShowOptions): void {
     paused = null,
     stateHash = null,
     usage = null,
-  } = overview ?? {};
+  } = shownOverview(look) ?? {};
   const result = { ...clusterStatus, paused, tasks, usage, budget, holds, stateHash, blackboard: blackboard ?? null };
   const { runId = null, runs = null } = look;
   // The key is the name that the run's tasks and its report have for the swarm.
