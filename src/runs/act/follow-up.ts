@@ -52,8 +52,8 @@ export interface FollowUp {
 }
 
 /**
- * Adds the follow-up to the run of the finished task, or starts a new run with the same settings if that has ended. A run
- * that needs review is resumed for it, and its other tasks stay as they are.
+ * Adds the follow-up to the run of the finished task, or starts a new run with the same settings if that has ended. A
+ * stopped run is resumed for it, and its failed and parked tasks stay as they are.
  *
  * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task or an item that `takesFollowUp`; BAD_INPUT; DUPLICATE_TASK; NOT_RUNNING for
  *   a task without a run whose swarm is down; the errors of starting a run.
@@ -134,9 +134,10 @@ async function add(
   const isNewRun = continuation !== undefined;
   const addition = isNewRun ? { continuation } : { ...(await inResult(context, spec, record)), renewsBase: true };
   const run = record === undefined ? await receivingRun(project, undefined) : earlier;
-  const { runId, taskIds, warnings } = (await run.add(addition, { resume: 'if-needed-review' })).result;
+  const { result, stopped } = await run.add(addition, { resume: 'always' });
+  const { runId, taskIds, warnings } = result;
   // The warnings of the submission would say that the run is stopped.
-  const hasNewHost = isNewRun || record?.state === 'needs-review';
+  const hasNewHost = isNewRun || stopped !== undefined;
   const ofLanding = isNewRun && base && spec.worktree !== undefined ? landingWarnings(context, base, runId) : [];
   const shown = hasNewHost ? [...warningsAbout(spec), ...ofLanding] : warnings;
   return { taskId: taskIds[0] ?? spec.id, runId, isNewRun, warnings: shown };
@@ -169,10 +170,8 @@ async function specOf({ run, task }: FoundTask, request: FollowUpRequest): Promi
 export function followUpDestination({ run: { context, record: run }, task }: FoundTask): RunDestination {
   const destination = destinationIn(context, run);
   if (run === undefined) return destination;
-  // Unlike a run that needs review, an interrupted one is not resumed.
-  const placement = run.state === 'interrupted' ? 'added' : destination.placement;
-  const isDelivered = task.worktree !== null && (placement !== 'new' || keepsTarget(context, run));
-  return { ...destination, placement, ...(!isDelivered && { into: null, pullRequestBase: null }) };
+  const isDelivered = task.worktree !== null && (destination.placement !== 'new' || keepsTarget(context, run));
+  return { ...destination, ...(!isDelivered && { into: null, pullRequestBase: null }) };
 }
 
 /**

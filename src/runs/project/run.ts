@@ -1,6 +1,6 @@
 /** Reads and changes one run, wherever its log is. What hosts a run is loaded on demand, because reading must start fast. */
 
-import { hasCode, reworded } from '#base/errors/errors.ts';
+import { hasCode, reworded, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { BareId, FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -25,11 +25,10 @@ import type { AddRequest, AddResult } from '../submit/add.ts';
 import { targetOf } from '../submit/submit-target.ts';
 
 /**
- * Whether a run that is stopped after a change is resumed. `if-needed-review` resumes a run that needed review, but not
- * one that the user has interrupted. `if-unblocked` also requires that the change has given the run a task that can
- * start.
+ * Whether a run that is stopped after a change is resumed. `always` is for a request to do work now, such as a retry or a
+ * follow-up. `if-unblocked` resumes only a run that needed review, and to which the change has given a task that can start.
  */
-export type ResumePolicy = 'never' | 'if-unblocked' | 'if-needed-review' | 'always';
+export type ResumePolicy = 'never' | 'if-unblocked' | 'always';
 
 export interface AppliedChange<T> {
   readonly result: T;
@@ -192,13 +191,12 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
     // A run that was running may have stopped just before the change.
     const after = this.isStopped || resume === 'always' ? await this.refresh() : undefined;
     if (after === undefined || !isStopped(after.state)) return { result };
-    const neededReview = this.record?.state === 'needs-review';
     const needsReview = after.state === 'needs-review';
-    const resumes = { always: true, 'if-needed-review': neededReview, 'if-unblocked': neededReview && !needsReview };
+    const isUnblocked = this.record?.state === 'needs-review' && !needsReview;
     const resumed =
-      resumes[resume] &&
+      (resume === 'always' || isUnblocked) &&
       (await this.resume().catch((error: unknown) => {
-        if (!hasCode(error, 'BAD_INPUT')) throw error;
+        if (!(error instanceof SwarmError)) throw error;
         // Repeating the command would be refused, or would make the change twice.
         const remedy = `correct the following, then run "raft-manager runs resume ${after.id}"`;
         throw reworded(error, `the change is recorded, but the run has not resumed; ${remedy}:\n${error.message}`);

@@ -17,6 +17,8 @@ const CHANGES = {
   submission: (services, run) => submitTasks(services, { run, tasks: [{ prompt: 'More.' }] }),
   'follow-up': (services) => addFollowUp(services, { task: 'done', text: 'Again.' }),
   command: async (services) => changeTask(await services.task('fails'), { kind: 'retry', taskId: 'fails' }),
+  priority: async (services) =>
+    changeTask(await services.task('blocked'), { kind: 'prioritize', taskId: 'blocked', priority: 'high' }),
   decision: async (services) => decideTask(await services.task('fails'), { choice: 'retry' }, 'ann'),
 } satisfies Record<string, (services: Project, run: string) => Promise<unknown>>;
 
@@ -28,10 +30,12 @@ const ROWS: readonly { from: string; change: keyof typeof CHANGES; resumes: bool
   { from: 'needs-review', change: 'decision', resumes: true, why: 'the run has waited for it' },
   { from: 'needs-review', change: 'submission', resumes: false, why: 'more may follow' },
   { from: 'interrupted', change: 'message', resumes: false, why: 'the user may have stopped the run' },
-  { from: 'interrupted', change: 'follow-up', resumes: false, why: 'the user may have stopped the run' },
+  { from: 'interrupted', change: 'follow-up', resumes: true, why: 'the user waits for its response' },
+  { from: 'needs-review', change: 'submission', resumes: false, why: 'more may follow' },
+  { from: 'interrupted', change: 'priority', resumes: false, why: 'it asks for no work' },
   { from: 'interrupted', change: 'decision', resumes: true, why: 'a decision always does' },
   { from: 'needs-review', change: 'submission', resumes: false, why: 'more may follow' },
-  { from: 'interrupted', change: 'command', resumes: false, why: 'the user may have stopped the run' },
+  { from: 'interrupted', change: 'command', resumes: true, why: 'a retry is a decision' },
 ];
 
 test('a change resumes a stopped run only if it is meant to, and retries no other task', async () => {
