@@ -61,8 +61,11 @@ export type Delivery = Readonly<
   | Empty
 >;
 
-/** What a landing with `prPerItem` has done. Each of `failures` names some work, and says why it is in no pull request. */
-type ItemProposals = Readonly<{ changes: readonly PullChange[]; failures: readonly string[] }>;
+/**
+ * What a landing with `prPerItem` has done. Each of `failures` names some work, and says why it is in no pull request.
+ * `isOutage` is true if an outage has caused some of them.
+ */
+type ItemProposals = Readonly<{ changes: readonly PullChange[]; failures: readonly string[]; isOutage?: boolean }>;
 
 export type PullChange = Readonly<{ change: 'closed' | 'opened' | 'updated'; items: readonly string[]; url: string }>;
 
@@ -103,7 +106,9 @@ export type Mismatch = Readonly<
 /** A reason not to land that no agent can remove. `reason` is the text of git, the forge or a failed check. */
 export type Refusal = Readonly<
   | { kind: 'interrupted'; reason?: string }
-  | { kind: 'error' | 'files-in-the-way' | 'target-busy' | 'other-login' | 'result-fails'; reason: string }
+  /** `isOutage`: a remote or the forge was unavailable, so the same request may succeed later. */
+  | { kind: 'error'; reason: string; isOutage?: boolean }
+  | { kind: 'files-in-the-way' | 'target-busy' | 'other-login' | 'result-fails'; reason: string }
   | { kind: 'cancelled' }
   | { kind: 'goal-open'; goal: RunJson['goal'] }
   | { kind: 'goal-outdated'; checked: string }

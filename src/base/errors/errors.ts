@@ -85,6 +85,8 @@ export const RETRY_SAFETY = {
   REVOKED: 'useless',
   MALFORMED: 'useless',
   OUT_OF_SEQUENCE: 'if-idempotent',
+  // A git remote, GitHub or another external service. Its callers have retried, so a client does not.
+  UNAVAILABLE: 'useless',
   // User input
   BAD_INPUT: 'useless',
   ALREADY_RUNNING: 'useless',
@@ -148,13 +150,19 @@ export function kindOf(code: ErrorCode): ErrorKind {
   if (code === 'DATA_LOCKED') return 'contention';
   if (code === 'DISK_FULL') return 'disk-full';
   if (code === 'TIMEOUT') return 'timeout';
+  if (code === 'UNAVAILABLE') return 'unavailable';
   if (INPUT_ERRORS.has(code)) return 'input';
   return RETRY_SAFETY[code] === 'useless' ? 'state' : 'swarm';
 }
 
-/** The failure of another program or a service. Its code is BAD_INPUT, on which callers and the exit code rely. */
+/** The failure of another program or a service. Its code is UNAVAILABLE for an outage or a rate limit, and otherwise BAD_INPUT. */
 export function externalError(kind: ErrorKind, message: string, details: Details = {}): SwarmError {
-  return new SwarmError('BAD_INPUT', message, details, kind);
+  return new SwarmError(
+    kind === 'unavailable' || kind === 'rate-limit' ? 'UNAVAILABLE' : 'BAD_INPUT',
+    message,
+    details,
+    kind,
+  );
 }
 
 /** `error` with another message, and the same code and kind. */

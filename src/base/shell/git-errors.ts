@@ -47,6 +47,13 @@ export function isAccessRefused(output: string): boolean {
   );
 }
 
+/** True if the URL of a remote is invalid, or names a path without a repository. */
+export function isWrongUrl(output: string): boolean {
+  return /does not appear to be a git repository|is not valid: is this a git repository|unable to find remote helper|'remote-.*' is not a git command|protocol '.*' is not supported|URL (?:rejected|using bad)/i.test(
+    output,
+  );
+}
+
 /** The error `SUMMARY: OUTPUT` for a git command whose caller has checked the exit code. */
 export function gitError(summary: string, { exitCode, output }: { exitCode: number; output: string }): SwarmError {
   return externalError(gitFailureKind(output), `${summary}: ${output.trim()}`, { exitCode });

@@ -319,9 +319,11 @@ function failureOf(
       // Git does not always say why it could not write.
       const isFull = /\b(?:write|create)\b/.test(said) && fullDiskError([cwd]) !== undefined;
       const kind = isFull ? 'disk-full' : gitFailureKind(said, subcommand);
-      const code = kind === 'disk-full' ? 'DISK_FULL' : 'BAD_INPUT';
-      const reason = said === '' ? `exit code ${end.exitCode}` : said;
-      return new SwarmError(code, `${command} in ${cwd}: ${reason}`, { exitCode: end.exitCode, output: said }, kind);
+      const message = `${command} in ${cwd}: ${said === '' ? `exit code ${end.exitCode}` : said}`;
+      const details = { exitCode: end.exitCode, output: said };
+      return kind === 'disk-full'
+        ? new SwarmError('DISK_FULL', message, details)
+        : externalError(kind, message, details);
     }
   }
 }

@@ -27,7 +27,7 @@ export interface GhResult extends ToolResult {
 /**
  * Runs `gh`, retries transient failures, and returns its trimmed output.
  *
- * @throws SwarmError LIMIT_EXCEEDED for a rate limit, TIMEOUT if `gh` does not finish, and otherwise BAD_INPUT.
+ * @throws SwarmError UNAVAILABLE for an outage or a rate limit, TIMEOUT if `gh` does not finish, and otherwise BAD_INPUT.
  */
 export async function runGh(gh: Tool, args: readonly string[], request: GhRequest = {}): Promise<string> {
   const result = await tryGh(gh, args, request);
@@ -157,22 +157,22 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
 
 const MAX_CAUSE_CHARS = 500;
 
-/** The error for a failed call, in one line. `details.status` is the HTTP status, if known. */
+/** The error for a failed call, in one line. */
 export function ghErrorOf(failure: GhResult): SwarmError {
   const { exitCode, stderr } = failure;
   const status = statusOf(failure);
   const refusal = Object.entries(REFUSALS).find(([, pattern]) => pattern.test(stderr))?.[0];
   const error = (message: string, kind: ErrorKind = 'service'): SwarmError =>
-    externalError(isUnavailable(failure) ? 'unavailable' : kind, message, { refusal, status });
+    externalError(isUnavailable(failure) ? 'unavailable' : kind, message, { refusal });
   if (exitCode === undefined) {
     return error('gh was not found; install the GitHub CLI (https://cli.github.com), and run "gh auth login"', 'input');
   }
   if (PRIMARY_LIMIT.test(stderr)) {
     const message = 'GitHub rate limit exceeded; retry after the reset time that "gh api rate_limit" shows';
-    return new SwarmError('LIMIT_EXCEEDED', message, { status }, 'rate-limit');
+    return externalError('rate-limit', message);
   }
   if (status === 429 || SECONDARY_LIMIT.test(stderr)) {
-    return new SwarmError('LIMIT_EXCEEDED', 'GitHub secondary rate limit exceeded', { status }, 'rate-limit');
+    return externalError('rate-limit', 'GitHub secondary rate limit exceeded');
   }
   // gh exits with 4 when authentication is required.
   const known = KNOWN_ERRORS.find(([pattern]) => pattern.test(exitCode === 4 ? 'gh auth login' : stderr))?.[1];

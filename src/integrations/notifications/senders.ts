@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { externalError, SwarmError } from '#base/errors/errors.ts';
+import { externalError } from '#base/errors/errors.ts';
 import { isConnectionError, isTransientStatus, kindOfStatus } from '#base/errors/retry.ts';
 import { absolutePath, failureOf, runProgram } from '#base/shell/program.ts';
 import { fetchWithProxy } from '#base/shell/proxy.ts';
@@ -54,7 +54,7 @@ function post(url: string, message: Message, retry?: RetryOptions): Promise<void
       response = await fetchWithProxy(url, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) }, process.env);
       await response.body?.cancel();
     } catch (cause) {
-      const error = new SwarmError('NOT_RUNNING', `${host}: ${requestFailureOf(cause)}`, {}, 'unavailable');
+      const error = externalError('unavailable', `${host}: ${requestFailureOf(cause)}`);
       if (!isConnectionError(cause)) throw error;
       return { kind: 'transient', error };
     }

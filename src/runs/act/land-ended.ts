@@ -36,7 +36,7 @@ interface Attempt {
  * the target, this hosts a further run in which an agent fixes that.
  *
  * @throws SwarmError BAD_INPUT for an invalid target; WRONG_STATE if the run is unfinished, has nothing to land,
- *   or its result was not accepted; SANDBOX_UNAVAILABLE.
+ *   or its result was not accepted; UNAVAILABLE for an outage of the remote or the forge; SANDBOX_UNAVAILABLE.
  */
 export async function landEndedRun(run: NamedRun, options: LandOptions): Promise<Landing> {
   const { context, record } = run;
@@ -52,12 +52,17 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
     const isUndone = outcome.kind === 'empty' && outcome.backlog === 'undone';
     const isProposed = outcome.kind === 'proposed' && !outcome.items?.failures.length;
     if (hasLanded(outcome) || isProposed || isUndone) return landingOf(outcome);
-    throw new SwarmError('WRONG_STATE', notLandedText(outcome));
+    throw new SwarmError(isOutage(outcome) ? 'UNAVAILABLE' : 'WRONG_STATE', notLandedText(outcome));
   } finally {
     stop.close();
     unlock();
     removeIfOnlyLock(folder);
   }
+}
+
+function isOutage(outcome: LandingOutcome): boolean {
+  if (outcome.kind === 'proposed') return outcome.items?.isOutage === true;
+  return outcome.kind === 'blocked' && outcome.refusal.kind === 'error' && outcome.refusal.isOutage === true;
 }
 
 /** Names the issues that have changed since they were planned. An ended run takes nothing out, so the user decides. */

@@ -38,6 +38,7 @@ async function sendAll(
   const record = (pull: PullOrder['pull']): Promise<void> =>
     store.recordPulls([...pulls.set(pull.branch, pull).values()]);
   const [changes, failures] = [[] as PullChange[], [...planned.failures]];
+  let isOutage = false;
   for (const [at, { change, pull }] of planned.orders.entries()) {
     if (at > 0) await sleep(writePauseOf(context.environment), signal);
     if (change === 'opened') await record(pull);
@@ -45,13 +46,16 @@ async function sendAll(
     if (sent.kind === 'proposed') {
       await record({ ...pull, url: sent.url });
       changes.push({ change, items: pull.items, url: sent.url });
-    } else if (sent.kind === 'blocked' && sent.refusal.kind === 'error')
+    } else if (sent.kind === 'blocked' && sent.refusal.kind === 'error') {
       failures.push(`${pull.items.join(', ') || pull.branch}: ${sent.refusal.reason}`);
-    else return sent;
+      isOutage ||= sent.refusal.isOutage === true;
+    } else return sent;
   }
   const url = [...changes, ...pulls.values()].find((one) => one.url !== undefined)?.url;
-  if (url !== undefined) return { kind: 'proposed', change: 'updated', url, items: { changes, failures } };
-  return failures.length === 0 ? undefined : failedAt('push', { kind: 'error', reason: failures.join('\n') }, options);
+  if (url !== undefined) return { kind: 'proposed', change: 'updated', url, items: { changes, failures, isOutage } };
+  return failures.length === 0
+    ? undefined
+    : failedAt('push', { kind: 'error', reason: failures.join('\n'), isOutage }, options);
 }
 
 function send(options: StepOptions, { change, pull }: PullOrder, { plan, work }: ProposedBacklog): Promise<Delivery> {

@@ -58,16 +58,21 @@ export function stepOptionsOf(options: LanderOptions): StepOptions {
 export function attempt<T>(options: StepOptions, use: (result: HeldResult) => Promise<T>): Promise<Noted<T | Refusal>> {
   return holding(options, use, (error): Refusal => {
     if (options.signal.aborted && hasCode(error, 'STOPPED')) return { kind: 'interrupted' };
-    if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE') && !isTransient(error)) throw error;
-    return { kind: 'error', reason: messageOf(error) };
+    if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE', 'UNAVAILABLE') && !isTransient(error)) throw error;
+    return errorRefusal(error);
   });
+}
+
+/** The refusal for an error of git, a remote or the forge. */
+export function errorRefusal(error: unknown): Refusal {
+  return { kind: 'error', reason: messageOf(error), ...(hasCode(error, 'UNAVAILABLE') && { isOutage: true }) };
 }
 
 /** Moves the result branch to the head that the log records, without waiting for a lock or a remote. Returns notices for the user. */
 export async function syncBranches(options: StepOptions): Promise<readonly string[]> {
   if ((await options.store.queue()) === undefined) return [];
   const lagging = (error: unknown): string[] => {
-    if (!hasCode(error, 'STOPPED', 'BAD_INPUT')) throw error;
+    if (!hasCode(error, 'STOPPED', 'BAD_INPUT', 'UNAVAILABLE')) throw error;
     const branch = resultBranch(options.run.id);
     return [`${branch} may lack merged work until the run is resumed or landed: ${messageOf(error)}`];
   };

@@ -9,7 +9,7 @@ import type { Blocker, Delivery } from '#views/landing-outcome.ts';
 import { outgoingFilter } from '../read/outgoing-filter.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { proposalRefusal } from './landing-rule.ts';
-import { failedAt, type StepOptions } from './landing-steps.ts';
+import { errorRefusal, failedAt, type StepOptions } from './landing-steps.ts';
 
 /** Calls `push`, again after an outage. `confirm` throws if this process may no longer publish the result. */
 export async function publish(
@@ -36,7 +36,7 @@ export async function publish(
     if (isUnanswered(error) || !(error instanceof SwarmError)) throw error;
     return failedAt(
       'push',
-      refusal ?? { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message },
+      refusal ?? (signal.aborted ? { kind: 'interrupted', reason: error.message } : errorRefusal(error)),
       options,
     );
   }

@@ -1,7 +1,7 @@
 /** Fetches the target of a pull request before a model is called, and chooses the commit from which the work starts. */
 
 import { dirname, relative } from 'node:path';
-import { ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { reworded, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { counted, listText } from '#base/values/text.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
@@ -27,7 +27,7 @@ const MAX_NAMED_FILES = 5;
 /**
  * The present tip of the target. If the remote does not answer, warns and returns that of the last fetch.
  *
- * @throws SwarmError BAD_INPUT if there is neither. A local branch is no substitute, because it may have unpushed commits.
+ * @throws SwarmError of the fetch if there is neither. A local branch is no substitute, because it may have unpushed commits.
  */
 export async function fetchTarget(
   place: Repository,
@@ -46,18 +46,15 @@ export async function fetchTarget(
       return { ...fetched, pullFrom: [remote.source, tip.branch] };
     }
   } catch (error) {
-    ifSwarmError(error);
+    if (!(error instanceof SwarmError)) throw error;
     signal?.throwIfAborted();
     const last = await findLastFetched(place, remote, destination.base);
     const failure = `cannot fetch from ${remote.name}`;
     if (last === undefined) {
       const remedy = 'Repeat the command when the remote is reachable';
-      throw new SwarmError(
-        'BAD_INPUT',
-        `${failure}, and no earlier fetch has the target: ${messageOf(error)}\n${remedy}`,
-      );
+      throw reworded(error, `${failure}, and no earlier fetch has the target: ${error.message}\n${remedy}`);
     }
-    warn(`${failure}, so the work starts from the last fetch, which may be outdated: ${messageOf(error)}`);
+    warn(`${failure}, so the work starts from the last fetch, which may be outdated: ${error.message}`);
     return last;
   }
   const missing = destination.base === undefined ? 'default branch' : `branch ${destination.base}`;

@@ -1,6 +1,6 @@
 /** Decides what becomes of the commits that a run builds on and its target lacks. */
 
-import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { findLastFetched } from '#integrations/pull-request/last-fetched.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
@@ -69,7 +69,11 @@ export async function localBranch(place: Repository, name: string | undefined): 
   return name === undefined || commit === undefined ? undefined : { name, commit };
 }
 
-/** The base branch of a pull request as its repository has it now, or else as of the last fetch. Moves no ref. */
+/**
+ * The base branch of a pull request as its repository has it now, or else as of the last fetch. Moves no ref.
+ *
+ * @throws SwarmError UNAVAILABLE during an outage if it was never fetched, since it may well exist.
+ */
 export async function fetchBase(
   place: RunPlace,
   plan: PullRequestPlan,
@@ -77,9 +81,12 @@ export async function fetchBase(
 ): Promise<NamedCommit | undefined> {
   const remote = await baseRemoteFor(place, plan);
   const ref = `refs/heads/${plan.base}`;
-  const commit = (await listRemote(place, ref, { remote: remote.source, signal }).catch(ifSwarmError))?.get(ref);
-  if (commit === undefined) return findLastFetched(place, remote, plan.base);
-  return fetchBaseCommit(place, plan, { commit, signal });
+  const [listed] = await Promise.allSettled([listRemote(place, ref, { remote: remote.source, signal })]);
+  const commit = listed.status === 'fulfilled' ? listed.value.get(ref) : ifSwarmError(listed.reason);
+  if (commit !== undefined) return fetchBaseCommit(place, plan, { commit, signal });
+  const last = await findLastFetched(place, remote, plan.base);
+  if (last === undefined && listed.status === 'rejected' && hasCode(listed.reason, 'UNAVAILABLE')) throw listed.reason;
+  return last;
 }
 
 /** Fetches `commit`, the tip of the base branch of a pull request, unless this repository has it. Moves no ref. */

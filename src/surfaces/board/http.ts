@@ -66,6 +66,7 @@ const STATUS: Partial<Record<ErrorCode, number>> = {
   STALE_VERSION: 409,
   DUPLICATE_TASK: 409,
   UNAUTHORIZED: 403,
+  UNAVAILABLE: 503,
 };
 
 export function statusOf({ code, details }: SwarmError): number {

@@ -3,7 +3,7 @@ import { type ErrorCode, hasCode, hasUsageCode, isSystemError, messageOf, SwarmE
 import { stopSignals } from '#base/shell/hangup.ts';
 import { SANDBOX_VARIABLE } from '#work/sandbox/launch.ts';
 
-/** 0 ok · 1 the work failed · 2 the input or usage is wrong · 3 no quorum, or the swarm cannot be reached. */
+/** 0 ok · 1 the work failed · 2 the input or usage is wrong · 3 the swarm or an external service cannot be reached. */
 export const EXIT = { ok: 0, failed: 1, usage: 2, unreachable: 3 } as const;
 
 const UNREACHABLE: ReadonlySet<ErrorCode> = new Set([
@@ -14,6 +14,7 @@ const UNREACHABLE: ReadonlySet<ErrorCode> = new Set([
   'NOT_LEADER',
   'BUSY',
   'STOPPED',
+  'UNAVAILABLE',
 ]);
 
 export function exitCodeOf(error: unknown): number {
@@ -58,10 +59,6 @@ const IN_SANDBOX = 'the swarm cannot be reached from inside a sandbox; run this 
 function wordsFor(error: unknown): string {
   // The state directory is hidden there, so the usual advice to start a swarm would be wrong.
   if (hasCode(error, 'NOT_RUNNING') && process.env[SANDBOX_VARIABLE]) return `${IN_SANDBOX} [${error.code}]`;
-  // The released code is misleading without the kind.
-  if (hasCode(error, 'BAD_INPUT') && error.kind === 'unavailable') {
-    return `${error.message} (an outage, not a mistake in the command; try again later) [${error.code}]`;
-  }
   if (error instanceof SwarmError) return `${error.message} [${error.code}]`;
   // The message of a file system error has path and reason; a stack would add nothing.
   return isSystemError(error) ? error.message : (error instanceof Error && error.stack) || messageOf(error);

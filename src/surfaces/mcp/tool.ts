@@ -157,6 +157,7 @@ const NEXT_STEPS: Partial<Record<ErrorCode, string>> = {
   BLOCKED: 'Stop working on the task, and tell the user what blocks it.',
   QUESTION: 'Stop working on the task, and tell the user that it waits for an answer.',
   NEEDS_APPROVAL: 'Stop working on the task, and tell the user that it needs review.',
+  UNAVAILABLE: 'A remote or service is down. Keep the arguments; check the current state, and retry later.',
   BAD_INPUT: 'Fix the arguments and retry; nothing was changed.',
 };
 

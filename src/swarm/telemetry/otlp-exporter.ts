@@ -128,7 +128,7 @@ export class OtlpExporter {
     try {
       response = await this.#post(body);
     } catch (cause) {
-      const error = new SwarmError('NOT_RUNNING', requestFailureOf(cause), {}, 'unavailable');
+      const error = externalError('unavailable', requestFailureOf(cause));
       if (isClosing() || !isConnectionError(cause)) throw error;
       return { kind: 'transient', error };
     }

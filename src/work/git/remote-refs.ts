@@ -1,7 +1,7 @@
 import { externalError, SwarmError } from '#base/errors/errors.ts';
 import type { GitAnswer } from '#base/shell/git.ts';
 import { FURTHER_VARIABLES } from '#base/shell/git-environment.ts';
-import { gitReason, isAccessRefused, lockError } from '#base/shell/git-errors.ts';
+import { gitReason, isAccessRefused, isWrongUrl, lockError } from '#base/shell/git-errors.ts';
 import { uploadLfsObjects } from './lfs.ts';
 import { type AbortOptions, gitAt, type RunPlace, settingsAt } from './place.ts';
 import { pushSettings } from './push-options.ts';
@@ -144,9 +144,11 @@ async function failureOf(place: Repository, { output }: GitAnswer, { remote }: R
   const isFault = /\((?:unpacker error|failed to (?:update ref|lock|write))/.test(output);
   if (!output.includes('[remote rejected]')) {
     const cause = /^(?:fatal|error|ssh): .*/m.exec(output)?.[0] ?? output;
-    if (!isAccessRefused(output))
-      return externalError('unavailable', `remote ${remote} is unreachable: ${gitReason(cause)}`);
-    return externalError('service', `remote ${remote} refused access: ${gitReason(cause)}${credentialHint(output)}`);
+    if (isAccessRefused(output))
+      return externalError('service', `remote ${remote} refused access: ${gitReason(cause)}${credentialHint(output)}`);
+    const message = `remote ${remote} is unreachable: ${gitReason(cause)}`;
+    // A run waits for a missing path too, because its file system may be mounted again.
+    return new SwarmError(isWrongUrl(output) ? 'BAD_INPUT' : 'UNAVAILABLE', message, {}, 'unavailable');
   }
   const message = `remote ${remote} rejected a push: ${gitReason(output)}`;
   return externalError(isFault ? 'unavailable' : 'service', message);

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
-import { externalError, type SwarmError } from '#base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { isWithin, mkdir, writeFile } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
@@ -126,5 +126,6 @@ function blockedError(
   const places = `to ${PROJECT_FILE_NAME} and start again or, if nothing is merged, to the task file and resume`;
   const missing = paths.every((path) => existsSync(path)) ? '' : '. Create missing paths first';
   const message = `${code === 'SETUP_FAILED' ? 'setup' : 'verify'} fails on the base because of the sandbox. If agents' code may ${remedy} ${places}${missing}`;
-  return externalError('unavailable', message, { outage: 'sandbox', remedy });
+  // A run stops as for an outage, but only the user can end it.
+  return new SwarmError('BAD_INPUT', message, { outage: 'sandbox', remedy }, 'unavailable');
 }

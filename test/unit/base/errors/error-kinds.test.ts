@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { externalError, ifBadInput, isTransient, reworded, SwarmError } from '#base/errors/errors.ts';
+import { statusOf } from '#surfaces/board/http.ts';
 import { EXIT, exitCodeOf } from '#surfaces/cli/exit.ts';
 import { faultOf } from '#surfaces/mcp/tool.ts';
 import { pack, packError, unpackError } from '#swarm/client/wire.ts';
@@ -22,6 +23,12 @@ test('a failure of git has the exit code of bad input, but is not taken for it',
   expect(() => ifBadInput(killed)).toThrow(killed);
   expect(faultOf(mistake).next).toContain('Fix the arguments');
   expect(faultOf(killed).next).not.toContain('Fix the arguments');
+});
+
+test.each(['unavailable', 'rate-limit'] as const)('no surface takes an error of the kind %s for bad input', (kind) => {
+  const outage = reworded(externalError(kind, 'HTTP 502'), 'cannot land');
+  expect([outage.code, exitCodeOf(outage), statusOf(outage)]).toEqual(['UNAVAILABLE', EXIT.unreachable, 503]);
+  expect(faultOf(outage).next).not.toContain('Fix the arguments');
 });
 
 test('a message that names a lock file does not make an error transient', () => {

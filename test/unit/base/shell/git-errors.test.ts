@@ -46,19 +46,31 @@ test.each([
 });
 
 test.each([
-  { status: 503, kind: 'unavailable', ofRun: 'unavailable' },
-  { status: 403, kind: 'git', ofRun: 'service' },
-])('HTTP $status from a remote has the kind $kind', async ({ kind, ofRun, status }) => {
+  { status: 503, code: 'UNAVAILABLE', kind: 'unavailable', ofRun: 'unavailable' },
+  { status: 403, code: 'BAD_INPUT', kind: 'git', ofRun: 'service' },
+  { status: 404, code: 'BAD_INPUT', kind: 'git', ofRun: 'service' },
+])('HTTP $status from a remote has the code $code and the kind $kind', async ({ code, kind, ofRun, status }) => {
   const server = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a.git`;
   const run = { cwd: repository(), settings: ['http.proxy='] };
-  await expect(runGit(['ls-remote', url], run)).rejects.toMatchObject({ code: 'BAD_INPUT', kind });
+  await expect(runGit(['ls-remote', url], run)).rejects.toMatchObject({ code, kind });
   git(['remote', 'add', 'origin', url], run);
   git(['config', 'http.proxy', ''], run);
   const place = { repository: run.cwd, root: run.cwd, run: 'r1' };
-  await expect(listRemote(place, 'refs/heads/*', { remote: 'origin' })).rejects.toMatchObject({ kind: ofRun });
+  await expect(listRemote(place, 'refs/heads/*', { remote: 'origin' })).rejects.toMatchObject({ code, kind: ofRun });
+});
+
+test.each([
+  { why: 'a path without a repository', url: 'missing.git' },
+  { why: 'an unknown scheme', url: 'htp://127.0.0.1/a.git' },
+  { why: 'a malformed URL', url: 'http://[127.0.0.1/a.git' },
+])('$why is for the user to correct', async ({ url }) => {
+  const cwd = repository();
+  git(['remote', 'add', 'origin', url], { cwd });
+  const listed = listRemote({ repository: cwd, root: cwd, run: 'r1' }, 'refs/heads/*', { remote: 'origin' });
+  await expect(listed).rejects.toMatchObject({ code: 'BAD_INPUT' });
 });
 
 test.each([

@@ -88,12 +88,12 @@ test('repeats a write only while it has not taken effect', async () => {
 });
 
 test.each([
-  { stderr: 'HTTP 502: Bad Gateway', code: 'BAD_INPUT', kind: 'unavailable' },
-  { stderr: 'error connecting to api.github.com', code: 'BAD_INPUT', kind: 'unavailable' },
-  { stderr: 'Post "https://git.example": x509: unknown authority', code: 'BAD_INPUT', kind: 'unavailable' },
+  { stderr: 'HTTP 502: Bad Gateway', code: 'UNAVAILABLE', kind: 'unavailable' },
+  { stderr: 'error connecting to api.github.com', code: 'UNAVAILABLE', kind: 'unavailable' },
+  { stderr: 'Post "https://git.example": x509: unknown authority', code: 'UNAVAILABLE', kind: 'unavailable' },
   { stderr: 'HTTP 422: Validation Failed', code: 'BAD_INPUT', kind: 'service' },
   { stderr: 'HTTP 401: Bad credentials', code: 'BAD_INPUT', kind: 'input' },
-  { stderr: SECONDARY, code: 'LIMIT_EXCEEDED', kind: 'rate-limit' },
+  { stderr: SECONDARY, code: 'UNAVAILABLE', kind: 'rate-limit' },
 ])('a lasting "$stderr" has the kind $kind', async ({ stderr, ...error }) => {
   const gh = withoutDelays(async () => failed(stderr), []);
   await expect(runGh(gh, ['repo', 'view'])).rejects.toMatchObject(error);

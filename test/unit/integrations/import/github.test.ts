@@ -87,7 +87,7 @@ test.each([
 
 test('a rate limit while asking for permissions ends the import', async () => {
   const limited = withPermission(failed('gh: API rate limit exceeded for user ID 1. (HTTP 403)'));
-  await expect(read(limited)).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' });
+  await expect(read(limited)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
 });
 
 test('an issue with an open pull request is not given to a second agent', async () => {
