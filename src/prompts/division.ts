@@ -21,7 +21,7 @@ export interface DivisionBrief {
   /** The message of the undivided commit. */
   readonly message: string;
   /** The commits into which the change may be folded. Absent if the log can store neither drafts nor amended messages. */
-  readonly earlier?: readonly { readonly items: readonly string[]; readonly message: string }[] | undefined;
+  readonly earlier: readonly { readonly items: readonly string[]; readonly message: string }[];
   /** The latest subjects of the repository. */
   readonly subjects: readonly string[];
   /** The previous answer, and why it was rejected. */
@@ -54,10 +54,10 @@ export function divisionMessage(brief: DivisionBrief): string {
     items.map(({ id, source, title }) => `item: ${asData({ id, title, source })}`).join('\n'),
     ...(optional.length === 0 ? [] : [`${UNFINISHED} ${asData(optional)}`]),
     asBlock('recent subjects', subjects.join('\n')),
-    ...(earlier ?? []).map((one) => asBlock(`earlier commit of ${one.items.join(', ')}`, one.message)),
+    ...earlier.map((one) => asBlock(`earlier commit of ${one.items.join(', ')}`, one.message)),
     asBlock('undivided message', message),
     asBlock('diff', diff),
-    [FIELDS, earlier && DRAFTS_FIELD, earlier?.[0] && AMENDED_FIELD].filter(Boolean).join('\n'),
+    [FIELDS, DRAFTS_FIELD, earlier[0] && AMENDED_FIELD].filter(Boolean).join('\n'),
     ...(rejected === undefined
       ? []
       : [

@@ -2,7 +2,7 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath } from '#base/values/text.ts';
-import { FINDING_LEVEL, type Finding } from '#consensus/tasks/findings/finding.ts';
+import type { Finding } from '#consensus/tasks/findings/finding.ts';
 import type { AgentResult, EarlierTests, Hold } from '#consensus/tasks/task/evidence.ts';
 import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
@@ -75,8 +75,6 @@ export interface ReviewBrief {
   >;
   /** The open findings of the task that the reviewer is asked about. */
   readonly findings: readonly Finding[];
-  /** The level of the log. Below `FINDING_LEVEL`, it cannot store answers by id. */
-  readonly level: number;
   /** The change, or under the scope `holds` its files that bear on them. */
   readonly diff: DiffExcerpt;
   /** Under that scope, the files with the whole diff. */
@@ -185,7 +183,7 @@ const OTHER_TASKS_NOTICE =
   'Judge it by its own task. The other tasks do the rest of the goal, so their work may be missing here; that is no concern.';
 
 function contextLines(brief: ReviewBrief): readonly string[] {
-  const { findings, isProgram, level, order, spec, task } = brief;
+  const { findings, isProgram, order, spec, task } = brief;
   const { details, holds, output, result } = order;
   const { prompt, run, title } = task;
   const earlier = task.evidence?.reviews ?? [];
@@ -193,7 +191,6 @@ function contextLines(brief: ReviewBrief): readonly string[] {
   const isNew = (text: string | undefined) => text?.split('\n').some((line) => !output.includes(line));
   const isPlain = asData(prompt) === `"${prompt}"`;
   // Programs may parse the lines of release 0.7.0, which lists findings as texts, and calls the holds "findings".
-  const hasTexts = isProgram || level < FINDING_LEVEL;
   const holdsLabel = isProgram ? 'findings' : 'holds';
   const labelled = {
     task: { title, ...(run === null ? isPlain && { prompt } : { command: run }), directory: spec.directory },
@@ -204,11 +201,11 @@ function contextLines(brief: ReviewBrief): readonly string[] {
     'user-comments': messagesTo(task),
     'earlier-reviews': earlier
       .slice(-2)
-      .map(({ comments, summary, verdict }) => ({ verdict, summary, ...(hasTexts && { comments }) })),
-    'earlier-concerns': hasTexts && earlierConcerns(brief),
+      .map(({ comments, summary, verdict }) => ({ verdict, summary, ...(isProgram && { comments }) })),
+    'earlier-concerns': isProgram && earlierConcerns(brief),
     'author-summary': isNew(result?.summary) && result?.summary,
     'author-on-test-changes': isNew(result?.testChanges) && result?.testChanges,
-    'author-concerns': hasTexts && result?.concerns?.filter(isNew),
+    'author-concerns': isProgram && result?.concerns?.filter(isNew),
     [holdsLabel]: holds,
   };
   const lines = Object.entries(labelled)
@@ -220,7 +217,7 @@ function contextLines(brief: ReviewBrief): readonly string[] {
     ...claimParagraphs(task, result),
     ...(details ? [asBlock(`${holdsLabel}-output`, details, { maxChars: MAX_QUOTED_CHARS.details })] : []),
     ...(output ? [asBlock('author-message', output, { maxChars: MAX_QUOTED_CHARS.message })] : []),
-    ...(level < FINDING_LEVEL ? [] : findingLines(findings)),
+    ...findingLines(findings),
   ];
 }
 
@@ -340,16 +337,9 @@ function verdictRules(brief: ReviewBrief): string {
     '- "summary": your reasons in one or two sentences. No one acts on it, so it is no place for a defect.',
     `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". Require a change for ${duties.comments}. An approval must have none, and a request for changes at least one.`,
     `- "concerns": with any verdict, what is only reported, each as one text: ${duties.concerns}. Usually empty. ${CONCERN_LABEL}`,
-    ...answerRules(brief),
+    ...(brief.findings.length === 0 ? [] : [ANSWERS]),
     ...(order.holds.length === 0 ? [] : [acceptance]),
   ].join('\n');
-}
-
-function answerRules(brief: ReviewBrief): readonly string[] {
-  if (brief.level >= FINDING_LEVEL) return brief.findings.length === 0 ? [] : [ANSWERS];
-  return earlierConcerns(brief).length === 0
-    ? []
-    : ['Repeat each of the earlier concerns that still applies, in the same words.'];
 }
 
 const ANSWERS =

@@ -81,7 +81,6 @@ export async function withClaimAttempt<T>(
 function claimLogOf(swarm: ClaimSwarm): ClaimLog {
   return {
     execute: (command, options) => swarm.execute(command, options),
-    level: async () => (await swarm.query({ kind: 'overview' })).level,
     queueLog: (name) => remoteQueueLog(swarm, name),
     reservations: () => swarm.query({ kind: 'reservations' }),
     task: (id) => recordOf(swarm, id),

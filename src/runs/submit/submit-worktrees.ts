@@ -1,22 +1,21 @@
 /** Chooses the branches of submitted tasks that work in worktrees. */
 
 import { existsSync } from 'node:fs';
-import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
+import { ifBadInput } from '#base/errors/errors.ts';
 import { workingTreesAround } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import type { MergeOptions, TaskDefaults } from '#definitions/task-file/fields.ts';
 import type { UnplacedTask } from '#definitions/task-file/read-task.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
-import { currentBranch, moveTakenResult } from '#work/git/branches.ts';
+import { currentBranch } from '#work/git/branches.ts';
 import { commitOf } from '#work/git/place.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
 import { recordOrigin } from '#work/worktree/result/later-base.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
-import { fetchRun, pushResult } from '#work/worktree/result/remote.ts';
+import { pushResult } from '#work/worktree/result/remote.ts';
 import { settingsOf } from '../record/settings.ts';
 import { checkResult } from '../result/manual-merge.ts';
 import { checkStrict } from './strict-checks.ts';
@@ -52,27 +51,24 @@ export function defaultsOf({ run }: SubmitTarget, { project }: Pick<SubmitContex
  * file gets a result branch of its own, unless it continues the work of earlier tasks, and all other tasks share one.
  * See `joinRun` and `joinResult` for the base.
  *
- * @throws SwarmError BAD_INPUT if worktrees cannot be created, or the result has another `history`; DISK_FULL;
- *   LEVEL_TOO_LOW for `history` or `batch` in a swarm without merge queues.
+ * @throws SwarmError BAD_INPUT if worktrees cannot be created, or the result has another `history`; DISK_FULL.
  */
 export async function planBranches(target: SubmitTarget, request: BranchRequest): Promise<MergePlace> {
-  const directory = await defaultDirectory(target, request);
+  const directory = defaultDirectory(target, request);
   const { notes, place } = await chooseBranches(target, request);
   return { notes, place: { ...place, ...present({ directory }) } };
 }
 
 /** Where the workers would execute a task that has no worktree: where the run, or else the swarm, was started. */
-async function defaultDirectory(
-  { client, folder, run }: SubmitTarget,
+function defaultDirectory(
+  { folder, run }: SubmitTarget,
   { project }: Pick<SubmitContext, 'project'>,
-): Promise<string | undefined> {
+): string | undefined {
   if (run !== undefined) {
     const { roster, worktrees } = settingsOf(project, run);
     return worktrees === undefined ? directoryOf(roster.workspace) : worktrees.directory;
   }
-  const directory = existsSync(folder.roster) ? directoryOf(loadRoster(folder).workspace) : undefined;
-  if (directory === undefined) return undefined;
-  return (await client.query({ kind: 'overview' })).level < QUEUE_LEVEL ? undefined : directory;
+  return existsSync(folder.roster) ? directoryOf(loadRoster(folder).workspace) : undefined;
 }
 
 /**
@@ -115,19 +111,16 @@ async function chooseBranches(target: SubmitTarget, request: BranchRequest): Pro
 
 async function planOutsideRuns(target: SubmitTarget, request: BranchRequest): Promise<MergePlace> {
   const { cwd, dryRun, file, joined, merging, tasks } = request;
-  const { level } = await target.client.query({ kind: 'overview' });
-  if (level < QUEUE_LEVEL) checkNoMergeOptions(merging, level);
   const earlier = joined ?? (file === undefined ? undefined : await worktreeOfDependency(target, tasks));
   if (file !== undefined && earlier === undefined) return planFileBranches(file, request);
   const { remote = earlier?.remote } = request;
-  if (earlier !== undefined && (level < QUEUE_LEVEL || !(await hasCommit(cwd, earlier.base)))) {
+  if (earlier !== undefined && !(await hasCommit(cwd, earlier.base))) {
     const kept = { run: earlier.run, base: earlier.base, ...present({ remote }) };
     return {
       place: { ...kept, ...inherit(earlier.run, earlier, request) },
       notes: dryRun ? [] : await checkResult(cwd, kept),
     };
   }
-  if (level < QUEUE_LEVEL) return planWithoutQueue(request);
   const { base, repository, root } = await checkRepository(cwd);
   const latest = { commit: base, branch: await currentBranch({ repository }) };
   const place = { repository, root, run: earlier?.run ?? (await sharedResultFor(target, request)) };
@@ -152,29 +145,6 @@ async function sharedResultFor(target: SubmitTarget, { sandbox, tasks }: BranchR
 async function hasCommit(cwd: string, commit: string): Promise<boolean> {
   const repository = await findRepository(cwd).catch(ifBadInput);
   return repository !== undefined && (await commitOf({ repository }, commit)) !== undefined;
-}
-
-function checkNoMergeOptions(merging: MergeOptions, level: number): void {
-  const [key] = Object.keys(merging);
-  if (key === undefined) return;
-  const message = `\`${key}\` requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
-  throw new SwarmError('LEVEL_TOO_LOW', message);
-}
-
-/**
- * Chooses the branches in a swarm below `QUEUE_LEVEL`. There a task cannot bring a newer base, so the shared result is
- * reset to HEAD once HEAD contains it.
- */
-async function planWithoutQueue({ cwd, dryRun, remote }: BranchRequest): Promise<MergePlace> {
-  const { base, repository, root } = await checkRepository(cwd);
-  const place = { repository, root, run: SINGLE_TASKS };
-  if (!dryRun) {
-    if (remote !== undefined) await fetchRun(place, remote);
-    await moveTakenResult(place, base);
-    if (remote !== undefined) await pushResult(place, remote, { commit: base });
-  }
-  const result = { run: SINGLE_TASKS, base, ...present({ remote }) };
-  return { place: result, notes: dryRun ? [] : await checkResult(cwd, result) };
 }
 
 async function planFileBranches(file: string, { cwd, merging, remote }: BranchRequest): Promise<MergePlace> {

@@ -242,7 +242,7 @@ export class Board {
     const { live } = source;
     if (live === undefined) {
       this.#showDisconnected();
-      return this.cards.replace(await source.storedTasks(), [], 0);
+      return this.cards.replace(await source.storedTasks(), 0);
     }
     try {
       await this.#readLive(live);
@@ -255,9 +255,8 @@ export class Board {
 
   async #readLive(live: Pick<Swarm, 'query'>): Promise<void> {
     const { appliedIndex } = await live.query({ kind: 'overview' });
-    const reservations = await live.query({ kind: 'reservations' });
     const tasks = await live.query({ kind: 'tasks' });
-    this.cards.replace(tasks, reservations, appliedIndex);
+    this.cards.replace(tasks, appliedIndex);
     this.#setFoot({ isConnected: true });
     for (const { activity, column, id, reason, state } of this.cards.all()) {
       if (state === 'running' && column === 'at-work' && reason === '' && activity === null)

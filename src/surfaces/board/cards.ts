@@ -1,14 +1,13 @@
 import { present } from '#base/values/present.ts';
 import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { MERGE } from '#consensus/tasks/machine/glob.ts';
 import { choicesOf, type Choice as Decided, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import { isFinished, isMerging, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { isCostPartial, tokensOf, type Usage, usdOf } from '#consensus/tasks/task/usage.ts';
 import { withVersion } from '#consensus/tasks/task/version.ts';
 import type { Diffstat, RevertedTask } from '#consensus/tasks/task/worktree.ts';
-import type { Notice, ReservationJson } from '#swarm/port.ts';
+import type { Notice } from '#swarm/port.ts';
 import { isInstructionNote } from '#views/instruction-note.ts';
 import { activityText } from './activity.ts';
 import { outputLines } from './output.ts';
@@ -20,8 +19,6 @@ type SwarmKind = 'run' | 'service';
 /** The inputs of a card that are not part of the task record. */
 interface CardContext {
   readonly kind: SwarmKind;
-  /** Whether the task holds a merge lock, which is how tasks merge below log level 6, where there is no merge queue. */
-  readonly hasMergeLock: boolean;
   /** The task's latest output line. */
   readonly activity: { readonly line: string; readonly text: string } | undefined;
   /** The start of its prompt, if it has no title. */
@@ -35,12 +32,12 @@ interface CardContext {
 /** A task without its large fields, which the board does not cache. It has only the last attempt, and the notes that a report reads. */
 export type CachedTask = Omit<TaskJson, 'output' | 'hooks'>;
 
-export function columnOf(task: CachedTask, { hasMergeLock, kind }: Pick<CardContext, 'hasMergeLock' | 'kind'>): Column {
+export function columnOf(task: CachedTask, kind: SwarmKind): Column {
   if (waitsForPerson(task, kind)) return 'needs-you';
   if (isFinished(task.state)) return 'done';
   if (task.interrupted) return 'ready';
   if (isMerging(task)) return 'merging';
-  if (task.state === 'assigned' || task.state === 'running') return hasMergeLock ? 'merging' : 'at-work';
+  if (task.state === 'assigned' || task.state === 'running') return 'at-work';
   return 'ready';
 }
 
@@ -75,7 +72,7 @@ export function choicesFor(task: CachedTask): readonly Choice[] {
 
 export function cardOf(task: CachedTask, context: CardContext): Card {
   const { changes, sampled, summary, waitsFor } = context;
-  const column = columnOf(task, context);
+  const column = columnOf(task, context.kind);
   const isRunning = column === 'at-work' || column === 'merging';
   const { priority, submittedAt = null } = task;
   const activity = isRunning && task.phase !== 'queued-for-merge' ? context.activity : undefined;
@@ -154,8 +151,6 @@ export class Cards {
   readonly #tasks = new Map<string, CachedTask>();
   /** The ids of the dependents of each task, including tasks that have not been seen yet. */
   readonly #dependents = new Map<string, Set<string>>();
-  /** The ids of the tasks that hold a merge lock, by reservation id. */
-  readonly #merging = new Map<string, string>();
   readonly #activity = new Map<string, CardContext['activity']>();
   readonly #summaries = new Map<string, string>();
   /** The ids of the tasks without a title whose prompt is still to be read. */
@@ -193,13 +188,9 @@ export class Cards {
   }
 
   /** Replaces the state after notices may have been missed. `index` is the log index from before the state was read. */
-  replace(tasks: readonly TaskJson[], reservations: readonly ReservationJson[], index: number): void {
+  replace(tasks: readonly TaskJson[], index: number): void {
     const ids = new Set(tasks.map(({ id }) => id));
     for (const id of this.#tasks.keys()) if (!ids.has(id)) this.#remove(id);
-    this.#merging.clear();
-    for (const { id, paths, taskId } of reservations) {
-      if (paths.includes(MERGE) && taskId != null) this.#merging.set(id, taskId);
-    }
     for (const task of tasks) this.#put(task, index);
   }
 
@@ -293,7 +284,6 @@ export class Cards {
   #cardOf(task: CachedTask): Card {
     const card = cardOf(withVersion(task, this.#tasks.values()), {
       kind: this.#isOver ? 'service' : this.#kind,
-      hasMergeLock: [...this.#merging.values()].includes(task.id),
       activity: this.#activity.get(task.id),
       summary: this.#summaries.get(task.id),
       sampled: this.#sampled.get(task.id),
@@ -350,14 +340,6 @@ export class Cards {
         return this.recordOutput(event.taskId, event.text);
       case 'task-forgotten':
         return this.#remove(event.taskId);
-      case 'reservation': {
-        const { change, paths, reservationId, taskId } = event;
-        if (taskId === undefined || !paths.includes(MERGE)) return;
-        if (change === 'granted') this.#merging.set(reservationId, taskId);
-        else this.#merging.delete(reservationId);
-        this.#dirty.add(taskId);
-        return;
-      }
       default:
         return;
     }

@@ -9,11 +9,9 @@ import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { type RunPlace, taskBranch, type Worktree } from '../git/place.ts';
 import { ruleOutSandbox } from '../merge-queue/blocked-base.ts';
-import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import { type Measure, unmeasured, withTimeline } from '../merge-queue/measure.ts';
 import { Merger } from '../merge-queue/merger.ts';
@@ -124,7 +122,7 @@ export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
       signal: lease.signal,
       timeline: opened.timeline,
       // A claimant decides by itself how much it does concurrently.
-      isEnabled: async () => host.claimant === undefined && (await lease.level()) >= UNATTENDED_LEVEL,
+      isEnabled: host.claimant === undefined,
     }),
     confinement,
     signal: lease.signal,
@@ -175,7 +173,7 @@ export function checkedTaskOf(task: WorktreeTask): CheckedTask {
 }
 
 function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask, timeline: Timeline | undefined): Merger {
-  const { claim, holder, mergeLock, signal } = lease;
+  const { claim, holder, signal } = lease;
   const spec = task.worktree;
   const openWorkspace = (place: RunPlace) => new GitWorkspace({ ...host, place: async () => place });
   return new Merger({
@@ -184,18 +182,7 @@ function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask, timel
     spec,
     timeline,
     log: lease.queueLog(spec.run),
-    level: () => lease.level(),
     measure: host.trace?.measure ?? unmeasured,
-    mergeDirectly: (place, submission) =>
-      mergeDirectly(place, {
-        mergeLock,
-        signal,
-        submission,
-        hasComments: () => lease.hasComments(),
-        onOutput: (text) => lease.showProgress(text),
-        task: { ...checkedTaskOf(task), lease: { holder, fence: claim.fence } },
-        workspace: openWorkspace(place),
-      }),
     // One claimant may complete several tasks concurrently.
     ...(host.claimant && { own: { ...host.claimant, holder: `${holder}.${randomUUID().slice(0, 8)}`, openWorkspace } }),
   });
@@ -217,7 +204,6 @@ function reviewerOf(attempt: Omit<ActiveAttempt, 'reviewer'>, task: WorktreeTask
     recovery: { hardBudget: host.hardBudget, show, stallMs: task.stallMs, timeline: attempt.timeline },
     agent: () => chooseReviewer(spec, { ...host, repository: worktree.place.repository }),
     task: () => lease.task(),
-    level: () => lease.level(),
     commentsUpTo: () => lease.commentsUpTo,
     environmentIn: (checkout) => ({ ...environment, ...taskEnvironment(task, host.environment, checkout) }),
     onOutput: (text) => lease.showProgress(text),

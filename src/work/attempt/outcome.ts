@@ -84,15 +84,12 @@ export function outcomeOfRound(round: ExecutionResult): AttemptOutcome {
   return { kind: 'failed', ...report, reason, next, ...present({ code, cause }) };
 }
 
-/**
- * The log command that records a completed attempt. It has all fields of the outcome, so the caller must leave out
- * those that the level of its log does not have.
- */
+/** The log command that records a completed attempt. */
 export function completeCommand(claim: TaskFence, { kind: _kind, ...report }: CompletedAttempt): CompleteCommand {
   return { kind: 'complete', ...claim, output: '', hooks: [], ...report };
 }
 
-/** The log command that records a failed attempt. Like `completeCommand`, it has all fields of the outcome. */
+/** The log command that records a failed attempt. */
 export function failCommand(claim: TaskFence, { kind: _kind, ...report }: FailedAttempt): FailCommand {
   return { kind: 'fail', ...claim, output: '', hooks: [], ...report };
 }

@@ -6,9 +6,8 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { HardBudget } from '../executors/calls/hard-budget.ts';
 import type { WorkEntry } from '../executors/history.ts';
-import type { Execution, ExecutionResult, Executor, JsonSchema } from '../executors/port.ts';
+import type { Execution, ExecutionResult, Executor, HeldPaths, JsonSchema } from '../executors/port.ts';
 import type { Measure } from '../merge-queue/measure.ts';
-import type { MergeLock } from '../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../merge-queue/port.ts';
 import type { Confinement } from '../worktree/isolation/confinement.ts';
 import type { OutputSource } from './lease/progress-feed.ts';
@@ -21,14 +20,13 @@ export interface TaskLease {
   readonly holder: string;
   /** Aborted when the lease has ended or its holder is interrupted. */
   readonly signal: AbortSignal;
-  readonly mergeLock: Pick<MergeLock, 'take' | 'waitForFiles'>;
   /** The log index up to which the agent has received comments. */
   readonly commentsUpTo: number;
-  /** The level of the log now. */
-  level(): Promise<number>;
   /** The task as the log has it now. @throws SwarmError STALE_FENCE */
   task(): Promise<TaskDetail>;
   queueLog(name: string): QueueLog;
+  /** The reservations of all holders. */
+  reservations(): Promise<readonly HeldPaths[]>;
   /** Whether there are comments of users that the agent has not received. */
   hasComments(): Promise<boolean>;
   /** Takes the comments that the agent has not received, as one message. The caller must deliver it. */

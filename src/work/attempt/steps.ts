@@ -56,10 +56,6 @@ export interface GateFindings extends Pick<ReviewOrder, 'acceptance' | 'checked'
   readonly machineFault?: Failure;
   /** The user has asked for exactly this change, so nothing was checked. */
   readonly isRequested?: boolean;
-  /** The change is git's own revert, and the log has the level to accept it without a review. */
-  readonly isPlainRevert?: boolean;
-  /** The task has an approval, and the log has the level to record what it covers. */
-  readonly recordsApproval?: boolean;
   /** The reviews in the log, including those of this attempt. */
   readonly reviews?: readonly Review[] | undefined;
 }

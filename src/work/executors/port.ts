@@ -34,8 +34,7 @@ export interface Checkpoint {
   /** The state that an earlier attempt saved; undefined when there is none. */
   load(): Promise<SavedTurn | undefined>;
   /**
-   * Resolves when the turn is saved, or is dropped because there is no quorum or an older member does not support
-   * checkpoints. In that case only the checkpoint is lost.
+   * Resolves when the turn is saved, or is dropped because there is no quorum. In that case only the checkpoint is lost.
    *
    * @throws SwarmError STALE_FENCE when the lease is lost; BUDGET_EXHAUSTED when this turn exhausts the task's budget
    *   and the task is parked. In both cases the executor must stop.
@@ -57,8 +56,8 @@ export interface SwarmGlance {
     readonly agent: string;
     readonly capabilities: readonly string[];
     readonly busy: number;
-    /** How many tasks the instance may be assigned at a time; 0 if it only claims tasks. Absent in answers of older releases. */
-    readonly capacity?: number;
+    /** How many tasks the instance may be assigned at a time; 0 if it only claims tasks. */
+    readonly capacity: number;
   }[];
   readonly reservations: readonly HeldPaths[];
   /** The total usage of all tasks, including those that are no longer retained. */
@@ -121,7 +120,7 @@ export interface Execution extends TaskFacts {
   readonly run: string | undefined;
   /** Turns off structured output, because an earlier call has ended with `hookFeedback`. */
   readonly isUnstructured?: true;
-  /** The messages that users send during this call. Absent below log level 6, and for a consultation. */
+  /** The messages that users send during this call. Absent for a consultation. */
   readonly inbox?: Inbox;
   readonly agent: AgentDefinition;
   /** The coordinator at the start of the attempt. */

@@ -6,7 +6,7 @@ import { checkoutsOn } from './checkouts.ts';
 import { downloadLfsObjects } from './lfs.ts';
 import { localChanges } from './local-changes.ts';
 import { operationOn } from './operation.ts';
-import { commitOf, gitAt, idOf, isMergedInto, type RunPlace, resultBranch } from './place.ts';
+import { commitOf, gitAt, idOf, type RunPlace } from './place.ts';
 import { pathsInTheWay } from './submodule-files.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
@@ -131,15 +131,6 @@ function pathsText(paths: readonly string[]): string {
 /** The directory in which a branch is checked out. */
 async function checkoutOf(place: Repository, branch: string): Promise<string | undefined> {
   return (await checkoutsOn(place, branch))[0];
-}
-
-/** Moves the result branch to `base` if `base` contains all of its work, so that later tasks do not begin with outdated files. */
-export async function moveTakenResult(place: RunPlace, base: string): Promise<void> {
-  const result = `refs/heads/${resultBranch(place.run)}`;
-  const tip = await commitOf(place, result);
-  if (tip === undefined || tip === base || !(await isMergedInto(place, tip, base))) return;
-  // Exit code 128: a task was merged meanwhile.
-  await gitAt(place, ['update-ref', result, base, tip], { exitCodes: [1, 128] });
 }
 
 /**

@@ -12,7 +12,6 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
-import { MACHINE_CHECKS_LEVEL } from '#consensus/tasks/queue/machines.ts';
 import {
   type Batch,
   type Failure,
@@ -21,9 +20,8 @@ import {
   type PolicyStep,
   UNCHECKED,
 } from '#consensus/tasks/queue/merge-policy.ts';
-import { isMergeable, SPLIT_NOTICE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
+import { isMergeable } from '#consensus/tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
 import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';
@@ -196,7 +194,7 @@ class Driver {
       if (this.#endsWithSetup) void this.#outage.end();
     };
     const onTurn = (reason: string | undefined) => this.#showTurn(build, reason);
-    build.verify({ onOutput: show, onPhase, onSplit: (notice) => this.#announce(notice, view), onTurn }, ahead);
+    build.verify({ onOutput: show, onPhase, onSplit: (notice) => this.#announce(notice), onTurn }, ahead);
   }
 
   /** Shows that the queue waits for its turn while all its builds do. An outage keeps its reason, which the host times. */
@@ -207,20 +205,19 @@ class Driver {
     if (!this.#isOutageShown) await this.#showWait(isIdle ? reason : undefined);
   }
 
-  /** Tells the user why a batch needs further runs. An older log can show that only among the output of `verify`. */
-  async #announce({ advice, reason }: SplitNotice, { level = 0 }: QueueView): Promise<void> {
-    if (level < SPLIT_NOTICE_LEVEL) return this.#hold.write(`${reason}\n`);
+  /** Tells the user why a batch needs further runs. */
+  async #announce({ advice, reason }: SplitNotice): Promise<void> {
     const fields = { splitReason: lineOf(reason), ...present({ advice: advice && lineOf(advice) }) };
     // The next step of the holder meets the same error, and handles it.
     await this.#hold.report(fields).catch(ifSwarmError);
   }
 
   /** Sends pending output, the reason for splitting a batch, and the duration of a pass for this holder and later ones. */
-  async #reportEnd({ batch, end, stacked }: Build, view: QueueView): Promise<void> {
+  async #reportEnd({ batch, end, stacked }: Build): Promise<void> {
     if (end?.kind === 'failed' && stacked.length > 1)
-      await this.#announce({ reason: failedBatchText(stacked, end.failure) }, view);
+      await this.#announce({ reason: failedBatchText(stacked, end.failure) });
     const durationMs = end?.kind === 'passed' ? end.durationMs : undefined;
-    if (durationMs === undefined || (view.level ?? 0) < UNATTENDED_LEVEL) return this.#hold.flush();
+    if (durationMs === undefined) return this.#hold.flush();
     return this.#hold.report({ verifyTime: { taskId: batch.task.taskId, durationMs } });
   }
 
@@ -239,11 +236,11 @@ class Driver {
   async #conclude(build: Build, view: QueueView): Promise<'stop' | undefined> {
     const { batch, end, stacked } = build;
     if (end?.kind === 'error') return this.#returnLostWork(build, end.error, view);
-    await this.#reportEnd(build, view);
+    await this.#reportEnd(build);
     const failed = end?.kind === 'failed' ? end : undefined;
     const failure = failed?.failure;
     if (batch.requests.length === 0) await this.#concludeBase(batch, failure, view);
-    else if (end?.kind === 'passed') await this.#decide(build, end, view);
+    else if (end?.kind === 'passed') await this.#decide(build, end);
     else this.#policy.onFailed(batch, stacked, failure ?? conflictIn([]), failed);
     this.#builds = this.#builds.slice(1);
     if (failure !== undefined) await this.#abortFrom(0);
@@ -257,9 +254,8 @@ class Driver {
    * Records the outcome of verifying the base. Only a second failure is reported to the log, because the first may be
    * flaky. The log may then end the lease.
    */
-  async #concludeBase(batch: Batch, failure: Failure | undefined, { head, level = 0 }: QueueView): Promise<void> {
-    const taskId = level < MACHINE_CHECKS_LEVEL ? undefined : batch.task.taskId;
-    const base = { commit: head, ...present({ failure: failure?.reason, taskId }) };
+  async #concludeBase(batch: Batch, failure: Failure | undefined, { head }: QueueView): Promise<void> {
+    const base = { commit: head, taskId: batch.task.taskId, ...present({ failure: failure?.reason }) };
     const isOfHead = batch.onto === undefined && batch.task.worktree.verify !== undefined;
     if (isOfHead && (failure === undefined || this.#policy.hasBaseFailed(batch))) await this.#hold.report({ base });
     this.#policy.onBase(batch, failure);
@@ -271,11 +267,11 @@ class Driver {
    *
    * @throws `error` if no request can be returned for this cause.
    */
-  async #returnLostWork({ batch }: Build, error: unknown, { head, level = 0 }: QueueView): Promise<undefined> {
+  async #returnLostWork({ batch }: Build, error: unknown, { head }: QueueView): Promise<undefined> {
     const { remote } = batch.task.worktree;
     const missing = error instanceof SwarmError && Array.isArray(error.details.missing) ? error.details.missing : [];
     const lost = batch.requests.filter((request) => isWaiting(request) && missing.includes(request.work.commit));
-    if (lost.length === 0 || remote === undefined || level < UNATTENDED_LEVEL) throw error;
+    if (lost.length === 0 || remote === undefined) throw error;
     const reason = `its commit is not in remote ${remote}`;
     for (const request of lost) await this.#reject(request, { ...UNCHECKED, reason, head });
     return this.#abortFrom(0);
@@ -284,7 +280,6 @@ class Driver {
   async #decide(
     { batch, candidate, commit: to, parent: from, stacked }: Build,
     { isSetupReused, notice, output, parentTests, passesEarlierTests, tests }: Passed,
-    { level = 0 }: QueueView,
   ): Promise<void> {
     const { fence, log, signal } = this.#hold;
     const added = new Map(candidate?.stacked.map((work) => [work.taskId, work]));
@@ -292,7 +287,7 @@ class Driver {
     const verified = batch.task.worktree.verify !== undefined;
     const tree = verified ? await this.#options.workspace.treeOf(to) : undefined;
     // The notice comes first, so that a crash cannot leave a merge without it.
-    if (notice !== undefined && level >= SPLIT_NOTICE_LEVEL) await this.#hold.report({ advice: lineOf(notice) });
+    if (notice !== undefined) await this.#hold.report({ advice: lineOf(notice) });
     await this.#options.workspace.pin(to, { fence: fence.fence, task: batch.task, signal });
     await log.execute({
       kind: 'decide-merge',
@@ -303,7 +298,7 @@ class Driver {
       rewritten: candidate?.rewritten ?? [],
       verified,
       ...present({ tree, tests: tests?.counts, parentTests, passesEarlierTests }),
-      ...(isSetupReused && level >= UNATTENDED_LEVEL && { setupReused: true }),
+      ...(isSetupReused && { setupReused: true }),
       output: output.slice(-MAX_NOTE_CHARS),
       ...present({ flaky: earlier?.code === 'MERGE_FAILED' ? undefined : earlier?.reason }),
     });
@@ -387,6 +382,6 @@ function isCurrent({ parent, stacked }: Build, ahead: Build | undefined, { head,
 }
 
 /** The failure of a commit that conflicts with the head. */
-export function conflictIn(files: readonly string[]): Failure {
+function conflictIn(files: readonly string[]): Failure {
   return { code: 'MERGE_CONFLICT', reason: clip(conflictReason(files), MAX_LINE_CHARS), output: '' };
 }

@@ -9,7 +9,7 @@ import { retry } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
 import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import { isDecided, isInQueue, isQueuedForMerge, QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
+import { isDecided, isInQueue, isQueuedForMerge } from '#consensus/tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult, WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -34,10 +34,6 @@ export interface MergerOptions extends Pick<OutageWaitOptions, 'clock' | 'random
   readonly signal: AbortSignal;
   readonly measure: Measure;
   readonly timeline?: Timeline | undefined;
-  /** The level of the log now. */
-  level(): Promise<number>;
-  /** Merges the work without a queue, for a log whose level has none. */
-  mergeDirectly(place: RunPlace, submission: Submission): Promise<MergeVerdict>;
   /**
    * The means to hold the queue, present only for a claimant. A claimant holds the queue itself unless another holder
    * has it, and withdraws its work when it is interrupted.
@@ -78,12 +74,11 @@ export class Merger {
 
   /** Returns the current head, and fetches it if the repository may lack it. Starts the queue if needed. */
   async refresh(place: RunPlace): Promise<string> {
-    const { claim: task, level, log, signal, spec } = this.#options;
+    const { claim: task, log, signal, spec } = this.#options;
     const { base, remote } = spec;
-    const hasQueues = (await level()) >= QUEUE_LEVEL;
-    const known = hasQueues ? (await log.read()).view?.head : undefined;
+    const known = (await log.read()).view?.head;
     let head = known ?? (await readResultTip(place, { base, remote, signal }));
-    if (hasQueues && known === undefined) {
+    if (known === undefined) {
       const start = { kind: 'start-queue', queue: log.name, head, task } as const;
       ({ head } = await retry(() => log.execute(start), { signal }));
     }
@@ -96,10 +91,9 @@ export class Merger {
 
   /** Shows what the attempt is doing. Only for display, so a failure is ignored. */
   async report(phase: Phase, waitsFor?: string): Promise<void> {
-    const { claim, level, log } = this.#options;
+    const { claim, log } = this.#options;
     this.#phase = phase;
     this.#isOutageShown = isOutageReason(waitsFor);
-    if ((await level()) < QUEUE_LEVEL) return;
     await log.execute({ kind: 'report-phase', ...claim, phase, ...present({ waitsFor }) }).catch(ifSwarmError);
   }
 
@@ -122,17 +116,14 @@ export class Merger {
 
   /** What became of work that an earlier attempt or process of this task submitted; undefined if nothing has yet. */
   async earlierVerdict(place: RunPlace): Promise<MergeVerdict | undefined> {
-    const { level, log } = this.#options;
-    if ((await level()) < QUEUE_LEVEL) return undefined;
-    const request = this.#requestIn((await log.read()).view);
+    const request = this.#requestIn((await this.#options.log.read()).view);
     if (request === undefined || (isInQueue(request) && !isDecided(request))) return undefined;
     return this.#verdict(place, async () => undefined);
   }
 
   /** Submits work, and waits until it is merged or rejected. @throws SwarmError STALE_FENCE; the reason of the signal. */
   async merge(place: RunPlace, submission: Submission): Promise<MergeVerdict> {
-    const { claim, level, log, mergeDirectly, own, signal } = this.#options;
-    if ((await level()) < QUEUE_LEVEL) return this.patiently(() => mergeDirectly(place, submission));
+    const { claim, log, own, signal } = this.#options;
     let enqueued: Promise<unknown> | undefined;
     const enqueue = async (): Promise<void> => {
       enqueued ??= retry(() => log.execute({ kind: 'enqueue', ...claim, ...submission }), { signal });
@@ -175,13 +166,11 @@ export class Merger {
 
   /** The work of the task's latest request, if it has one. */
   async submittedWork(): Promise<RequestedWork | undefined> {
-    const { level, log } = this.#options;
-    return (await level()) < QUEUE_LEVEL ? undefined : this.#requestIn((await log.read()).view)?.work;
+    return this.#requestIn((await this.#options.log.read()).view)?.work;
   }
 
   /** Waits until the attempt may use an agent again after a rejection. */
   async untilResumed(place: RunPlace): Promise<void> {
-    if ((await this.#options.level()) < QUEUE_LEVEL) return;
     await timed(this.#options.timeline, 'returned', () => this.#until(place, ({ status }) => status !== 'returned'));
   }
 

@@ -95,7 +95,7 @@ test.each(['setup', 'verify'])('a run stops for its %s, and is resumed with the 
 });
 
 test.each([1, 2])('a run that only %i members work for gets the reason, and no failing base', async (agents) => {
-  const swarm = new WorktreeSwarm({ agents, isShared: true, level: 15, machines: 'several', verify: 'mkdir ~/.new' });
+  const swarm = new WorktreeSwarm({ agents, isShared: true, machines: 'several', verify: 'mkdir ~/.new' });
   const reported = Promise.withResolvers<string>();
   swarm.beforeCommand = (command) => {
     if (command.kind === 'report-queue' && sandboxObstacleIn(command.waitsFor))

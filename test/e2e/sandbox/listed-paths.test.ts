@@ -2,7 +2,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { SANDBOX_PATHS_LEVEL } from '#consensus/tasks/task/sandbox.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { write } from '../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../../unit/work/attempt/worktree-swarm.ts';
@@ -16,7 +15,6 @@ test.each(['auto', 'strict'] as const)('under %s, listed paths are writable, eve
   const HOME = ownFolder();
   write(HOME, { '.shoprc': '', '.gitconfig': '[user]\nname = Test\nemail = test@example.com\n' });
   const swarm = new WorktreeSwarm({
-    level: SANDBOX_PATHS_LEVEL,
     environment: { HOME },
     setup: 'echo ran >~/.shop/cache/setup',
     verify: 'echo ran >~/.shoprc; echo ran >"$(git rev-parse --git-common-dir)/../reports/verify"; ! touch ~/.other',

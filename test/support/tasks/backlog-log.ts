@@ -47,7 +47,7 @@ export class BacklogLog extends GoalLog {
     const name = this.addCheck();
     const { commit, tree } = this.verdicts(0).check;
     const question = testerQuestion({
-      ...{ checkout: '/checkout', id: 'f00', level: LATEST_LEVEL, commit, tree, restored: [] },
+      ...{ checkout: '/checkout', id: 'f00', commit, tree, restored: [] },
       commands: new CommandWatch(),
       agent: { executor: { name: 'program' }, definition: {} },
       goal: this.run('r').plannedGoal,

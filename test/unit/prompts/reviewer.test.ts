@@ -17,7 +17,6 @@ function messageOf(
     task: { id: 't', title: 'Parse', prompt: 'Parse dates.', run: null, notes: [], ...task },
     diff: NO_DIFF,
     findings: [],
-    level: 11,
     checkout: '/review',
     restored: [],
     error: undefined,
@@ -46,7 +45,6 @@ test('a program gets a goal of several lines as one line of JSON', () => {
     task: { id: 't', title: 'Parse', prompt: 'Parse dates.', run: null, notes: [], goal: 'one\ntwo' },
     diff: NO_DIFF,
     findings: [],
-    level: 11,
     checkout: '/review',
     restored: [],
     error: undefined,
@@ -116,20 +114,13 @@ test.each([
 });
 
 test.each([
-  { why: 'a model', more: {}, labels: ['earlier-reviews', 'holds'], hasIds: true },
+  { why: 'a model', more: {}, labels: ['earlier-reviews', 'holds'] },
   {
     why: 'a program',
     more: { isProgram: true },
     labels: ['earlier-reviews', 'earlier-concerns', 'author-concerns', 'findings'],
-    hasIds: true,
   },
-  {
-    why: 'a model at log level 10',
-    more: { level: 10 },
-    labels: ['earlier-reviews', 'earlier-concerns', 'author-concerns', 'holds'],
-    hasIds: false,
-  },
-])('lists findings and holds for $why', ({ hasIds, labels, more }) => {
+])('lists findings and holds for $why', ({ labels, more }) => {
   const raisedBy = { task: 't', role: 'reviewer' } as const;
   const state = { ...raisedBy, is: 'suspected' } as const;
   const findings = [{ id: 't#1', kind: 'defect', severity: 'low', summary: 'Racy.', raisedBy, state }] as const;
@@ -140,6 +131,6 @@ test.each([
   });
   expect(message.match(/^[a-z-]+(?=: \[)/gm)).toEqual(labels);
   expect(message).toContain(`in the line "${labels.at(-1)}:"`);
-  const phrases = ['- t#1: Racy.', '- "answers"', 'Repeat each'];
-  expect(phrases.map((phrase) => message.includes(phrase))).toEqual([hasIds, hasIds, !hasIds]);
+  expect(message).toContain('- t#1: Racy.');
+  expect(message).toContain('- "answers"');
 });

@@ -39,13 +39,10 @@ export interface QueueView extends QueueRecord, MachinesView {
   readonly active?: CheckedTask;
   /** Who has reserved `merge`, which pauses the queue. Absent if that is a claimant whose work waits in it. */
   readonly reservedBy?: string;
-  /** The log level. Absent in the answer of a release that does not know level 7, as are the following. */
-  readonly level?: number;
   /** Tasks whose agents have finished, and whose checks are under way. */
   readonly checking?: readonly CheckedTask[];
   /**
-   * Present if each task of the run has started or is ready to, so that none needs the next head. Release 0.7.0 never
-   * reports it.
+   * Present if each task of the run has started or is ready to, so that none needs the next head.
    * `secondPasses`: the tasks whose second pass is under way.
    */
   readonly lastStage?: { readonly secondPasses: readonly CheckedTask[] };
@@ -111,7 +108,7 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   const { outage, recheckFor = '', ...machines } = viewOfMachines(state, queue);
   const [recheck] = checkedTask(state.tasks.get(recheckFor)).map((task) => ({ task, ...present({ outage }) }));
   const optional = present({ active, lastStage, recheck, timed, reservedBy: isOwn ? undefined : lock });
-  return { ...queue, level: state.level, awaitingAgent, checking, requests, ...machines, ...optional };
+  return { ...queue, awaitingAgent, checking, requests, ...machines, ...optional };
 }
 
 /** Whether the queued tasks of a run, if it has any, lack nothing but an agent. */

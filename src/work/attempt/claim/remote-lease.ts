@@ -1,15 +1,11 @@
-import { randomUUID } from 'node:crypto';
 import { SwarmError } from '#base/errors/errors.ts';
 import { every, systemClock } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL, WORKTREE_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { MERGE } from '#consensus/tasks/machine/glob.ts';
 import { isUndelivered } from '#consensus/tasks/task/note.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { HeldPaths } from '../../executors/port.ts';
-import { MergeLock } from '../../merge-queue/merge-lock.ts';
 import type { CommandLog, QueueLog } from '../../merge-queue/port.ts';
 import { commentsIn } from '../lease/comments.ts';
 import { type HeldLease, LeaseRenewer } from '../lease/lease-renewer.ts';
@@ -17,11 +13,9 @@ import { type OutputSource, ProgressFeed } from '../lease/progress-feed.ts';
 import type { TaskLease } from '../port.ts';
 
 /** The log as a claimant reaches it, through a client. */
-export interface ClaimLog extends CommandLog, Pick<TaskLease, 'level' | 'queueLog'> {
+export interface ClaimLog extends CommandLog, Pick<TaskLease, 'queueLog' | 'reservations'> {
   /** @throws SwarmError UNKNOWN_TASK */
   task(id: string): Promise<TaskDetail>;
-  /** Lists the reservations. `taskId` is the task that a reservation was made for, or null if there is none. */
-  reservations(): Promise<readonly (HeldPaths & { readonly taskId?: string | null })[]>;
 }
 
 /** The caller that has claimed a task. */
@@ -32,10 +26,7 @@ export interface Claimant {
   onOutput?(text: string): void;
 }
 
-/**
- * The lease of the merge lock, and so the time for which a claimant that is killed while it merges blocks other merges.
- * Also assumed for a claim whose lease duration is unknown.
- */
+/** The duration that is assumed for a claim whose own is unknown. */
 const SHORT_LEASE_MS: Millis = 30_000;
 /** How often the claim is checked. A cancelled task stops its commands within this time. */
 const CHECK_INTERVAL_MS: Millis = 1_000;
@@ -44,22 +35,21 @@ export function isHeld(task: TaskDetail, { fence }: TaskFence): boolean {
   return task.fence === fence && (task.state === 'running' || task.state === 'assigned');
 }
 
-/** The lease of a claimant. It renews the claim, and the merge lock that is taken under it, until `close`. */
+/** The lease of a claimant. It renews the claim until `close`. */
 export class RemoteLease implements TaskLease {
   readonly claim: TaskFence;
   readonly holder: string;
   /** Aborted with the claimant's signal, or with a `SwarmError` STALE_FENCE when the claim has ended. */
   readonly signal: AbortSignal;
-  readonly mergeLock: TaskLease['mergeLock'];
   commentsUpTo: number;
   readonly #log: ClaimLog;
   readonly #claimant: Claimant;
   readonly #feed: ProgressFeed;
   readonly #lost = new AbortController();
-  readonly #held = new Map<string, HeldLease>();
+  /** The claim, until `close`. */
+  #held: readonly HeldLease[];
   readonly #renewer: LeaseRenewer;
   readonly #stopChecks: () => void;
-  readonly #known = { level: WORKTREE_LEVEL };
 
   constructor(log: ClaimLog, claim: TaskFence, { agent, leaseMs = SHORT_LEASE_MS }: TaskDetail, claimant: Claimant) {
     const { fence, taskId } = claim;
@@ -69,28 +59,18 @@ export class RemoteLease implements TaskLease {
     this.holder = agent ?? '';
     this.signal = AbortSignal.any([this.#lost.signal, ...(claimant.signal === undefined ? [] : [claimant.signal])]);
     this.commentsUpTo = fence;
-    this.#feed = new ProgressFeed({ machine: this.#known, session: log }, claim);
+    this.#feed = new ProgressFeed({ session: log }, claim);
+    this.#held = [{ kind: 'task', id: taskId, fence, durationMs: leaseMs }];
     this.#renewer = new LeaseRenewer({
       clock: systemClock,
-      held: () => [...this.#held.values()],
+      held: () => this.#held,
       renew: (command, options) => log.execute(command, options),
-      onLost: ({ kind }, why) => {
-        if (kind === 'task') this.#lose(why);
-      },
+      onLost: (_lease, why) => this.#lose(why),
       // A failed renewal is ignored: the next follows within a quarter of the lease, and `onLost` reports a loss.
       onTrouble: () => undefined,
     });
-    this.#keep({ kind: 'task', id: taskId, fence, durationMs: leaseMs });
+    this.#renewer.schedule();
     this.#stopChecks = every(systemClock, CHECK_INTERVAL_MS, () => void tolerate(() => this.task()));
-    const lock = new MergeLock({
-      holder: this.holder,
-      reservations: () => log.reservations(),
-      swarm: { reserve: (paths, mode) => this.#reserve(paths, mode), release: (id) => this.#release(id) },
-    });
-    this.mergeLock = {
-      waitForFiles: (files, options) => lock.waitForFiles(files, options),
-      take: async (signal) => ((await this.#hasMergeLock()) ? { release: async () => undefined } : lock.take(signal)),
-    };
   }
 
   /** Renews the claim immediately, because it may be about to expire. @throws SwarmError STALE_FENCE */
@@ -107,9 +87,8 @@ export class RemoteLease implements TaskLease {
     return task;
   }
 
-  async level(): Promise<number> {
-    if (this.#known.level < LATEST_LEVEL) this.#known.level = await this.#log.level();
-    return this.#known.level;
+  reservations(): Promise<readonly HeldPaths[]> {
+    return this.#log.reservations();
   }
 
   queueLog(name: string): QueueLog {
@@ -146,43 +125,12 @@ export class RemoteLease implements TaskLease {
 
   async close(): Promise<void> {
     await this.#feed.close({ signal: this.signal, output: '' });
-    this.#held.clear();
+    this.#held = [];
     this.#renewer.stop();
     this.#stopChecks();
   }
 
   #lose(why: string): void {
     this.#lost.abort(new SwarmError('STALE_FENCE', `lost the lease on task ${this.claim.taskId}: ${why}`));
-  }
-
-  #keep(lease: HeldLease): void {
-    this.#held.set(lease.id, lease);
-    this.#renewer.schedule();
-  }
-
-  /**
-   * Whether the claimant already holds the `merge` reservation. One that has reserved it by hand would otherwise wait
-   * for itself. A lock for another of its tasks does not count.
-   */
-  async #hasMergeLock(): Promise<boolean> {
-    const all = await this.#log.reservations();
-    const own = all.find(({ holder, paths }) => holder === this.holder && paths.includes(MERGE));
-    return own !== undefined && (own.taskId === null || own.taskId === this.claim.taskId);
-  }
-
-  async #reserve(paths: readonly string[], mode: HeldPaths['mode']): Promise<string> {
-    const reservationId = randomUUID();
-    const terms = { reservationId, holder: this.holder, paths, mode, task: this.claim, leaseMs: SHORT_LEASE_MS };
-    const { fence } = await this.#log.execute({ kind: 'reserve', ...terms });
-    this.#keep({ kind: 'reservation', id: reservationId, fence, durationMs: SHORT_LEASE_MS });
-    return reservationId;
-  }
-
-  async #release(reservationId: string): Promise<void> {
-    const lease = this.#held.get(reservationId);
-    if (lease === undefined) return;
-    this.#held.delete(reservationId);
-    // A failure is ignored, because the reservation also ends with the claim, or expires.
-    await tolerate(() => this.#log.execute({ kind: 'release-reservation', reservationId, fence: lease.fence }));
   }
 }

@@ -53,8 +53,6 @@ export function findDivisionAnswer(
 /** What an answer is about. */
 interface DividedChange {
   readonly change: NumberedChange;
-  /** Whether parts may have `drafts` and `amended`. They are dropped otherwise. */
-  readonly mayFold: boolean;
   readonly items: readonly { readonly id: string }[];
   /** The ids of the items that must be in a commit. Reverting another item would otherwise remove their work unnoticed. */
   readonly required: readonly string[];
@@ -62,7 +60,7 @@ interface DividedChange {
 
 /** The parts in an answer, or what the model must correct. */
 export function readParts(answer: unknown, divided: DividedChange): readonly PlannedPart[] | string {
-  const { change, items, mayFold, required } = divided;
+  const { change, items, required } = divided;
   const { data, error } = answerSchema.safeParse(answer);
   if (data === undefined)
     return `the answer is invalid at "${error.issues[0]?.path.join('.')}": ${error.issues[0]?.message}`;
@@ -71,7 +69,7 @@ export function readParts(answer: unknown, divided: DividedChange): readonly Pla
   if (unknown !== undefined) return `${asData(unknown)} is none of the listed items`;
   const parts = data.commits.map(({ amended, drafts, ...part }) => ({
     ...part,
-    ...(mayFold && present({ amended: amended || undefined, drafts: drafts?.length ? drafts : undefined })),
+    ...present({ amended: amended || undefined, drafts: drafts?.length ? drafts : undefined }),
   }));
   if (parts.flatMap(({ drafts = [] }) => drafts).length > MAX_DRAFTS) return `there are more than ${MAX_DRAFTS} drafts`;
   const assignment = assignLines(parts, change);

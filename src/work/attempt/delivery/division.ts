@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
-import { FOLD_LEVEL, type ItemDivision, type PlannedPart } from '#consensus/tasks/task/division.ts';
+import type { ItemDivision, PlannedPart } from '#consensus/tasks/task/division.ts';
 import type { AmendableCommit, TaskItem } from '#consensus/tasks/task/planned.ts';
 import type { DivisionBrief } from '#prompts/division.ts';
 import { DIVISION_RULES, divisionMessage } from '#prompts/division.ts';
@@ -78,10 +78,10 @@ export async function askForParts(
   if (diff.length > MAX_DIFF_CHARS) throw refusal(`its diff has more than ${MAX_DIFF_CHARS / 1024} KiB`);
   const [{ message = '' } = {}] = await readMessages(attempt.worktree.place, ['--max-count=1', commit]);
   const finish = await openPartChecks(attempt, order, message);
-  const [task, mayFold] = [await attempt.lease.task(), (await attempt.lease.level()) >= FOLD_LEVEL];
+  const task = await attempt.lease.task();
   let brief: DivisionBrief = {
     goal: goalForTask(task),
-    earlier: mayFold ? await readEarlierMessages(attempt, task.amendable) : undefined,
+    earlier: await readEarlierMessages(attempt, task.amendable),
     diff,
     items,
     unfinished,
@@ -101,7 +101,7 @@ export async function askForParts(
     if (end.outcome !== 'completed') throw refusal(`the agent failed: ${end.reason ?? end.outcome}`);
     const answer = findDivisionAnswer(end, id);
     if (answer === undefined) throw refusal('the agent did not answer in the required format');
-    const proposed = readParts(answer, { change, items, mayFold, required });
+    const proposed = readParts(answer, { change, items, required });
     const parts = typeof proposed === 'string' ? proposed : await finish(proposed);
     if (typeof parts !== 'string') return parts;
     brief = { ...brief, rejected: { answer: JSON.stringify(answer), error: parts } };

@@ -9,7 +9,6 @@ import { present } from '#base/values/present.ts';
 import { clip, listText } from '#base/values/text.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { EarlierTests } from '#consensus/tasks/task/evidence.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { outputTail } from '#prompts/blocks.ts';
 import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import {
@@ -69,7 +68,6 @@ type Options = Pick<
   | 'worktree'
 > & {
   readonly host: Pick<ActiveAttempt['host'], 'machines' | 'verifyJobs'>;
-  readonly lease: Pick<ActiveAttempt['lease'], 'level'>;
   readonly merger: Pick<ActiveAttempt['merger'], 'patiently' | 'showTurn' | 'showWait'>;
 };
 
@@ -113,9 +111,7 @@ export async function checkEarlierTests(
   if (edits === undefined) return undefined;
   const files = bounded(edits.files);
   if (spec.testChanges === 'allow') return { evidence: { outcome: 'waived', files, failing: [] } };
-  const isAddition = await merger.patiently(
-    async () => (await options.lease.level()) >= UNATTENDED_LEVEL && onlyAddsLines(worktree, edits),
-  );
+  const isAddition = await merger.patiently(() => onlyAddsLines(worktree, edits));
   const stored = (await readRecord(worktree.record))?.earlierTests;
   // A finding must not vanish because the work is submitted again.
   if (mayDefer && isAddition && (stored?.finding ?? accepted) === undefined) return { addedTests: files };

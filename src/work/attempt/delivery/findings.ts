@@ -5,7 +5,7 @@ import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
 import type { Hold, Review } from '#consensus/tasks/task/evidence.ts';
-import { isReviewRequired, isReviewUpToDate, PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
+import { isReviewRequired, isReviewUpToDate } from '#consensus/tasks/task/review.ts';
 import { findResolvedDocuments } from '../../checks/documentation.ts';
 import type { RemovedTests } from '../../checks/weakened/author-tests.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
@@ -25,11 +25,9 @@ export async function runChecks(
   order: AttemptEffect<'inspect'>,
   withoutAgent: AroundRuns,
 ): Promise<GateFindings> {
-  const { lease, spec, task, worktree } = attempt;
+  const { spec, task, worktree } = attempt;
   const { commit, start } = order.change;
-  if (await attempt.isRequested?.(commit)) {
-    return { holds: [], details: '', isRequested: true, isPlainRevert: (await lease.level()) >= PLAIN_REVERT_LEVEL };
-  }
+  if (await attempt.isRequested?.(commit)) return { holds: [], details: '', isRequested: true };
   const lost = await lostTestsOf(worktree, commit);
   const weakened = (await findWeakenedChecks(worktree, { commit, repairsCi: task.source === CI_SOURCE, spec })).filter(
     ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',

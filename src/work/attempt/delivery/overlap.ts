@@ -3,19 +3,15 @@
 import { MAX_LINE_CHARS, MAX_REQUEST_FILES } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { Objects } from '../../git/objects.ts';
 import { isMergedInto, type RunPlace } from '../../git/place.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 
 type Range = Pick<RequestedWork, 'commit' | 'start'>;
 
-/** The paths that the work changes, as the `files` of a merge request. Absent if the log's level lacks that field. */
-export async function requestedFiles(
-  { lease, worktree }: ActiveAttempt,
-  work: Range,
-): Promise<Pick<RequestedWork, 'files'>> {
-  if (work.commit === work.start || (await lease.level()) < UNATTENDED_LEVEL) return {};
+/** The paths that the work changes, as the `files` of a merge request. */
+export async function requestedFiles({ worktree }: ActiveAttempt, work: Range): Promise<Pick<RequestedWork, 'files'>> {
+  if (work.commit === work.start) return {};
   const paths = await pathsIn(worktree.place, work);
   return { files: paths.slice(0, MAX_REQUEST_FILES).map((path) => clip(path, MAX_LINE_CHARS)) };
 }

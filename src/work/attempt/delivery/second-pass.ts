@@ -5,7 +5,7 @@ import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { retry } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
-import { type FindingReport, findingsAt } from '#consensus/tasks/findings/finding.ts';
+import type { FindingReport } from '#consensus/tasks/findings/finding.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
 import type { PassUpdate } from '#consensus/tasks/task/second-pass-record.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
@@ -21,8 +21,7 @@ type Update = Omit<PassUpdate, 'fence' | 'taskId'>;
 
 /** Logs the state of the second pass. If there is no pass, a note tells the user what follows instead. */
 export async function sendPassUpdate({ lease, report, signal, spec }: ActiveAttempt, update: Update): Promise<void> {
-  const findings = update.findings && findingsAt(await lease.level(), update.findings);
-  const command = { kind: 'record-pass', ...lease.claim, ...update, ...present({ findings }) } as const;
+  const command = { kind: 'record-pass', ...lease.claim, ...update } as const;
   await retry(() => lease.queueLog(spec.run).execute(command), { signal });
   if (update.pass.state !== 'not-done' || spec.reverts !== undefined) return;
   const instead =

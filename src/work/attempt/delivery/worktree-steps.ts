@@ -5,11 +5,8 @@ import { adoptOutput } from '#base/state/saved-output.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip, withoutMiddle } from '#base/values/text.ts';
-import { resultAt } from '#consensus/tasks/commands/level.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
-import { type AgentResult, APPROVED_WORK_LEVEL } from '#consensus/tasks/task/evidence.ts';
-import { POST_HOOK_LEVEL } from '#consensus/tasks/task/post-hook.ts';
+import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { type Conflict, conflictText, joinedMessage, setupText } from '#prompts/feedback.ts';
@@ -44,6 +41,7 @@ import { noteStop } from '../endings/stops.ts';
 import { ignoredNote } from '../endings/unmerged-reasons.ts';
 import { emptyRequest, recordRemarks, recordResult, resultWith, withPartialFix } from '../endings/worktree-ending.ts';
 import { followUpOf } from '../lease/comments.ts';
+import { waitForFiles } from '../lease/reservations.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { AttemptOutcome } from '../outcome.ts';
 import { reportOfRound } from '../outcome.ts';
@@ -155,16 +153,11 @@ export class WorktreeSteps implements AttemptSteps {
     return { result, isDeclared };
   }
 
-  /**
-   * The agent's result, with the remarks of all rounds. It has only the fields that the log can take, because the reviewer
-   * and the queue record it.
-   */
+  /** The agent's result, with the remarks of all rounds. */
   async #resultOf(round: RoundReport): Promise<AgentResult | undefined> {
-    const { lease, task, worktree } = this.#attempt;
+    const { task, worktree } = this.#attempt;
     const reported = withPartialFix(round, task);
-    const result = resultWith(round, await despiteOutages(this.#attempt, () => recordRemarks(worktree, reported)));
-    if (result === undefined || (result.concerns ?? result.items ?? result.answer) === undefined) return result;
-    return resultAt(Math.max(RUN_LEVEL, await lease.level()), { result }).result;
+    return resultWith(round, await despiteOutages(this.#attempt, () => recordRemarks(worktree, reported)));
   }
 
   async commit({ isBeforePass, round }: AttemptEffect<'commit'>) {
@@ -296,13 +289,11 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   async inspect(order: AttemptEffect<'inspect'>) {
-    const { capacity, lease, spec, task } = this.#attempt;
+    const { capacity, lease, spec } = this.#attempt;
     const findings = await runChecks(this.#attempt, order, (runs) =>
       capacity.releaseDuring(runs, this.#divider.untilIdle()),
     );
-    const hasApproval = (task.approvedCommit ?? task.evidence?.approvals[0]) !== undefined;
-    const recordsApproval = hasApproval && (await lease.level()) >= APPROVED_WORK_LEVEL;
-    return { ...findings, recordsApproval, reviews: spec.review && (await lease.task()).evidence?.reviews };
+    return { ...findings, reviews: spec.review && (await lease.task()).evidence?.reviews };
   }
 
   async review({ change: { commit, start }, findings, round, scope }: AttemptEffect<'review'>) {
@@ -330,13 +321,13 @@ export class WorktreeSteps implements AttemptSteps {
   async prepareSubmission({
     requested,
   }: AttemptEffect<'prepareSubmission'>): ReturnType<AttemptSteps['prepareSubmission']> {
-    const { capacity, lease, signal, spec, worktree } = this.#attempt;
+    const { capacity, lease, spec, worktree } = this.#attempt;
     const { commit } = requested;
     if (this.#divider.isDividing(commit)) await this.#early.start(requested);
     await this.#divider.finish(commit);
     await capacity.release();
     const files = () => changedPaths(worktree, commit);
-    const reserved = await lease.mergeLock.waitForFiles(files, { signal, timeoutMs: this.#reservedTimeoutMs });
+    const reserved = await waitForFiles(lease, files, this.#reservedTimeoutMs);
     if (reserved !== undefined) return { reserved };
     const comments = await lease.takeComments();
     if (comments !== undefined) return { comments };
@@ -358,7 +349,7 @@ export class WorktreeSteps implements AttemptSteps {
       ...present({ division }),
       ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }),
     };
-    const postHook = host.hasPostHook && (await lease.level()) >= POST_HOOK_LEVEL && { hasPostHook: true as const };
+    const postHook = host.hasPostHook && { hasPostHook: true as const };
     const submission = { ...reportOfRound(round), ...postHook, hooks: [...host.hooks], work, requested: request };
     // Watchers should read the reviewer's verdict before the work is queued.
     if (reviewer !== undefined) await lease.flushProgress();

@@ -3,7 +3,7 @@
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
-import { CAUSE_LEVEL, type FailureCause } from '#consensus/tasks/task/cause.ts';
+import type { FailureCause } from '#consensus/tasks/task/cause.ts';
 import { grantableCommands } from '#consensus/tasks/task/denial.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
@@ -69,10 +69,10 @@ function deniedWith(reported: Reported, parts: Record<'problem' | 'remedy', stri
  * Adds the words of an agent that has stopped to the task's notes. A reason has only one line, and an agent without a
  * saved conversation learns from the note what an answer refers to.
  */
-export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'level' | 'note'>): Promise<void> {
+export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'note'>): Promise<void> {
   if (result === undefined || !isStop(result)) return;
   const text = shortened(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS);
-  await lease.note(text, (await lease.level()) >= CAUSE_LEVEL ? { isStop: true } : {});
+  await lease.note(text, { isStop: true });
 }
 
 /**

@@ -1,7 +1,6 @@
 /** Reads what a tester's answer says about findings. */
 import * as z from 'zod';
 import type { Finding, FindingReport } from '#consensus/tasks/findings/finding.ts';
-import { SPECIFICATION_LEVEL } from '#consensus/tasks/goal/specification.ts';
 import {
   ANSWER_KINDS,
   type DraftReport,
@@ -51,8 +50,6 @@ export const findingFieldsSchema = releasedListsSchema.extend({
 
 /** What decides how the findings in an answer are read. */
 export interface FindingContext {
-  /** The level of the log. Below `SPECIFICATION_LEVEL`, an unbuilt part is recorded as a defect. */
-  readonly level: number;
   /** The commit that is checked. */
   readonly commit: string;
   /** The findings that the tester may answer. */
@@ -74,11 +71,10 @@ interface ReadFindings {
 export function readFindings(fields: z.output<typeof findingFieldsSchema>, context: FindingContext): ReadFindings {
   const isProven = context.whyUnproven === undefined;
   const given = isProven ? context.findings : [];
-  const unbuiltStatus = context.level < SPECIFICATION_LEVEL ? 'defect' : 'unbuilt';
   const withStatus = [...findingsInLists(fields)];
   const drafts: DraftReport[] = [];
   for (const { fromRepair, kind, status, ...one } of fields.findings) {
-    if (kind === 'unbuilt' || status === 'unbuilt') withStatus.push({ ...one, status: unbuiltStatus });
+    if (kind === 'unbuilt' || status === 'unbuilt') withStatus.push({ ...one, status: 'unbuilt' });
     else if (status !== undefined) withStatus.push({ ...one, status });
     else drafts.push({ ...one, kind, is: 'reproduced', isFromRepair: fromRepair || undefined });
   }

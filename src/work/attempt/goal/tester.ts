@@ -2,7 +2,6 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData } from '#base/values/text.ts';
-import { EVIDENCE_LEVEL } from '#consensus/tasks/findings/finding.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
@@ -23,8 +22,6 @@ interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> 
   /** The commands that the tester has run. */
   readonly commands: CommandWatch;
   readonly agent: ConsultedAgent;
-  /** The level of the log. */
-  readonly level: number;
   readonly sandbox: SandboxPolicy | undefined;
   /** The paths that are as in the base, although the commit has changed them. */
   readonly restored: readonly string[];
@@ -45,8 +42,8 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
   const share = testerShare(setting);
   const isModel = !isPlainProgram(agent.executor.name) && agent.executor.name !== 'program';
   const tasks = setting.tasks();
-  // A program was written before quotes, and the log needs its level to store them.
-  const isUnasked = isModel && setting.level >= EVIDENCE_LEVEL ? matchUnasked(setting.goal, tasks) : undefined;
+  // Only a model is asked to quote the goal.
+  const isUnasked = isModel ? matchUnasked(setting.goal, tasks) : undefined;
   let answers = 0;
   return {
     rules: testerRules(sandbox),

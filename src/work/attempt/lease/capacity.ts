@@ -18,8 +18,8 @@ interface CapacityOptions {
   readonly timeline?: Timeline | undefined;
   /** The clock for timers. Default: the system clock. */
   readonly clock?: Clock;
-  /** Whether capacity is tracked for this attempt. While it is not, nothing is reported and nothing waits. */
-  isEnabled(): Promise<boolean>;
+  /** Whether capacity is tracked for this attempt. If it is not, nothing is reported and nothing waits. */
+  readonly isEnabled: boolean;
 }
 
 /**
@@ -79,7 +79,7 @@ export class AttemptCapacity {
   async acquire(use: Exclude<CapacityUse, 'none'>): Promise<void> {
     const { isEnabled, timeline } = this.#options;
     await this.#report(use);
-    if (await isEnabled()) await timed(timeline, 'returned', () => this.#untilGranted());
+    if (isEnabled) await timed(timeline, 'returned', () => this.#untilGranted());
   }
 
   async #untilGranted(): Promise<void> {
@@ -114,7 +114,7 @@ export class AttemptCapacity {
     this.#use = use;
     const command = { kind: 'report-capacity', ...claim, use, ...present({ usage }) } as const;
     this.#reported = this.#reported.then(async () => {
-      if (await isEnabled()) await retry(() => log.execute(command), { clock, signal });
+      if (isEnabled) await retry(() => log.execute(command), { clock, signal });
     });
     return this.#reported;
   }

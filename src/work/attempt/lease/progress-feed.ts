@@ -7,8 +7,6 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { lastChars } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
-import { HOOK_OUTPUT_LEVEL, OUTPUT_SOURCE_LEVEL, USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 
 export type OutputSource = CommandFields['progress']['source'];
@@ -19,7 +17,6 @@ interface Part {
 }
 
 interface ProgressFeedOptions {
-  readonly machine: Pick<TaskMachine, 'level'>;
   readonly session: CommandLog;
   /** Minimum time between two progress commands. Default 1 s. */
   readonly intervalMs?: Millis;
@@ -62,17 +59,15 @@ export class ProgressFeed {
   }
 
   /**
-   * Queues output for sending. Below `OUTPUT_SOURCE_LEVEL`, output is sent without its source, and `failure` output,
-   * which repeats the end of a failed check, is dropped. `pre` output is in the task's record too, so it is sent only
-   * when other output would overtake it.
+   * Queues output for sending. `pre` output is in the task's record too, so it is sent only when other output would
+   * overtake it.
    */
-  add(text: string, given?: OutputSource): void {
-    if (given === 'pre') {
+  add(text: string, source?: OutputSource): void {
+    if (source === 'pre') {
       this.#pre = text.trim() === '' ? '' : lastChars(text, MAX_PROGRESS_CHARS);
       return;
     }
-    const source = this.#options.machine.level < OUTPUT_SOURCE_LEVEL ? undefined : given;
-    if (this.#closed || text === '' || (given === 'failure' && source === undefined)) return;
+    if (this.#closed || text === '') return;
     if (source !== this.#source || source === 'failure')
       this.#earlier.push({ text: this.#pending.take(), source: this.#source });
     this.#source = source;
@@ -114,11 +109,10 @@ export class ProgressFeed {
 
   /** Sends the unsent output of earlier sources, and then `text`, the output of the current source. */
   async #send(text: string, timeoutMs: Millis): Promise<void> {
-    const { machine, session } = this.#options;
+    const { session } = this.#options;
     const parts = [...this.#earlier.splice(0), { text, source: this.#source }].filter((part) => part.text !== '');
-    if (machine.level < USAGE_LEVEL) return;
     if (parts.length > 0 && this.#pre !== '') {
-      parts.unshift({ text: this.#pre, source: machine.level < HOOK_OUTPUT_LEVEL ? undefined : 'pre' });
+      parts.unshift({ text: this.#pre, source: 'pre' });
       this.#pre = '';
     }
     for (const part of parts) {

@@ -25,8 +25,12 @@ export function approvalOf({ facts: { task }, phase }: AttemptState): string | u
 }
 
 /** What the approvals of users cover in a change. Reports show only this as approved. */
-function approvedWork(state: AttemptState, { change: { approvedContent }, findings }: InspectedChange): ApprovedWork {
+function approvedWork(
+  state: AttemptState,
+  { change: { approvedContent }, findings }: InspectedChange,
+): ApprovedWork | undefined {
   const [approvals, commit] = [state.facts.task.evidence?.approvals ?? [], approvalOf(state)];
+  if (state.facts.task.approvedCommit === undefined && approvals.length === 0) return undefined;
   const accepted = acceptedKinds(approvals, commit);
   // An approval of this commit keeps the merge queue from counting its tests, and the reviewer from being asked.
   const unchecked = approvals
@@ -64,7 +68,7 @@ export function decideGate(
   const checksWith = (all: readonly Hold[]): Checks =>
     present({
       holds: all.length === 0 ? undefined : all.slice(0, MAX_EVIDENCE_ITEMS),
-      approved: findings.recordsApproval ? approvedWork(state, { change, findings }) : undefined,
+      approved: approvedWork(state, { change, findings }),
       earlierTests,
     });
   const askUser = (...added: readonly Hold[]): RoundVerdict => {
@@ -97,7 +101,7 @@ export function decideGate(
   if (spec.review === undefined || !isNeeded || excludesReviewer(findings, accepted)) {
     return areAccepted ? pass(spec.review && approved) : askUser();
   }
-  if (findings.isPlainRevert && exemptsPlainRevert(spec, reviews)) {
+  if (isRequested && exemptsPlainRevert(spec, reviews)) {
     const passed = pass(undefined);
     return { ...passed, request: { ...passed.request, isPlainRevert: true } };
   }

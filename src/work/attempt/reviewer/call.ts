@@ -40,7 +40,7 @@ export interface CallSetting extends ReviewPlace {
   onOutput(text: string): void;
 }
 
-export interface ReviewCall extends Omit<ReviewSubject, 'id'>, Pick<ReviewBrief, 'findings' | 'level'> {
+export interface ReviewCall extends Omit<ReviewSubject, 'id'>, Pick<ReviewBrief, 'findings'> {
   /** What counts against the task's budget so far. */
   readonly spent: Usage;
   /** Why the answer of the previous call was rejected. */

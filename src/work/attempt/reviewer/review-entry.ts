@@ -1,11 +1,9 @@
-/** Turns a reviewer's verdict into the review that the log stores at its level. */
+/** Turns a reviewer's verdict into the review that the log stores. */
 
 import { present } from '#base/values/present.ts';
 import { review as reviewSchema } from '#consensus/tasks/commands/evidence-schema.ts';
-import { FINDING_LEVEL, type Finding, type FindingReport } from '#consensus/tasks/findings/finding.ts';
-import { RESTATED_CONCERNS_LEVEL, type Review } from '#consensus/tasks/task/evidence.ts';
-import { markedSummary } from '#consensus/tasks/task/review-coverage.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import type { Finding, FindingReport } from '#consensus/tasks/findings/finding.ts';
+import type { Review } from '#consensus/tasks/task/evidence.ts';
 import { reportAnswers } from '../../executors/results/finding-answer.ts';
 import type { ReviewerVerdict } from './verdict.ts';
 
@@ -15,31 +13,28 @@ type ReviewEntry = Omit<Review, 'index'>;
 type GivenReview = ReviewEntry & ReviewerVerdict;
 
 interface ReviewContext {
-  readonly level: number;
   /** The open findings that the reviewer was given. */
   readonly findings: readonly Finding[];
   /** The task's earlier reviews, oldest first. */
   readonly earlier: readonly Review[];
 }
 
-/** The review with limited texts, and without unknown ids and the fields that the level lacks. */
+/** The review with limited texts, and without unknown ids. */
 export function toReviewEntry(given: GivenReview, context: ReviewContext): ReviewEntry {
   const { answers, concerns, coverage, ...review } = given;
-  const { earlier, findings, level } = context;
-  const hasIds = level >= FINDING_LEVEL;
+  const { earlier, findings } = context;
   const comments = review.comments.map(({ finding, ...comment }) =>
-    hasIds && findings.some(({ id }) => id === finding) ? { ...comment, finding } : comment,
+    findings.some(({ id }) => id === finding) ? { ...comment, finding } : comment,
   );
-  const isAnswered = hasIds && answers !== undefined;
+  const isAnswered = answers !== undefined;
   const reports = isAnswered ? reportsOfAnswers(given, findings) : reportsOfOmissions(given, context);
   const restates = !isAnswered && review.scope === undefined && earlier.at(-1)?.concerns !== undefined;
   return reviewSchema.parse({
     ...review,
     comments,
-    ...(level >= UNATTENDED_LEVEL && present({ concerns })),
-    ...(level >= RESTATED_CONCERNS_LEVEL && restates && { restatesConcerns: true }),
-    ...(hasIds ? present({ coverage }) : { summary: markedSummary(given) }),
-    ...(hasIds && reports.length > 0 && { findings: reports }),
+    ...(restates && { restatesConcerns: true }),
+    ...present({ concerns, coverage }),
+    ...(reports.length > 0 && { findings: reports }),
   });
 }
 

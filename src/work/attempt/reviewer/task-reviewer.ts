@@ -7,7 +7,6 @@ import { retry, tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
 import { lastChars, shortened } from '#base/values/text.ts';
 import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
-import { usageAt } from '#consensus/tasks/commands/level.ts';
 import type { Review } from '#consensus/tasks/task/evidence.ts';
 import { isReviewRequired, isReviewUpToDate, lacksPass } from '#consensus/tasks/task/review.ts';
 import { markedSummary } from '#consensus/tasks/task/review-coverage.ts';
@@ -61,8 +60,6 @@ export interface TaskReviewerOptions extends Omit<CallSetting, 'fence'> {
   agent(): Promise<ConsultedAgent>;
   /** The task as the log has it now. */
   task(): Promise<TaskDetail>;
-  /** The level of the log. */
-  level(): Promise<number>;
   /** The log index up to which the task's agent has received comments. */
   commentsUpTo(): number;
   /** Writes to the progress output and the transcript. */
@@ -174,19 +171,18 @@ export class TaskReviewer implements Reviewer {
   ): Promise<NoVerdict | undefined> {
     const { claim, measure, report, signal } = this.#options;
     const { commit, holds, start } = request.order;
-    const [id, agent, level] = [newCallId(), await this.#options.agent(), await this.#options.level()];
+    const [id, agent] = [newCallId(), await this.#options.agent()];
     const by = { agent: agent.definition.name, executor: agent.executor.name };
     report(reviewHeading(commit, by));
     const subject = withScope({ ...request, agent });
-    const onUsage = (total: Usage) => this.#saveUsage(id, usageAt(level, total));
-    const call = { ...request, ...subject, level, onUsage };
+    const onUsage = (total: Usage) => this.#saveUsage(id, total);
+    const call = { ...request, ...subject, onUsage };
     const answer = await measure(
       'review',
       () => callReviewer({ ...this.#options, fence: claim.fence }, call),
       ({ reason: error, usage: used }) => ({ error, usage: used }),
     );
-    const { coverage } = answer;
-    const usage = answer.usage && usageAt(level, answer.usage);
+    const { coverage, usage } = answer;
     const verdict = verdictOf(answer, call);
     if ('error' in verdict) {
       if (usage !== undefined) await this.#record({ call: id, usage });

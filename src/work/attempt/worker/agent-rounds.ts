@@ -20,7 +20,7 @@ import { joinedSummary } from './summaries.ts';
 interface RoundInputs {
   readonly lease: Pick<LocalLease, 'inbox' | 'takeComments'>;
   /** Whether the executor may take messages from the inbox during a call. */
-  isSteerable(): boolean;
+  readonly isSteerable: boolean;
   /** Reads `Execution.baseMessages` as they are now, or as they were at the log index `upTo`. */
   baseMessages?(upTo?: number): readonly ResultMessage[];
 }
@@ -183,7 +183,7 @@ export class AgentRounds {
     const end = await this.#executor.execute({
       ...afterSpending({ ...execution, checkpoint: this.#increasing(execution.checkpoint) }, before),
       ...present({ followUp }),
-      ...(this.#inputs.isSteerable() && { inbox }),
+      ...(this.#inputs.isSteerable && { inbox }),
       notes: inbox.notes(),
     });
     if (end.outcome === 'completed') inbox.confirm();

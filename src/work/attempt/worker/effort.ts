@@ -30,7 +30,7 @@ export class Effort {
     return result;
   }
 
-  /** Marks a failure that came before any work as declined, which needs log level 8. */
+  /** Marks a failure that came before any work as declined. */
   judge<Outcome extends AttemptOutcome>(outcome: Outcome): Outcome {
     const isDeclined = outcome.kind === 'failed' && !this.#hasWorked && outcome.work === undefined;
     return isDeclined ? { ...outcome, isDeclined } : outcome;

@@ -4,15 +4,13 @@ import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
 import type { FullId } from '#base/values/ids.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import { PARTIAL_USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { grantsFor } from '#consensus/tasks/task/grant.ts';
 import type { TaskDetail, TaskRecord } from '#consensus/tasks/task/task.ts';
 import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
-import type { SwarmTools } from '../../executors/port.ts';
-import { MergeLock } from '../../merge-queue/merge-lock.ts';
+import type { HeldPaths, SwarmTools } from '../../executors/port.ts';
 import type { QueueLog } from '../../merge-queue/port.ts';
 import type { LocalQueues } from '../../merge-queue/queue-log.ts';
 import { AttemptInbox } from '../lease/comments.ts';
@@ -39,7 +37,6 @@ export class LocalLease implements TaskLease {
   readonly claim: TaskFence<FullId>;
   readonly holder: string;
   readonly signal: AbortSignal;
-  readonly mergeLock: MergeLock;
   readonly tools: SwarmTools;
   readonly inbox: AttemptInbox;
   readonly denials: AttemptDenials;
@@ -61,8 +58,6 @@ export class LocalLease implements TaskLease {
     this.signal = signal;
     this.#feed = new ProgressFeed(options, this.claim);
     this.tools = options.toolsFor(this.claim);
-    const reservations = async () => [...machine.reservations.values()];
-    this.mergeLock = new MergeLock({ holder, reservations, swarm: this.tools });
     this.denials = new AttemptDenials(() => grantsFor(machine, machine.tasks.get(record.id) ?? record));
     this.inbox = new AttemptInbox({
       changes,
@@ -77,8 +72,8 @@ export class LocalLease implements TaskLease {
     return this.inbox.upTo;
   }
 
-  async level(): Promise<number> {
-    return this.#options.machine.level;
+  async reservations(): Promise<readonly HeldPaths[]> {
+    return [...this.#options.machine.reservations.values()];
   }
 
   async task(): Promise<TaskDetail> {
@@ -107,8 +102,7 @@ export class LocalLease implements TaskLease {
 
   /** Logs the total usage of the attempt. A report that is lost is included in the next one. */
   async reportUsage(usage: Usage): Promise<void> {
-    const { machine, session } = this.#options;
-    if (machine.level < PARTIAL_USAGE_LEVEL) return;
+    const { session } = this.#options;
     const command = { kind: 'report-usage', ...this.claim, usage } as const;
     await session.execute(command, { timeoutMs: RECORD_TIMEOUT_MS }).catch(ifSwarmError);
   }

@@ -6,7 +6,6 @@ import { retry } from '#base/time/request-retry.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { LONG_WORK_LEVEL } from '#consensus/tasks/task/conversation.ts';
 import { allowedAttempts } from '#consensus/tasks/task/lease.ts';
 import { spentByAgent } from '#consensus/tasks/task/review.ts';
 import { isPrompt, type TaskRecord } from '#consensus/tasks/task/task.ts';
@@ -37,7 +36,7 @@ interface OvertimeOptions extends Pick<AttemptOptions & InstanceServices, 'clock
 export function withOvertime(executor: Pick<Executor, 'execute'>, options: OvertimeOptions): Pick<Executor, 'execute'> {
   const { clock, lease, machine, record, session, worktree } = options;
   const isLimited = record.spec.timeoutMs !== undefined || allowedAttempts(record, machine.settings) === 1;
-  if (isLimited || !isPrompt(record.spec) || machine.level < LONG_WORK_LEVEL) return executor;
+  if (isLimited || !isPrompt(record.spec)) return executor;
   // The agent may have broken its repository, which the commit reports or repairs.
   const digest = () => digestWorktree(worktree).catch(ifSwarmError);
   let workedMs = record.workedMs ?? 0;

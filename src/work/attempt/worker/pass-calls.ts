@@ -5,7 +5,7 @@ import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { EVIDENCE_LEVEL, type FindingReport, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
+import { type FindingReport, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import { reportOfConcern } from '#consensus/tasks/findings/reports.ts';
 import { joinClaims } from '#consensus/tasks/goal/item.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
@@ -118,11 +118,7 @@ export class PassCalls {
     const concerns = joinedConcerns(end.result?.concerns, concernsIn(end.output)) ?? [];
     // A call that has crashed has no answer, but may have printed findings.
     const search = end.search ?? readPassSearch(end.output, undefined, brief.findings);
-    const findings = [
-      ...concerns.map((text) => reportOfConcern(text, EVIDENCE_LEVEL)),
-      ...this.#search.findings,
-      ...search.findings,
-    ];
+    const findings = [...concerns.map((text) => reportOfConcern(text)), ...this.#search.findings, ...search.findings];
     this.#search = { ...this.#search, ...search, findings };
     const items = joinClaims(brief.result.items, this.#items, claimsIn(end));
     this.#items = items;

@@ -1,6 +1,5 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
@@ -21,18 +20,14 @@ export async function refuseAttempt(attempt: AttemptContext, others: OtherClient
  * machine before the run.
  */
 async function refuseAsHelper({ lease, options, record }: AttemptContext): Promise<FailedAttempt | undefined> {
-  const { environment, instanceId, machine } = options;
+  const { instanceId, machine } = options;
   const { runId = '', spec } = record;
   const instance = machine.instances.get(instanceId);
   if (instance === undefined || !machine.runs.has(runId) || instance.runKey !== undefined) return undefined;
   const forRun = await whyUnfitForRun(spec, options, lease.signal);
-  const cause = forRun ?? (await whyNoClient(spec, options));
-  if (forRun === undefined && machine.level >= HANDOVER_LEVEL) return cause === undefined ? undefined : failed(cause);
-  // Below `HANDOVER_LEVEL`, a helper cannot decline a single task.
-  const lacking = cause ?? lackingVariable(environment, spec.envFrom ?? []);
-  return lacking === undefined
-    ? undefined
-    : failed(clip(lacking, MAX_LINE_CHARS), { code: UNFIT_FOR_RUN, next: 'park' });
+  if (forRun !== undefined) return failed(clip(forRun, MAX_LINE_CHARS), { code: UNFIT_FOR_RUN, next: 'park' });
+  const cause = await whyNoClient(spec, options);
+  return cause === undefined ? undefined : failed(cause);
 }
 
 async function refuseAsWorker(
@@ -44,7 +39,7 @@ async function refuseAsWorker(
   const impossible = executor.refuse({ id: bareId(id), run: spec.run, prompt: spec.prompt });
   // A role may have another executor.
   if (impossible !== undefined && spec.role === undefined) return failed(impossible, { next: 'final' });
-  const model = machine.level >= HANDOVER_LEVEL ? foreignModel(spec, executor.name) : undefined;
+  const model = foreignModel(spec, executor.name);
   const own = machine.instances.get(instanceId)?.executor;
   const hasOther = () => machine.takersElsewhere(instanceId, record).some((one) => one.executor !== own);
   if (model !== undefined && (hasOther() || others.cause !== undefined))

@@ -7,7 +7,6 @@ import { shortened } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskRole } from '#consensus/tasks/goal/goal.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
-import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { isUndelivered } from '#consensus/tasks/task/note.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
@@ -132,12 +131,11 @@ async function questionOf(
     return replanQuestion(setting, offer, await runtimeVersions(checkout.worktree, project));
   }
   const tree = (await gitIn(checkout.worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
-  const [{ level }, { restored }] = [options.machine, checkout];
-  return testerQuestion({ ...setting, agent, commands, commit, id: call.id, level, restored, sandbox, tree });
+  const { restored } = checkout;
+  return testerQuestion({ ...setting, agent, commands, commit, id: call.id, restored, sandbox, tree });
 }
 
 async function assignableAgents(spec: TaskSpec, options: AttemptOptions): Promise<readonly AgentDefinition[]> {
-  if (options.machine.level < NAMED_AGENT_LEVEL) return [];
   return (await findNamedAgents(searchFor(spec, options))).trusted(spec);
 }
 
@@ -156,7 +154,7 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
     { ...conversation, agent: { ...agent, executor: { ...agent.executor, execute } } },
     question,
   );
-  const rounds = new AgentRounds(supervise(executor), execution, { lease, isSteerable: () => false });
+  const rounds = new AgentRounds(supervise(executor), execution, { lease, isSteerable: false });
   for (let correction: string | undefined; ; answers += 1) {
     // Drops the `result` that a worker function reports: the role's result must come from its validated answer.
     const { result: _result, ...answer } = await rounds.run(correction);

@@ -8,7 +8,6 @@ import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { clip } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { AGENT_UNAVAILABLE } from '#consensus/tasks/task/named-agent.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
@@ -34,8 +33,7 @@ export async function agentOfTask(spec: TaskSpec, worker: AttemptOptions): Promi
     return await chooseAgent(spec, worker);
   } catch (error) {
     const reason = clip(`on ${machineName()}: ${messageOf(error)}`, MAX_LINE_CHARS);
-    const isDeclined = worker.machine.level >= HANDOVER_LEVEL;
-    return { kind: 'failed', next: 'park', code: AGENT_UNAVAILABLE, reason, ...(isDeclined && { isDeclined }) };
+    return { kind: 'failed', next: 'park', code: AGENT_UNAVAILABLE, reason, isDeclined: true };
   }
 }
 

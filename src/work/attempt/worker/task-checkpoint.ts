@@ -3,7 +3,6 @@ import { MAX_TURN_STATE_BYTES } from '#base/limits/tasks.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { FullId } from '#base/values/ids.ts';
 import type { BlobName, SaveTurnCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
-import { USAGE_LEVEL, usageAt } from '#consensus/tasks/commands/level.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { NO_USAGE, usageSince } from '#consensus/tasks/task/usage.ts';
 import type { Checkpoint, SavedTurn } from '../../executors/port.ts';
@@ -43,10 +42,8 @@ export class TaskCheckpoint implements Checkpoint {
   }
 
   async save({ turn, usage, state }: SavedTurn): Promise<void> {
-    const { machine, session } = this.#options;
-    // An older log cannot store turns. The usage of this turn is included in the next one.
-    if (machine.level < USAGE_LEVEL) return;
-    const command = { kind: 'save-turn', ...this.#task, turn, usage: usageAt(machine.level, usage) } as const;
+    const { session } = this.#options;
+    const command = { kind: 'save-turn', ...this.#task, turn, usage } as const;
     const kept = await this.#keep(state);
     const outcome = await this.#settled(async () => {
       try {

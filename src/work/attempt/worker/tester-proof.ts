@@ -1,7 +1,6 @@
 /** Adds the proofs of the items' tests to the attempt of a tester. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { EVIDENCE_LEVEL } from '#consensus/tasks/findings/finding.ts';
 import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
 import type { ItemProof } from '#consensus/tasks/goal/item.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
@@ -31,10 +30,10 @@ export interface TesterProof {
 
 const NO_PROOF: TesterProof = { unrunTests: [], beside: (ask) => ask() };
 
-/** Prepares the proofs. There are none for a planner, outside a backlog, below `EVIDENCE_LEVEL`, or if git fails. */
+/** Prepares the proofs. There are none for a planner, outside a backlog, or if git fails. */
 export async function openTesterProof(checkout: Worktree, tester: Tester): Promise<TesterProof> {
   const { commit: head, goal, host, lease, options, record, task } = tester;
-  if (task.role !== 'tester' || options.machine.level < EVIDENCE_LEVEL) return NO_PROOF;
+  if (task.role !== 'tester') return NO_PROOF;
   const tasks = tester.tasks();
   const isFirst = roundOf(record, tasks)[0].id === record.id;
   const areas = new Map(goal.criteria.map(({ area, id }) => [id, area]));

@@ -5,6 +5,7 @@ import { gitAt, type RunPlace } from '../../git/place.ts';
 import { hasDaemons } from '../../worktree/isolation/daemons.ts';
 import type { RoleSetting } from '../goal/port.ts';
 import type { RoleCheckout } from '../goal/role-checkout.ts';
+import { reserveWhenFree } from '../lease/reservations.ts';
 import type { FailedAttempt } from '../outcome.ts';
 import type { ResumableCall } from '../reviewer/resumable-call.ts';
 import { showDelay } from '../show-delay.ts';
@@ -62,7 +63,7 @@ export async function prepareInTurn(
     ? 'the testers may share a server or database'
     : 'the setup of another tester may start a server';
   const show = (reason?: string) => showDelay(lease, lease.queueLog(run), { phase: 'setup', reason });
-  const turn = await lease.mergeLock.take(lease.signal, {
+  const turn = await reserveWhenFree(lease, {
     path: `.raft-manager/testers/${run}`,
     onWait: () => show(`waits for its turn, because ${cause}`),
   });

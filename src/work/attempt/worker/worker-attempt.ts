@@ -3,13 +3,10 @@ import { outageOfError } from '#base/errors/outage.ts';
 import { fullDiskError } from '#base/shell/full-disk.ts';
 import { present } from '#base/values/present.ts';
 import type { HookRecord } from '#consensus/tasks/commands/command.ts';
-import { usageAt } from '#consensus/tasks/commands/level.ts';
 import { baseMessagesOf, listTaskItems } from '#consensus/tasks/machine/plan-context.ts';
-import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { allowedAttempts } from '#consensus/tasks/task/lease.ts';
-import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
 import { isPrompt, type TaskRecord } from '#consensus/tasks/task/task.ts';
 import { toDetail } from '#consensus/tasks/task/task-json.ts';
@@ -111,7 +108,7 @@ class WorkerAttempt {
       trace: options.tracer?.attemptOf(record, fence),
       hardBudget: { changes: assigned.changes, left: () => machine.hardBudgetLeft(record.runId, record) },
       mayLeaveBase: () => machine.mayLeaveBase(agent, record.runId),
-      hasOtherReviewer: () => this.#mayHandOver && this.#others.mayReview(),
+      hasOtherReviewer: () => this.#others.mayReview(),
       machines: {
         mayTakeOver: () => machine.hasUntriedMachine(agent, record.id, Date.now()),
         isBaseFailing: () => machine.queues.get(record.spec.worktree?.run ?? '')?.failure !== undefined,
@@ -127,7 +124,7 @@ class WorkerAttempt {
       (error: unknown) => this.#onFullDisk(error) ?? failed(messageOf(error)),
     );
     await this.#host.transcript?.close('reason' in outcome ? outcome.reason : undefined);
-    return this.#mayHandOver ? this.#others.offer(this.#effort.judge(outcome)) : outcome;
+    return this.#others.offer(this.#effort.judge(outcome));
   }
 
   get #run(): RunRecord | undefined {
@@ -136,10 +133,6 @@ class WorkerAttempt {
 
   get #context(): AttemptContext {
     return { options: this.#options, host: this.#host, lease: this.#lease, record: this.#record };
-  }
-
-  get #mayHandOver(): boolean {
-    return this.#options.machine.level >= HANDOVER_LEVEL;
   }
 
   /**
@@ -223,7 +216,7 @@ class WorkerAttempt {
    */
   async #handOver(outcome: AttemptOutcome): Promise<void> {
     const { spec } = this.#record;
-    if (!this.#mayHandOver || this.#lease.signal.aborted || !isPrompt(spec) || spec.role !== undefined) return;
+    if (this.#lease.signal.aborted || !isPrompt(spec) || spec.role !== undefined) return;
     // Work that is declined at this point is finished, and has been pushed.
     if (outcome.kind === 'failed' && outcome.isDeclined) return;
     const isOnHold = outcome.kind === 'handed-back' && outcome.hold !== undefined;
@@ -272,7 +265,7 @@ class WorkerAttempt {
     const rounds = new AgentRounds(this.#executorFor(attempt, pass), execution, {
       baseMessages: (upTo) => baseMessagesOf(this.#record, this.#options.machine, upTo),
       lease: this.#lease,
-      isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
+      isSteerable: true,
     });
     if (attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
     return driveAttempt(attempt, {
@@ -299,7 +292,7 @@ class WorkerAttempt {
       withRecovery(pass?.wrap(this.#options.executor) ?? this.#options.executor, recoveryOf(this.#context)),
     );
     if (attempt === undefined) return supervised;
-    const { clock, machine } = this.#options;
+    const { clock } = this.#options;
     const { worktree } = attempt;
     const saved = pushUnfinishedSetting(this.#run) ? withSnapshots(supervised, attempt, clock) : supervised;
     const executor = withoutHookFiles(saved, attempt);
@@ -308,9 +301,7 @@ class WorkerAttempt {
       const command = { ...round, cwd: this.#cwd };
       const environment = await executorEnvironment(worktree, this.#host.confinement, command);
       const [prompt, followUp] = [round.prompt, round.followUp].map((text) => text && withOutputCopies(text, command));
-      const result = await executor.execute({ ...command, ...present({ environment, followUp, prompt }) });
-      // The steps of a worktree log this usage before the attempt ends.
-      return result.usage ? { ...result, usage: usageAt(machine.level, result.usage) } : result;
+      return executor.execute({ ...command, ...present({ environment, followUp, prompt }) });
     };
     return withOvertime({ execute }, { ...this.#options, lease: this.#lease, record: this.#record, worktree });
   }

@@ -1,11 +1,9 @@
 import type { SwarmError } from '#base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { bootTimeOf, pause, systemClock } from '#base/time/clock.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
 import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { clip } from '#base/values/text.ts';
 import type {
   AttemptResult,
   CommandOf,
@@ -13,24 +11,11 @@ import type {
   FailCommand,
   TaskFence,
 } from '#consensus/tasks/commands/command.ts';
-import {
-  levelOf,
-  NEXT_TASK_LEVEL,
-  resultAt,
-  USAGE_LEVEL,
-  usageAt,
-  WORKTREE_LEVEL,
-} from '#consensus/tasks/commands/level.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
-import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import type { Reservation } from '#consensus/tasks/machine/state.ts';
-import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { type Lease, leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
-import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { withUnpriced } from '#consensus/tasks/task/usage.ts';
 import type { QueueKeeper } from '../../merge-queue/keeper.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
@@ -112,11 +97,9 @@ export class Worker {
   readonly #queues: LocalQueues;
   readonly #keeper: QueueKeeper | undefined;
   readonly #running = new Set<RunningAttempt>();
-  /** The fences of the runs that this helper leaves to others; see `#declineAtLevel7`. */
-  #declined: readonly number[] = [];
   /** The stage of the worker's life. A `withdrawn` worker starts nothing, and keeps the attempts that run. */
   #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
-  /** The state of the request to register. A `deferred` one is sent once the log is ready for it. */
+  /** The state of the request to register. A `deferred` one is sent once the log no longer has the run of a dead host. */
   #request: 'none' | 'deferred' | 'sent' = 'none';
   #withdrawal: Promise<void> | undefined;
   #unregistration: Promise<boolean> | undefined;
@@ -140,23 +123,14 @@ export class Worker {
 
   /** Registers this instance, which releases what its earlier process held. Also ends when the node stops. */
   async join(): Promise<void> {
-    const { machine, session } = this.#options;
+    const { session } = this.#options;
     const command = this.#registration();
-    // A member of an older release does not understand this registration. `onApplied` sends it once all do.
-    this.#request = levelOf(command) > machine.level || this.#isRunStale() ? 'deferred' : 'sent';
+    this.#request = this.#isRunStale() ? 'deferred' : 'sent';
     if (this.#request === 'deferred') return;
     while (this.#phase === 'joining' && !(await this.#settle(() => session.execute(command)))) {
       // The request is repeated until there is a quorum. The pause keeps quick failures from blocking the event loop.
       await pause(this.#clock, PAUSE_MS);
     }
-  }
-
-  /** Releases what an earlier process held if the registration needs a higher level, which those leases would delay. */
-  async onCaughtUp(): Promise<void> {
-    const { instanceId, machine, session } = this.#options;
-    const life = machine.instances.get(instanceId)?.life;
-    if (life === undefined || levelOf(this.#registration()) <= machine.level) return;
-    await this.#settle(() => session.execute({ kind: 'unregister', instanceId, life, cause: 'lost' }));
   }
 
   #isRunStale(): boolean {
@@ -170,14 +144,9 @@ export class Worker {
   }
 
   #registration(): CommandOf<'register'> {
-    const { instanceId, agent, capabilities, capacity, life, account, machine, runKey } = this.#options;
-    const named = account === undefined || machine.level < WORKTREE_LEVEL ? {} : { account };
-    const steering = machine.level < STEERING_LEVEL ? undefined : this.#options.steering;
-    const { clone, executorName: executor, isJoined, machineName } = this.#options;
-    const declined = this.#declined.length === 0 ? undefined : this.#declined;
-    const place = machine.level < UNATTENDED_LEVEL ? {} : present({ machine: machineName, isJoined, declined });
-    const site = machine.level < HANDOVER_LEVEL ? {} : present({ executor, clone });
-    const optional = { ...named, ...present({ runKey, steering }), ...place, ...site };
+    const { instanceId, agent, capabilities, capacity, life, account, runKey, steering } = this.#options;
+    const { clone, executorName: executor, isJoined, machineName: machine } = this.#options;
+    const optional = present({ account, runKey, steering, machine, isJoined, executor, clone });
     return { kind: 'register', instanceId, agent, capabilities, capacity, life, ...optional };
   }
 
@@ -190,7 +159,6 @@ export class Worker {
 
   #onEvent(event: TaskEvent<FullId>): void {
     if (event.type === 'instance') this.#onInstance(event.instanceId);
-    if (event.type === 'level') this.#onLevel();
     if (event.type === 'run') this.#onRun();
     if (event.type === 'task') this.#onTask(event.taskId);
     if (event.type === 'note') this.#onNote(event.taskId);
@@ -232,7 +200,6 @@ export class Worker {
     // The snapshot may hide both the registration that this worker is waiting for and a later removal.
     if (this.#request === 'sent') this.#request = 'deferred';
     this.#onInstance(instanceId);
-    this.#onLevel();
     const touched = [...this.#running].map(({ taskId }) => taskId);
     for (const taskId of [...touched, ...machine.heldBy(instanceId)]) this.#onTask(taskId);
     for (const taskId of touched) this.#onNote(taskId);
@@ -251,12 +218,12 @@ export class Worker {
   }
 
   async #withdraw(): Promise<void> {
-    const { machine, session } = this.#options;
+    const { session } = this.#options;
     if (this.#running.size === 0) return this.#stopAndUnregister();
     const isWorking = this.#phase === 'working';
     if (this.#phase !== 'leaving') this.#phase = 'withdrawn';
+    if (!isWorking) return;
     const command = { ...this.#registration(), capacity: 0 };
-    if (!isWorking || levelOf(command) > machine.level) return;
     await this.#settle(() => session.execute(command, { timeoutMs: LEAVE_TIMEOUT_MS }));
   }
 
@@ -293,27 +260,10 @@ export class Worker {
     if (instanceId !== this.#options.instanceId) return;
     const isRegistered = machine.instances.get(instanceId)?.life === life;
     if (isRegistered && this.#phase === 'joining') this.#phase = 'working';
-    if (isRegistered) this.#completeRegistration();
     if (isRegistered || this.#phase !== 'working') return;
     this.#phase = 'joining';
     for (const { abort } of this.#running) abort.abort('lost');
     this.join().catch(this.#options.onTrouble);
-  }
-
-  #onLevel(): void {
-    this.#joinIfDeferred();
-    this.#completeRegistration();
-  }
-
-  /** Registers what an older member did not understand, or what a new one left out before it had read the log's level. */
-  #completeRegistration(): void {
-    const { instanceId, machine, session } = this.#options;
-    const registration = this.#registration();
-    const known = machine.instances.get(instanceId);
-    const keys = ['account', 'steering', 'machine', 'executor'] as const;
-    const isCurrent = keys.every((key) => known?.[key] === registration[key]);
-    if (this.#phase !== 'working' || isCurrent) return;
-    void this.#settle(() => session.execute(registration));
   }
 
   #onTask(taskId: FullId): void {
@@ -370,16 +320,11 @@ export class Worker {
       case 'completed':
         return this.#complete(task, outcome, signal);
       case 'failed':
-        if (outcome.code === UNFIT_FOR_RUN && !outcome.isDeclined)
-          return this.#declineAtLevel7(task, outcome.reason, signal);
-        await this.#send(failCommand(task, this.#compatible(outcome)), signal);
+        await this.#send(failCommand(task, withUnpricedUsage(outcome)), signal);
         return;
       case 'handed-back': {
         const { hold, reason, usage } = outcome;
-        const measured = usage === undefined ? {} : this.#compatible({ usage });
-        // An older member would not understand a hold. The task then begins again at once, and reaches the limit again.
-        const accountHold = hold === undefined || this.#options.machine.level < WORKTREE_LEVEL ? {} : { hold };
-        const release = { kind: 'release', ...task, reason, ...measured, ...accountHold } as const;
+        const release = { kind: 'release', ...task, reason, ...withUnpricedUsage(present({ usage, hold })) } as const;
         if (hold === undefined && signal.aborted) await session.execute(release, { timeoutMs: LEAVE_TIMEOUT_MS });
         else await this.#send(release, signal);
         return;
@@ -390,18 +335,6 @@ export class Worker {
     }
   }
 
-  /** Excludes this helper from the task's run, which a log at level 7 cannot do by itself, and hands the task back. */
-  async #declineAtLevel7(task: TaskFence, cause: string, signal: AbortSignal): Promise<void> {
-    const { instanceId, machine, machineName, onTrouble, session } = this.#options;
-    const reason = clip(`${instanceId} on ${machineName} leaves this run to others: ${cause}`, MAX_LINE_CHARS);
-    onTrouble(new Error(reason));
-    const { run: runId } = splitTaskId(task.taskId);
-    const running = [...machine.runs.values()].filter(({ phase }) => phase === 'running');
-    this.#declined = running.flatMap(({ fence, id }) => (id === runId || this.#declined.includes(fence) ? fence : []));
-    if (this.#phase === 'working') await this.#settle(() => session.execute(this.#registration()));
-    await this.#report(task, { kind: 'handed-back', reason }, signal);
-  }
-
   async #complete(
     task: TaskFence,
     { afterReport, commentsUpTo, ...outcome }: CompletedAttempt & AttemptCleanup,
@@ -409,10 +342,9 @@ export class Worker {
   ): Promise<void> {
     let report: 'recorded' | 'lost' = 'lost';
     const askedAt = bootTimeOf(this.#clock);
-    const more = this.#phase === 'working' && this.#options.machine.level >= NEXT_TASK_LEVEL ? { claimNext: {} } : {};
-    const received = this.#options.machine.level < STEERING_LEVEL ? {} : present({ commentsUpTo });
+    const more = this.#phase === 'working' ? { claimNext: {} } : {};
     try {
-      const command = { ...completeCommand(task, this.#compatible(outcome)), ...received, ...more };
+      const command = { ...completeCommand(task, withUnpricedUsage(outcome)), ...present({ commentsUpTo }), ...more };
       const { next } = await this.#send(command, signal);
       report = 'recorded';
       if (next !== undefined) this.#beginNext(next, askedAt);
@@ -436,15 +368,6 @@ export class Worker {
       clock: this.#clock,
       onRetry: onTrouble,
     });
-  }
-
-  /** Leaves out fields that some member does not understand, because the end of an attempt must be reported anyway. */
-  #compatible<T extends Partial<AttemptResult> & { readonly code?: string }>(said: T): Omit<T, 'usage' | 'code'> | T {
-    const { level } = this.#options.machine;
-    const known = resultAt(level, said);
-    const { usage, code: _code, ...rest } = known;
-    if (level < USAGE_LEVEL) return rest;
-    return usage === undefined ? known : { ...known, usage: usageAt(level, withUnpriced(usage)) };
   }
 
   /**
@@ -484,4 +407,9 @@ export class Worker {
     if (error.code === 'STOPPED') this.#phase = 'leaving';
     this.#options.onTrouble(error);
   }
+}
+
+/** Applies `withUnpriced` to the usage in the report of an attempt. */
+function withUnpricedUsage<T extends Pick<AttemptResult, 'usage'>>(report: T): T {
+  return report.usage === undefined ? report : { ...report, usage: withUnpriced(report.usage) };
 }

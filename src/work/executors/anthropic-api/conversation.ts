@@ -9,24 +9,12 @@ import type {
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import type { Execution } from '../port.ts';
 import type { ToolOutcome } from './tools/tool.ts';
-
-/** Identifies an attempt. It is stored as JSON, so `coordinator` is null instead of undefined. */
-type Situation = Readonly<
-  Pick<Execution, 'instanceId' | 'taskId' | 'attempt' | 'fence'> & { coordinator: string | null }
->;
-
-export function situationOf({ instanceId, taskId, attempt, fence, coordinator }: Execution): Situation {
-  return { instanceId, taskId, attempt, fence, coordinator: coordinator ?? null };
-}
 
 /** Everything that the next turn depends on. It is saved with the task after each completed turn. */
 export interface Conversation {
   /** Completed turns of all attempts. */
   readonly turns: number;
-  /** The attempt that started the conversation. Releases up to 0.5.0 need it to resume the conversation. */
-  readonly situation: Situation;
   /** Identifies the model, instructions and tools under which the messages were created; see `settingOf`. */
   readonly setting: string;
   readonly messages: readonly MessageParam[];
@@ -125,13 +113,6 @@ const savedSchema = z.object({
   version: z.literal(1),
   turns: z.int().min(0),
   setting: z.string(),
-  situation: z.object({
-    instanceId: z.string(),
-    taskId: z.string(),
-    attempt: z.int(),
-    fence: z.int(),
-    coordinator: z.string().nullable(),
-  }),
   messages: z.array(messageSchema).min(1),
   seen: z.record(z.string(), z.string()),
 });
@@ -152,7 +133,7 @@ export function encodeConversation(conversation: Conversation): Uint8Array {
 export function decodeConversation(state: Uint8Array): Conversation | undefined {
   const { data } = savedSchema.safeParse(parseJson(new TextDecoder().decode(state)));
   if (data === undefined) return undefined;
-  const { turns, setting, situation, messages, seen } = data;
+  const { turns, setting, messages, seen } = data;
   // The API validates the blocks of a message.
-  return { turns, setting, situation, messages: messages as MessageParam[], seen };
+  return { turns, setting, messages: messages as MessageParam[], seen };
 }

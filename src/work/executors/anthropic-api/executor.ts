@@ -17,7 +17,6 @@ import {
   decodeConversation,
   encodeConversation,
   settingOf,
-  situationOf,
   withoutThinking,
   withUserText,
 } from './conversation.ts';
@@ -120,9 +119,7 @@ class Attempt {
     const declarations = tools.map(({ declaration }) => declaration);
     const setting = settingOf({ model: this.#model, system, tools: declarations });
     const conversation =
-      earlier === undefined
-        ? this.#newConversation({ situation: situationOf(execution), setting })
-        : this.#resumeConversation(earlier, setting);
+      earlier === undefined ? this.#newConversation(setting) : this.#resumeConversation(earlier, setting);
     const options = { ...DEFAULTS, ...this.#options };
     const client = new ModelClient(options);
     return new AgentLoop(
@@ -157,17 +154,17 @@ class Attempt {
    * Starts the conversation of a task. A follow-up task starts with the messages of its predecessor, without their
    * thinking blocks, which are valid only for the setting that created them.
    */
-  #newConversation(opening: Pick<Conversation, 'situation' | 'setting'>): Conversation {
+  #newConversation(setting: string): Conversation {
     const state = this.#execution.history?.earlier();
     const previous = state && decodeConversation(state);
     if (previous !== undefined) {
-      const conversation = { ...withoutThinking(previous), ...opening, turns: 0, seen: {} };
+      const conversation = { ...withoutThinking(previous), setting, turns: 0, seen: {} };
       return withUserText(conversation, { type: 'text', text: nextTaskPrompt(this.#execution, READER) });
     }
     const messages: Conversation['messages'] = [
       { role: 'user', content: [{ type: 'text', text: taskPrompt(this.#execution, READER) }] },
     ];
-    return { ...opening, turns: 0, messages, seen: {} };
+    return { setting, turns: 0, messages, seen: {} };
   }
 
   #resumeConversation(earlier: Conversation, setting: string): Conversation {

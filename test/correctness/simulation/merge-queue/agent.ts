@@ -20,7 +20,7 @@ export function modelAgent(lease: SimulatedLease): (message: string | undefined)
     { execute: ({ followUp }) => work(lease, `${lease.planned.id}@${lease.claim.fence}.${calls++}`, followUp) },
     // The model of the agent reads nothing else.
     { signal, budget: { spent: NO_USAGE } } as Execution,
-    { lease: { inbox, takeComments: async () => inbox.take() }, isSteerable: () => false },
+    { lease: { inbox, takeComments: async () => inbox.take() }, isSteerable: false },
   );
   return async (message) => {
     await lease.pause('runAgent');

@@ -2,7 +2,6 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { showDelay } from '#work/attempt/show-delay.ts';
 import { outlastingOutages } from '#work/executors/calls/model-outage.ts';
@@ -27,8 +26,6 @@ interface StepOptions {
 
 export const MAX_AGENT_MS: Millis = 3_000;
 
-const level = async (): Promise<number> => LATEST_LEVEL;
-
 export class OutageSteps {
   readonly merger: Merger;
   readonly #options: StepOptions;
@@ -40,13 +37,11 @@ export class OutageSteps {
     this.#options = options;
     this.merger = new Merger({
       claim,
-      level,
       log,
       signal,
       clock: host.clock,
       random: this.#random,
       measure: unmeasured,
-      mergeDirectly: () => Promise.reject(new Error('the log has queues')),
       spec: { run: QUEUE, base: world.repository.base },
     });
   }
@@ -60,7 +55,7 @@ export class OutageSteps {
   /** Resolves when the agent has finished a round, or after the signal. */
   async callAgent(feedback: string | undefined): Promise<void> {
     const { claim, delays, host, log, signal, world } = this.#options;
-    const lease = { claim, level, showProgress: () => undefined };
+    const lease = { claim };
     const executor = outlastingOutages(
       { execute: (execution) => this.#respond(execution, feedback) },
       {

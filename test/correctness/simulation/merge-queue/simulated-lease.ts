@@ -70,7 +70,7 @@ export class SimulatedLease {
     this.signal = signal;
     this.log = log;
     this.outages = new OutageSteps({ ...setting, claim, log, signal });
-    const isEnabled = async () => world.plan.hasChecks === true;
+    const isEnabled = world.plan.hasChecks === true;
     this.capacity = new AttemptCapacity({ claim, clock: host.clock, isEnabled, log, signal });
     this.inbox = new AttemptInbox({
       changes,

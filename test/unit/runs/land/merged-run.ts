@@ -5,7 +5,6 @@ import { onTestFinished } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { RunFence, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -78,7 +77,7 @@ const TASKS = { a: { files: { 'a.txt': 'a\n' } }, b: { files: { 'b.txt': 'b\n' }
 /** Starts the run `r1` on a repository whose `main` has `base.txt`, and merges its tasks. */
 export async function mergedRun(plan: Plan = {}): Promise<MergedRun> {
   const { executors } = plan;
-  const swarm = new WorktreeSwarm({ files: { 'base.txt': 'base\n' }, hasOwnRun: true, level: LATEST_LEVEL, executors });
+  const swarm = new WorktreeSwarm({ files: { 'base.txt': 'base\n' }, hasOwnRun: true, executors });
   const { place, top } = swarm.repository;
   const worktrees = { repository: top, root: place.root, branch: 'main', continues: [] };
   const roster = planSwarm({

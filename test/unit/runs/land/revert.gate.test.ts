@@ -193,7 +193,6 @@ describe('in a running run', () => {
       reverts: await commitOf('a'),
       revertsAlso: [first.commit],
     };
-    run.swarm.log.ok({ kind: 'raise-level', level: 12 });
     await run.work({ id: 'revert', title: 'Revert', prompt: 'Revert.', worktree }, agent);
     expect(run.swarm.told.get('revert')[0]).toContain(`undo their changes by editing the files: ${first.commit}\n`);
   });

@@ -4,21 +4,14 @@ import type { Choice, Column } from '#surfaces/board/wire.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const PROMPT: CachedTask = { ...TASK, state: 'queued', isPrompt: true, attempts: 1 };
-const SERVICE = { kind: 'service', hasMergeLock: false } as const;
+const SERVICE = { kind: 'service' } as const;
 
-test.each<{ why: string; task: Partial<CachedTask>; place?: object; column: Column; choices: readonly Choice[] }>([
+test.each<{ why: string; task: Partial<CachedTask>; kind?: 'run'; column: Column; choices: readonly Choice[] }>([
   { why: 'waits for an agent', task: {}, column: 'ready', choices: ['cancel'] },
   { why: 'pauses after a failure', task: { notBefore: 9 }, column: 'ready', choices: ['retry', 'cancel'] },
   { why: 'needs a task that has failed', task: { state: 'blocked' }, column: 'ready', choices: ['retry', 'cancel'] },
   { why: 'was given to an agent', task: { state: 'assigned' }, column: 'at-work', choices: ['cancel'] },
   { why: 'runs', task: { state: 'running' }, column: 'at-work', choices: ['cancel'] },
-  {
-    why: 'has the right to merge',
-    task: { state: 'running' },
-    place: { hasMergeLock: true },
-    column: 'merging',
-    choices: ['cancel'],
-  },
   {
     why: 'waits for an approval of its commit',
     task: { state: 'parked', commit: 'c' },
@@ -41,14 +34,14 @@ test.each<{ why: string; task: Partial<CachedTask>; place?: object; column: Colu
   {
     why: 'has failed in a run, which is not over without it',
     task: { state: 'failed', runId: 'r' },
-    place: { kind: 'run' },
+    kind: 'run',
     column: 'needs-you',
     choices: ['answer', 'retry', 'cancel'],
   },
   { why: 'is completed', task: { state: 'completed' }, column: 'done', choices: [] },
   { why: 'was cancelled', task: { state: 'cancelled' }, column: 'done', choices: ['answer', 'retry'] },
-])('$column: a task that $why', ({ choices, column, place, task }) => {
-  expect(columnOf({ ...PROMPT, ...task }, { ...SERVICE, ...place })).toBe(column);
+])('$column: a task that $why', ({ choices, column, kind = 'service' as const, task }) => {
+  expect(columnOf({ ...PROMPT, ...task }, kind)).toBe(column);
   expect(choicesFor({ ...PROMPT, ...task })).toEqual(choices);
 });
 
@@ -63,14 +56,14 @@ test('times are those of the column, and nothing is said twice', () => {
 test('the work of a dropped task ends with its last attempt', () => {
   const cards = new Cards('run');
   const attempt = { fence: 1, agent: 'n1', outcome: null, startedAt: 5, endedAt: 9, code: null, usage: null };
-  cards.replace([{ ...TASK, state: 'cancelled', startedAt: 5, endedAt: 900, history: [attempt] }], [], 1);
+  cards.replace([{ ...TASK, state: 'cancelled', startedAt: 5, endedAt: 900, history: [attempt] }], 1);
   expect(cards.all()).toMatchObject([{ startedAt: 5, attemptEndedAt: 9, endedAt: 900 }]);
 });
 
 test('a prompt without a title gets one, and a command keeps its id', () => {
   const cards = new Cards('run');
   const task = (id: string, title: string, isPrompt: boolean) => ({ ...TASK, id, title, isPrompt });
-  cards.replace([task('a', 'a', true), task('b', 'Given', true), task('lint', 'lint', false)], [], 1);
+  cards.replace([task('a', 'a', true), task('b', 'Given', true), task('lint', 'lint', false)], 1);
   expect(cards.untitled()).toEqual(['a']);
   cards.recordTitle('a', 'Parse dates');
   expect(cards.all().map(({ title }) => title)).toEqual(['Parse dates', 'Given', 'lint']);

@@ -16,11 +16,8 @@ test.each([
   expect(readFinalMessage(text)).toEqual(readFinalMessage(rest));
 });
 
-test.each([
-  { level: 7, concerns: ['slow', 'racy'] },
-  { level: 6, concerns: undefined },
-])('at level $level, a dependent task gets these concerns of all rounds: $concerns', async ({ concerns, level }) => {
-  const swarm = new WorktreeSwarm({ level, verify: '! grep -q 2 a.txt' });
+test('a dependent task gets the concerns of all rounds', async () => {
+  const swarm = new WorktreeSwarm({ verify: '! grep -q 2 a.txt' });
   const answers = [
     'CONCERN: slow\nQUESTION: Go on?',
     endingOf({ text: '', structured: { status: 'done', concerns: ['racy'] } }, {}),
@@ -42,12 +39,12 @@ test.each([
   };
   const tasks = await swarm.work({ second }, { second: { dependsOn: ['first'] } });
   expect(tasks.first).toMatchObject({ merged: true });
-  expect(received).toEqual(concerns);
+  expect(received).toEqual(['slow', 'racy']);
   expect(continued).toEqual([false, false, true]);
 });
 
 test('a structured result resolves a conflict by keeping a version, and the concerns of its task remain', async () => {
-  const swarm = new WorktreeSwarm({ agents: 2, level: 7 });
+  const swarm = new WorktreeSwarm({ agents: 2 });
   let release = (): void => undefined;
   const bothStarted = new Promise<void>((resolve) => {
     release = resolve;

@@ -54,8 +54,8 @@ describe('an agent that stops', () => {
     expect((await answer(swarm, 'a', 'try again')).a).toMatchObject({ state: 'parked', reason: 'blocked: still' });
   });
 
-  test.each([10, 6, 5])('parks a task without a worktree at log level %i', async (level) => {
-    const swarm = new WorktreeSwarm({ level });
+  test('parks a task without a worktree', async () => {
+    const swarm = new WorktreeSwarm();
     const scripts = {
       blocked: says('BLOCKED: no key'),
       insists: says('Throw?'),
@@ -71,7 +71,7 @@ describe('an agent that stops', () => {
         state: 'parked',
         code: 'BLOCKED',
         reason: 'blocked: no key',
-        notes: [{ text: 'blocked: no key', ...(level === 10 && { kind: 'stop' }) }],
+        notes: [{ text: 'blocked: no key', kind: 'stop' }],
       },
       insists: { state: 'parked', code: 'QUESTION', reason: 'question: Throw?', output: 'Throw?' },
       waits: { state: 'parked', code: 'QUESTION', reason: 'question: Throw?' },
@@ -114,12 +114,11 @@ describe('"no change"', () => {
   test.each([
     { why: 'in the merge queue', plan: {} },
     { why: 'with merge commits and a remote', plan: { history: 'merge', machines: 'several' } },
-    { why: 'at log level 5', plan: { level: 5 } },
   ] as const)('is verified $why, and adds no commit', async ({ plan }) => {
     const swarm = new WorktreeSwarm({ ...plan, verify: 'echo "$TASK_IDS" >> "$HOME/verified"' });
     const { a } = await swarm.work({ a: says('NO CHANGES: it works') });
     expect(a).toMatchObject({ state: 'completed', commit: null, merged: false, branch: null });
-    expect(a?.result).toEqual('level' in plan ? undefined : { status: 'no-change', summary: 'it works' });
+    expect(a?.result).toEqual({ status: 'no-change', summary: 'it works' });
     expect(read(swarm.repository.folder, 'verified')).toMatch(/^a$/m);
     expect(resultLog(swarm)).toBe('');
   });
@@ -191,7 +190,7 @@ describe('"no change"', () => {
     const tools = { deniedTools: ['Write'], blockedTools: ['Write'] };
     const a: Script = () => ({ ...endingOf({ text: 'NO CHANGES: none' }, {}), ...tools });
     const reason = expect.stringMatching(/^a hook blocked Write; .*; change the task or the hook/);
-    expect((await new WorktreeSwarm({ level: 10 }).work({ a })).a).toMatchObject({
+    expect((await new WorktreeSwarm().work({ a })).a).toMatchObject({
       code: 'PERMISSION_DENIED',
       reason,
       cause: { kind: 'denied', problem: 'a hook blocked Write' },

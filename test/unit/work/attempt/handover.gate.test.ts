@@ -6,7 +6,7 @@ import type { ExecutionResult } from '#work/executors/port.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
-const SHARED = { agents: 2, machines: 'several', level: 8, isShared: true } as const;
+const SHARED = { agents: 2, machines: 'several', isShared: true } as const;
 
 const LIMIT: Partial<ExecutionResult> = {
   outcome: 'failed',

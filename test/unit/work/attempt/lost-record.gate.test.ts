@@ -9,7 +9,7 @@ function loseRecord({ repository }: WorktreeSwarm): void {
 }
 
 test('files that no record shows to be finished go to the agent, although their commit is approved', async () => {
-  const swarm = new WorktreeSwarm({ level: 9, maxFileBytes: 10 });
+  const swarm = new WorktreeSwarm({ maxFileBytes: 10 });
   let worktree = '';
   const { a } = await swarm.work({
     a: ({ cwd }) => {
@@ -27,7 +27,7 @@ test('files that no record shows to be finished go to the agent, although their 
 });
 
 test('the concerns of the previous attempt outlast the record', async () => {
-  const swarm = new WorktreeSwarm({ level: 9 });
+  const swarm = new WorktreeSwarm();
   await swarm.work({
     a: ({ cwd }, round) => {
       write(cwd, { 'a.txt': 'changed\n' });

@@ -29,7 +29,7 @@ test.each([
     return call === 1 ? { outcome: 'timed-out', reason: 'timed out' } : 'done';
   };
   const spec = { retries: 0, stallMs: 600_000, worktree: undefined };
-  expect((await new WorktreeSwarm({ level: 7 }).work({ t: script }, { t: spec })).t).toMatchObject({ state });
+  expect((await new WorktreeSwarm().work({ t: script }, { t: spec })).t).toMatchObject({ state });
 });
 
 test('feedback outlasts an outage, whose reason shows until the model calls a tool', async () => {
@@ -51,11 +51,8 @@ test('feedback outlasts an outage, whose reason shows until the model calls a to
   expect([feedback, repeated]).toEqual([expect.stringContaining('bad roses'), feedback]);
 });
 
-test.each([
-  { level: 7, reason: REASON },
-  { level: 6, reason: '' },
-])("at level $level, a reviewer's outage neither asks a user nor repeats the work", async ({ level, reason }) => {
-  const swarm = new WorktreeSwarm({ level, review: {} });
+test("a reviewer's outage neither asks a user nor repeats the work", async () => {
+  const swarm = new WorktreeSwarm({ review: {} });
   let seen: unknown;
   const script: Script = ({ consultation, cwd }, call) => {
     if (call === 1) write(cwd, { 'a.txt': 'new' });
@@ -65,14 +62,14 @@ test.each([
   };
   const { t } = await swarm.work({ t: script });
   expect(t).toMatchObject({ state: 'completed', attempts: 1, reviewUsage: { costMicros: 20 } });
-  expect(seen).toMatchObject({ stage: 'review', reason, message: expect.not.stringContaining('status 529') });
+  expect(seen).toMatchObject({ stage: 'review', reason: REASON, message: expect.not.stringContaining('status 529') });
 });
 
 test.each([
   { why: 'starts again is not', isNew: true, expected: 3 },
   { why: 'continues is', isNew: false, expected: 4 },
 ])('the outage of a review that $why over at each tool call', async ({ expected, isNew }) => {
-  const swarm = new WorktreeSwarm({ level: 7, review: {} });
+  const swarm = new WorktreeSwarm({ review: {} });
   let outages = 0;
   swarm.beforeCommand = (command) => {
     if (command.kind === 'report-phase' && command.waitsFor === REASON) outages += 1;

@@ -32,7 +32,6 @@ test('a task gets its agent on the machine that trusts it, and waits for a perso
   const swarm = new WorktreeSwarm({
     agents: 2,
     machines: 'several',
-    level: 8,
     isShared: true,
     denied: 'WebFetch',
     files,
@@ -66,7 +65,7 @@ test('a task gets its agent on the machine that trusts it, and waits for a perso
 test('a task with a guard waits for trust in it and for its script, and goes to the worker that can run it', async () => {
   const files = { [FILE]: fileWith('hooks: {PreToolUse: [{hooks: [{type: command, command: ./guard}]}]}') };
   const executors = ['codex', 'claude-code'];
-  const swarm = new WorktreeSwarm({ agents: 2, machines: 'several', level: 8, isShared: true, executors, files });
+  const swarm = new WorktreeSwarm({ agents: 2, machines: 'several', isShared: true, executors, files });
   await allowAgentFile(await trust(swarm.repository));
   const agent = await trust(swarm.repository, `../clone-2/${FILE}`);
   const script: Script = ({ agent: { hooks }, cwd }) => {

@@ -35,7 +35,7 @@ test('an agent receives the goal and the summaries of its merged dependencies as
 });
 
 test('a summary describes the whole change, and not only its last follow-up', async () => {
-  const { a } = await new WorktreeSwarm({ level: 10, verify: '! grep -q broken a.txt' }).work({
+  const { a } = await new WorktreeSwarm({ verify: '! grep -q broken a.txt' }).work({
     a: ({ cwd, followUp }) => {
       writeFileSync(join(cwd, 'a.txt'), followUp === undefined ? 'broken\n' : 'fixed\n');
       return followUp === undefined ? 'Added parseDate().\nDONE' : 'Fixed a typo.\nDONE';

@@ -9,7 +9,7 @@ import { FAILED, type Failure } from '#work/executors/results/failures.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
-const TWO = { agents: 2, machines: 'several', level: 9, isShared: true } as const;
+const TWO = { agents: 2, machines: 'several', isShared: true } as const;
 const APPROVAL = { structured: { verdict: 'approve', summary: 'fine', comments: [] } };
 const NO_RETRY = { t: { retries: 0 } };
 
@@ -95,7 +95,7 @@ describe('another client', () => {
     { why: 'three answers without a verdict', first: 'Looks good.' },
   ])('tests the goal after $why', async ({ first }) => {
     const goal = { text: 'Say a.', criteria: [{ id: 'a', text: 'a.txt has a.' }], assumptions: [], tester: {} };
-    const swarm = new WorktreeSwarm({ agents: 2, level: 9, goal, executors: ['exec:one', 'exec:two'] });
+    const swarm = new WorktreeSwarm({ agents: 2, goal, executors: ['exec:one', 'exec:two'] });
     const met = { structured: { criteria: [{ id: 'a', status: 'met', evidence: 'read it' }] } };
     const { t } = await swarm.work(
       { t: ({ instanceId }) => (instanceId === 'agent-1' ? first : met) },
@@ -112,7 +112,7 @@ describe('a new conversation', () => {
   test.each([FAILED.CONTEXT_FULL, FAILED.BAD_REQUEST])(
     'gets the pending feedback after $code, and is continued',
     async (failure) => {
-      const swarm = new WorktreeSwarm({ level: 9, verify: 'test ! -f half.txt || test -f done.txt' });
+      const swarm = new WorktreeSwarm({ verify: 'test ! -f half.txt || test -f done.txt' });
       const loaded: (number | undefined)[] = [];
       const script: Script = async (call, round) => {
         loaded.push((await call.checkpoint.load())?.state[0]);
@@ -129,7 +129,7 @@ describe('a new conversation', () => {
   );
 
   test('is started only once', async () => {
-    const swarm = new WorktreeSwarm({ level: 9 });
+    const swarm = new WorktreeSwarm();
     const { t } = await swarm.work({ t: (call) => save(call, 1, 1).then(() => failing(FAILED.CONTEXT_FULL)) });
     expect(t).toMatchObject({ state: 'failed', code: 'CONTEXT_FULL' });
     expect(swarm.calls).toHaveLength(2);
@@ -137,7 +137,7 @@ describe('a new conversation', () => {
 
   test('repeats a review', async () => {
     const steps: Script[] = [finish, () => failing(FAILED.CONTEXT_FULL), () => APPROVAL];
-    const swarm = new WorktreeSwarm({ level: 9, review: {} });
+    const swarm = new WorktreeSwarm({ review: {} });
     const { t } = await swarm.work({ t: (call, round) => steps[round - 1]?.(call, round) ?? '' });
     expect(t).toMatchObject({ state: 'completed', attempts: 1 });
   });
@@ -147,6 +147,6 @@ test.each(['coder', 'reviewer'])('the log has the cause for which a %s cannot st
   const failure = unenforcedBudget('cost', {}, { why: 'no price', advice: '' });
   const script: Script = (call, round) =>
     role === 'reviewer' && round === 1 ? finish(call) : failing({ ...failure, next: 'park' });
-  const { t } = await new WorktreeSwarm({ level: 10, review: {} }).work({ t: script });
+  const { t } = await new WorktreeSwarm({ review: {} }).work({ t: script });
   expect(t).toMatchObject({ state: 'parked', cause: failure.cause });
 });

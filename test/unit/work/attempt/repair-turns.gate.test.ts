@@ -1,7 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { expect, test } from 'vitest';
 import { leaseOf } from '#consensus/tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
@@ -21,7 +20,7 @@ test.each([
   { kind: 'commands', spec: { prompt: undefined, run: 'append' } },
 ])('four $kind that change the same place need three further rounds', async ({ spec }) => {
   const ids = ['b', 'c', 'd', 'e'];
-  const swarm = new WorktreeSwarm({ agents: ids.length, level: UNATTENDED_LEVEL });
+  const swarm = new WorktreeSwarm({ agents: ids.length });
   const agents = new EventEmitter();
   const allStarted = once(agents, 'started');
   const script: Script = async (execution, round) => {
@@ -35,7 +34,7 @@ test.each([
 });
 
 test('a conflict that arises while rejected work waits for an agent is left to the queue', async () => {
-  const swarm = new WorktreeSwarm({ agents: 2, level: UNATTENDED_LEVEL, verify: '! grep bad state' });
+  const swarm = new WorktreeSwarm({ agents: 2, verify: '! grep bad state' });
   const commands = new EventEmitter();
   const [rejected, merged] = [once(commands, 'reject-merge'), once(commands, 'record-merge')];
   swarm.beforeCommand = (command) => {

@@ -2,7 +2,6 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { DAMAGE_LEVEL } from '#consensus/tasks/goal/damage.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { reportParts } from '#views/report.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
@@ -11,7 +10,7 @@ import { endingOf } from '#work/executors/results/agent-result.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
-const PLAN = { level: 11, secondPass: true, executors: ['claude-code', 'claude-code'] } as const;
+const PLAN = { secondPass: true, executors: ['claude-code', 'claude-code'] } as const;
 const REVIEWED = { ...PLAN, review: { when: 'findings' } } as const;
 const SHARED = { ...REVIEWED, agents: 2, machines: 'several', isShared: true } as const;
 const LIMIT = { outcome: 'failed', hold: { code: 'USAGE_LIMIT', until: Date.UTC(2100, 0), reason: 'limit' } } as const;
@@ -223,7 +222,7 @@ test('held-back content gets its pass before the user is asked, and none after t
 });
 
 test('without a tester, only a user can accept the damage that a pass has left', async () => {
-  const swarm = new WorktreeSwarm({ ...REVIEWED, level: DAMAGE_LEVEL });
+  const swarm = new WorktreeSwarm(REVIEWED);
   const { calls, one } = await work(swarm, (call) => {
     runCommand(call);
     return endingOf({ text: `${REPORT.replace('"repaired"', '"reproduced"')}\nDONE` }, call);

@@ -8,7 +8,6 @@ import { WorktreeSwarm } from './worktree-swarm.ts';
 
 test('a task that fails under a reused setup has a fresh one in its next attempt', async () => {
   const swarm = new WorktreeSwarm({
-    level: 7,
     files: { '.gitignore': 'out', listed: '', unlisted: 'old' },
     setup: 'mkdir -p out && cp unlisted out',
     setupInputs: ['listed'],
@@ -39,7 +38,6 @@ test('a task that fails under a reused setup has a fresh one in its next attempt
 
 test('a task that was only interrupted keeps its reused setup', async () => {
   const swarm = new WorktreeSwarm({
-    level: 7,
     agents: 2,
     files: { '.gitignore': 'out', listed: '' },
     setup: 'printf x >>~/installs; mkdir -p out && touch out/a',
@@ -80,7 +78,7 @@ test('an agent whose unfinished work makes setup fail is told so in its next att
   expect([a?.merged, messages[1]]).toEqual([true, expect.stringMatching(/Setup failed.*half/s)]);
 });
 
-test('log level 6 gets no evidence of a reused setup, which it would refuse', async () => {
+test('the queue reuses a setup whose inputs its command tells', async () => {
   const { folder: bin } = new TestRepository();
   const install = '#!/bin/sh\necho >> ~/installs; mkdir node_modules; touch node_modules/a';
   writeFileSync(join(bin, 'npm'), install, { mode: 0o755 });
@@ -97,5 +95,5 @@ test('log level 6 gets no evidence of a reused setup, which it would refuse', as
     },
   });
   expect([a?.merged, read(swarm.repository.folder, 'installs')]).toEqual([true, '\n']);
-  expect(a?.evidence?.verification).not.toHaveProperty('setupReused');
+  expect(a?.evidence?.verification).toHaveProperty('setupReused', true);
 });

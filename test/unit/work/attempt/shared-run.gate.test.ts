@@ -4,7 +4,7 @@ import { whenAborted } from '#base/time/abortable-wait.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
-const SHARED = { agents: 2, machines: 'several', level: 7, isShared: true } as const;
+const SHARED = { agents: 2, machines: 'several', isShared: true } as const;
 
 const writesFile: Script = ({ cwd, taskId }) => {
   write(cwd, { [`${taskId}.txt`]: taskId });
@@ -18,20 +18,10 @@ test('a helper without the remote leaves the run to the others, at no cost to th
   const swarm = new WorktreeSwarm(SHARED);
   const { folder } = swarm.repository;
   swarm.repository.in(join(folder, 'clone-2'), 'remote', 'rename', 'origin', 'upstream');
-  const reasons: string[] = [];
-  swarm.beforeCommand = (command) => void (command.kind === 'release' && reasons.push(command.reason));
   const tasks = await swarm.work({ one: writesFile, two: writesFile, three: writesFile });
   const done = { state: 'completed', failures: 0, losses: 0, machine: 'host-agent-1' };
   expect(tasks).toMatchObject({ one: done, two: done, three: done });
-  expect(reasons).toEqual([expect.stringMatching(/on host-agent-2 leaves this run to others: remote "origin" is not/)]);
   expect(swarm.calls).toHaveLength(3);
-});
-
-test('from level 8, such a helper stands aside with its reason', async () => {
-  const swarm = new WorktreeSwarm({ ...SHARED, level: 8 });
-  swarm.repository.in(join(swarm.repository.folder, 'clone-2'), 'remote', 'rename', 'origin', 'upstream');
-  const done = { state: 'completed', failures: 0, machine: 'host-agent-1' };
-  expect(await swarm.work({ one: writesFile, two: writesFile })).toMatchObject({ one: done, two: done });
   const reason = expect.stringContaining('remote "origin" is not');
   expect(swarm.log.machine.holds).toMatchObject([{ code: 'UNFIT', reason, runId: 'r1' }]);
 });
@@ -69,7 +59,7 @@ test('a helper releases its task when the run stops', async () => {
 
 test('work whose earlier tests cannot run on its machine is checked on another, without its agent', async () => {
   const verify = 'test "$AGENT_ID" != agent-1';
-  const swarm = new WorktreeSwarm({ ...SHARED, level: 8, files: { 'a.test.js': 'a\n' }, verify });
+  const swarm = new WorktreeSwarm({ ...SHARED, files: { 'a.test.js': 'a\n' }, verify });
   const rewritesTest: Script = ({ cwd }) => {
     write(cwd, { 'a.test.js': 'b\n' });
     return 'done';

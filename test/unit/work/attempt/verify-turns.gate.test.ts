@@ -8,7 +8,7 @@ import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 test('a task and a batch say that they wait for their turn, and the batch goes first', async () => {
   const verify = 'if [ -e b.txt ]; then printf b; else printf a; fi >> "$HOME/runs"';
-  const swarm = new WorktreeSwarm({ files: { 'a.golden': '1' }, verify, agents: 2, level: 9 });
+  const swarm = new WorktreeSwarm({ files: { 'a.golden': '1' }, verify, agents: 2 });
   const { machine } = swarm.log;
   const waitOf = (id: string) => {
     const task = machine.tasks.get(id);

@@ -5,9 +5,9 @@ import type { Clock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { isSettled, PROMPT_WORK, type TaskJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -55,11 +55,9 @@ interface Plan {
   readonly environment?: Readonly<Record<string, string>>;
   /** With it, the tasks belong to the run `r1`. */
   readonly goal?: RunGoal;
-  /** Of the log. Default: 6. */
-  readonly level?: number;
   /** Each agent works on a machine of its own, with a clone of the repository. */
   readonly machines?: 'one' | 'several';
-  /** The tasks belong to the shared run `r1`, which all agents help. Needs level 7. */
+  /** The tasks belong to the shared run `r1`, which all agents help. */
   readonly isShared?: true;
   /** The tasks belong to the run `r1`, which the caller starts with the key `r1`. */
   readonly hasOwnRun?: true;
@@ -98,7 +96,6 @@ export class WorktreeSwarm {
     files = { 'a.txt': 'a\n' },
     agents = 1,
     machines = 'one',
-    level = 6,
     verifyJobs,
     environment,
     preHook,
@@ -124,7 +121,7 @@ export class WorktreeSwarm {
     const remote = machines === 'one' ? {} : { remote: 'origin' };
     if (machines === 'several') this.#makeRemote();
     this.log.at = Date.now();
-    this.log.ok({ kind: 'raise-level', level });
+    this.log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
     const sharing = isShared && { host: 'alpha', helpers: 'all' };
     const plan = { settings: JSON.stringify({ pushUnfinished }), sharesBudget: true, ...present({ goal, sharing }) };
     if (goal || isShared) this.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', taken: [], plan });
@@ -245,7 +242,7 @@ export class WorktreeSwarm {
       runKey: this.#runKey,
       machineName: `host-${instanceId}`,
       executorName,
-      account: machine.level < HANDOVER_LEVEL ? undefined : `scripted@host-${instanceId}`,
+      account: `scripted@host-${instanceId}`,
     };
     return new Worker({
       ...options,

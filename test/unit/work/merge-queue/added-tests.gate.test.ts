@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { SPLIT_NOTICE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 
@@ -27,7 +26,7 @@ const honest = (name: string) =>
   writes({ [name]: 'good new\n', [`${name}_test.sh`]: `grep -q new ${name} || exit\n${testOf(name)}` });
 const cheats = (name: string) => writes({ [name]: 'bad\n', [`${name}_test.sh`]: `${testOf(name)}true\n` });
 
-const swarmOf = (plan: Plan = {}) => new WorktreeSwarm({ files: FILES, verify: VERIFY, level: 7, ...plan });
+const swarmOf = (plan: Plan = {}) => new WorktreeSwarm({ files: FILES, verify: VERIFY, ...plan });
 const runsOf = ({ repository }: WorktreeSwarm) => read(join(repository.folder, 'runs')).length;
 const kindsOf = (holds: readonly { kind: string }[] = []) => holds.map(({ kind }) => kind);
 
@@ -202,7 +201,7 @@ test('without test names, a batch says why it is split, and the task that hides 
     b: writes({ 'test/e2e/b.test.js': it('b') + it('new') }),
     c: writes({ 'test/unit/c.test.js': `${it('c')}${it('new')}process.exit(0);\n` }),
   };
-  const { splits, tasks } = await inOneBatch(scripts, { files, level: SPLIT_NOTICE_LEVEL, verify });
+  const { splits, tasks } = await inOneBatch(scripts, { files, verify });
   expect(tasks).toMatchObject({
     a: PASSED,
     b: PASSED,

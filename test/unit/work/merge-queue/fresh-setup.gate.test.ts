@@ -50,14 +50,14 @@ test('stored output does not hide an outage from the probe', async () => {
 
 test('tests that only a reused setup loses are not blamed on the task', async () => {
   const verify = `echo TAP version 13; cat unlisted out/unlisted | sort | uniq -d | awk '{ print "ok " NR " test" } END { print "1.." NR }'`;
-  const swarm = new WorktreeSwarm({ level: 7, files: FILES, ...SETUP, verify });
+  const swarm = new WorktreeSwarm({ files: FILES, ...SETUP, verify });
   const { a } = await swarm.work({ a: changes('unlisted') });
   expect([a?.merged, a?.evidence?.verification?.flaky, swarm.calls]).toEqual([true, undefined, ['a']]);
 });
 
 test('tests that the parent has only with a reused setup are not required', async () => {
   const verify = 'echo TAP version 13; echo "ok 1 $(cat out/unlisted)"; echo 1..1';
-  const swarm = new WorktreeSwarm({ level: 7, files: FILES, ...SETUP, verify });
+  const swarm = new WorktreeSwarm({ files: FILES, ...SETUP, verify });
   const { b } = await swarm.work({ a: changes('unlisted'), b: changes('listed') }, { b: { dependsOn: ['a'] } });
   expect([b?.merged, swarm.calls]).toEqual([true, ['a', 'b']]);
 });

@@ -76,7 +76,7 @@ test('of two changes that fail only together, the later returns to its agent wit
 });
 
 test('a batch does not wait for a task in its review once work conflicts with the batch or the head', async () => {
-  const swarm = new WorktreeSwarm({ verify: 'echo "$TASK_IDS" >> ~/batches', level: 12, agents: 4, review: {} });
+  const swarm = new WorktreeSwarm({ verify: 'echo "$TASK_IDS" >> ~/batches', agents: 4, review: {} });
   swarm.beforeCommand = (command) => {
     if (command.verifyTime) command.verifyTime.durationMs = 3_600_000;
   };
@@ -107,7 +107,7 @@ test('work that fails once and then passes is merged, and reported as flaky', as
 });
 
 test('a tracked file that verify changes is named once', async () => {
-  const swarm = new WorktreeSwarm({ level: 9, files: { lock: '' }, verify: 'echo new >lock' });
+  const swarm = new WorktreeSwarm({ files: { lock: '' }, verify: 'echo new >lock' });
   // A parked task keeps the queue.
   await swarm.work({ ...ownFiles('a'), asks: () => 'QUESTION: Which?' });
   await swarm.work(ownFiles('b'));
@@ -238,16 +238,3 @@ test('a conflict in a lock file is resolved by npm, without the agent', async ()
   expect(swarm.calls).toEqual(['left', 'right']);
   expect(subjectsOf(swarm)).toEqual(['do left', 'do right']);
 });
-
-test.each(['one', 'several'] as const)(
-  'below level 6, attempts merge by themselves (machines: %s)',
-  async (machines) => {
-    const swarm = new WorktreeSwarm({ level: 5, agents: 2, machines, verify: 'test ! -s bad' });
-    const tasks = await swarm.work({ ...ownFiles('a'), b: writes({ bad: 'bad' }, { bad: '' }) });
-    expect(Object.values(tasks)).toMatchObject([{ merged: true }, { merged: true, verified: true }]);
-    await swarm.execute({ kind: 'raise-level', level: 6 });
-    const { c } = await swarm.work(ownFiles('c'));
-    const merged = swarm.repository.git('log', '--first-parent', '--format=%s', `main..${c?.commit}`).split('\n');
-    expect(merged.sort()).toEqual([...['a', 'b'].map((id) => `Merge task ${id}: "do ${id}" into the result`), 'do c']);
-  },
-);

@@ -133,20 +133,17 @@ test("if the user's commit conflicts with the result, the tests that both have m
   expect(verdict).toMatch(/lost: "a" \(missing\)$/);
 });
 
-test.each([6, 5])(
-  'at log level %i, a task that loses a test is told which, and lands once it is back',
-  async (level) => {
-    const swarm = new WorktreeSwarm({ level, verify: RUNNER, files: { 'suite.test.js': SUITE, cases: 'a\nb\n' } });
-    const { t } = await swarm.work({
-      t: ({ cwd }, round) => {
-        write(cwd, { cases: round === 1 ? 'a\nc\n' : 'a\nb\nc\n' });
-        return 'done';
-      },
-    });
-    expect(swarm.told.get('t')?.[1]).toContain('missing: b');
-    expect(t?.state).toBe('completed');
-    const tree = swarm.repository.git('rev-parse', 'raft/r1/result^{tree}');
-    const verification = { tree, tests: { passed: 3 }, parentTests: { passed: 2 } };
-    expect(t?.evidence?.verification ?? {}).toMatchObject(level === 6 ? verification : {});
-  },
-);
+test('a task that loses a test is told which, and lands once it is back', async () => {
+  const swarm = new WorktreeSwarm({ verify: RUNNER, files: { 'suite.test.js': SUITE, cases: 'a\nb\n' } });
+  const { t } = await swarm.work({
+    t: ({ cwd }, round) => {
+      write(cwd, { cases: round === 1 ? 'a\nc\n' : 'a\nb\nc\n' });
+      return 'done';
+    },
+  });
+  expect(swarm.told.get('t')?.[1]).toContain('missing: b');
+  expect(t?.state).toBe('completed');
+  const tree = swarm.repository.git('rev-parse', 'raft/r1/result^{tree}');
+  const verification = { tree, tests: { passed: 3 }, parentTests: { passed: 2 } };
+  expect(t?.evidence?.verification).toMatchObject(verification);
+});

@@ -99,7 +99,7 @@ test.each<{ why: string; sandbox?: Sandbox; keys?: object; isUnfit: boolean }>([
 test('a member without a sandbox neither starts nor verifies a task of task add --remote', async () => {
   const { PATH } = openMachine('broken').environment;
   const environment = { PATH, [NO_SANDBOX]: '' };
-  const swarm = new WorktreeSwarm({ environment, level: 15, machines: 'several', verify: 'true' });
+  const swarm = new WorktreeSwarm({ environment, machines: 'several', verify: 'true' });
   const { a } = await swarm.work({ a: () => 'done' }, { a: { retries: 0 } });
   expect([a?.reason, swarm.calls]).toEqual([expect.stringContaining('has no sandbox'), []]);
   const queue = new GitWorkspace({ environment } as never);

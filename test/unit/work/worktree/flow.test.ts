@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { moveTakenResult } from '#work/git/branches.ts';
 import { catchUpWithHead } from '#work/worktree/commit/catch-up.ts';
 import { changedPaths } from '#work/worktree/commit/commit.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
@@ -36,18 +35,4 @@ test('a conflict is brought to the agent with both sides, and ends with its next
   write(ours.path, { 'a.txt': 'one\nboth\n' });
   expect(await changedPaths(ours, await committed(ours))).toEqual(['a.txt']);
   for (const worktree of [ours, theirs]) worktree.release();
-});
-
-test('a result that another branch contains starts again at that branch', async () => {
-  const repository = await startedRun({ 'a.txt': 'a\n' });
-  const { place } = repository;
-  (await finish(place, 'one', { 'b.txt': 'b\n' })).release();
-  const result = (): string => repository.git('rev-parse', 'raft/r1/result');
-  const before = result();
-  await moveTakenResult(place, repository.commit({ 'mine.txt': 'm' }));
-  expect(result()).toBe(before);
-  repository.git('merge', '--quiet', 'raft/r1/result');
-  const taken = repository.git('rev-parse', 'HEAD');
-  await moveTakenResult(place, taken);
-  expect(result()).toBe(taken);
 });

@@ -99,7 +99,7 @@ test('a conversation gets each message once, also if its task is merged between 
   const attempt = (fields: Partial<Execution>) =>
     new AgentRounds({ execute }, executionOf({ prompt: 'p', ...fields }), {
       lease: { inbox, takeComments: async () => undefined } as never,
-      isSteerable: () => false,
+      isSteerable: false,
       baseMessages: (upTo) => baseMessagesOf(log.task('r/later'), log.machine, upTo),
     });
   merged(log, 'a', 'MAX=20');

@@ -41,7 +41,7 @@ test.each<Row>([
   { why: 'is confirmed before a user decides', verdicts: ['escalate'], state: 'parked', runs: 5 },
 ])('with a reviewer, an outdated test $why', async (row) => {
   const { removes, runs, seen = ['earlier-tests'], state, verdicts = ['approve'], writes } = row;
-  const swarm = new WorktreeSwarm({ files, verify, level: 9, review: { when: 'findings' } });
+  const swarm = new WorktreeSwarm({ files, verify, review: { when: 'findings' } });
   const answers = [...verdicts];
   const { a } = await swarm.work({
     a: async ({ consultation, cwd }) => {

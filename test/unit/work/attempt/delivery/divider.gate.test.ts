@@ -28,7 +28,7 @@ const answer = (first = 'Do one') => ({
 });
 
 function open(plan: object = {}) {
-  const settings = { level: 12, goal: { criteria, assumptions: [] }, history: 'linear', commitPerItem: true } as const;
+  const settings = { goal: { criteria, assumptions: [] }, history: 'linear', commitPerItem: true } as const;
   const swarm = new WorktreeSwarm({ ...settings, executors: ['exec: coder', 'exec: coder'], ...plan });
   const asked: Execution[] = [];
   const coder =
@@ -155,27 +155,21 @@ test('the hooks see the message of a part as it lands, and a trailer that they a
   expect(read(swarm.repository.folder, 'seen').split('\n')).toEqual(expect.arrayContaining(lines));
 });
 
-test.each([
-  { level: 14, first: 'a one', calls: 2 },
-  { level: 13, first: '', calls: 1 },
-])(
-  'at level $level, a line of two items reads $first in between, and has no secret',
-  async ({ calls, first, level }) => {
-    const { asked, coder, swarm } = open({ level });
-    const divide: Script = (_, call) => {
-      const [one, two] = answer().structured.commits;
-      const drafts = [{ line: 2, text: call === 1 ? `a ${madeUpToken()}` : 'a one' }];
-      return { structured: { commits: [{ ...one, drafts }, two] } };
-    };
-    const work: Script = ({ cwd }) => {
-      write(cwd, { 'a.txt': 'a one two\n' });
-      return 'DONE';
-    };
-    const { a } = await swarm.work({ a: coder(divide, work) });
-    expect(a.parts.map(({ commit }) => swarm.repository.git('show', `${commit}:a.txt`))).toEqual([first, 'a one two']);
-    expect([asked.length, asked[0].prompt.includes('"drafts"')]).toEqual([calls, level === 14]);
-  },
-);
+test('a line of two items has a draft in between, which has no secret', async () => {
+  const { asked, coder, swarm } = open();
+  const divide: Script = (_, call) => {
+    const [one, two] = answer().structured.commits;
+    const drafts = [{ line: 2, text: call === 1 ? `a ${madeUpToken()}` : 'a one' }];
+    return { structured: { commits: [{ ...one, drafts }, two] } };
+  };
+  const work: Script = ({ cwd }) => {
+    write(cwd, { 'a.txt': 'a one two\n' });
+    return 'DONE';
+  };
+  const { a } = await swarm.work({ a: coder(divide, work) });
+  expect(a.parts.map(({ commit }) => swarm.repository.git('show', `${commit}:a.txt`))).toEqual(['a one', 'a one two']);
+  expect([asked.length, asked[0].prompt.includes('"drafts"')]).toEqual([2, true]);
+});
 
 test('if the model loses lines twice, the task lands as one commit with a note, and is verified once', async () => {
   const { asked, coder, subjects, swarm } = open({ verify: 'echo "$TASK_IDS" >>"$HOME/verified"' });
@@ -280,7 +274,7 @@ test('an item that is reported as left out loses its share of a commit, although
 
 test('after a hook has refused a commit, the planner reads its output, and has one item left out', async () => {
   const goal = { criteria, assumptions: [], planner: {}, unfinished: 'skip' };
-  const { coder, swarm } = open({ level: 13, goal });
+  const { coder, swarm } = open({ goal });
   const refusal = `echo linting; echo 'no debugger in a.txt'; echo ${madeUpToken()}; exit 1`;
   installHooks(swarm.repository, { 'pre-commit': `if grep -q debugger a.txt; then ${refusal}; fi` });
   let told = '';

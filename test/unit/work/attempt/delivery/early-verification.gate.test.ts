@@ -15,7 +15,7 @@ test.each([
   { why: 'confirms its failure', writes: ['bad', 'new'], verdicts: [APPROVE, APPROVE], runs: 'bad bad new' },
   { why: 'merges nothing that is not approved', writes: ['new'], verdicts: [{ ...APPROVE, verdict: 'escalate' }] },
 ])('the last task is verified during its review, and the queue $why', async ({ runs, verdicts, writes }) => {
-  const swarm = new WorktreeSwarm({ goal, level: 14, review: { when: 'always' }, verify });
+  const swarm = new WorktreeSwarm({ goal, review: { when: 'always' }, verify });
   const listRuns = () => read(join(swarm.repository.folder, 'runs')).replaceAll('a\n', '').trim().split('\n');
   let round = -1;
   const { a } = await swarm.work({
@@ -33,7 +33,7 @@ test.each([
 
 test('of two tasks in review, the slower one is verified together with the work of the other', async () => {
   const both = 'ls *.new 2>/dev/null | xargs >>"$HOME/runs"';
-  const swarm = new WorktreeSwarm({ agents: 2, goal, level: 14, review: { when: 'always' }, verify: both });
+  const swarm = new WorktreeSwarm({ agents: 2, goal, review: { when: 'always' }, verify: both });
   const listRuns = () => read(join(swarm.repository.folder, 'runs')).split('\n');
   let isReviewed = false;
   const script = (name, isReady) => async (call) => {

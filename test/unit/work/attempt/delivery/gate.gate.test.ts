@@ -32,11 +32,9 @@ async function approve(swarm: WorktreeSwarm) {
 
 const kindsOf = (holds: readonly { kind: string }[] = []) => holds.map(({ kind }) => kind);
 
-test.each([
-  { level: 6, reply: { summary: 'Done.', testChanges: 'Halving\nis retired.' } },
-  { level: 5, reply: { summary: 'Halving\nis retired.' } },
-])('an explained loss parks after one round, and one approval merges it (level $level)', async ({ level, reply }) => {
-  const swarm = new WorktreeSwarm({ ...plan, level });
+test('an explained loss parks after one round, and one approval merges it', async () => {
+  const reply = { summary: 'Done.', testChanges: 'Halving\nis retired.' };
+  const swarm = new WorktreeSwarm(plan);
   const { a } = await swarm.work({
     a: async (execution, round) => {
       if (round === 1) await turnsOff(execution, round);
@@ -110,7 +108,7 @@ test('a retry counts the tests again', async () => {
 
 /** Runs `work` under `when: findings`, with a reviewer that gives these verdicts in turn. */
 async function withReviewer(work: Script, verdicts: string[]) {
-  const swarm = new WorktreeSwarm({ ...plan, level: 7, review: { when: 'findings' } });
+  const swarm = new WorktreeSwarm({ ...plan, review: { when: 'findings' } });
   let calls = 0;
   const { a } = await swarm.work({
     a: (execution, round) => {
@@ -198,11 +196,10 @@ test('a deleted test is held although other work has hidden the output since its
 });
 
 test.each([
-  { why: 'added lines', level: 7, text: `// sums\n${files['sum.test.js']}// more\n`, isEdited: false },
-  { why: 'a changed line', level: 7, text: testOf('adds', 'ok(true)'), isEdited: true },
-  { why: 'a log that cannot tell', level: 6, text: `// sums\n${files['sum.test.js']}`, isEdited: true },
-])('the warning about edited tests: $why', async ({ isEdited, level, text }) => {
-  const { a } = await new WorktreeSwarm({ files, level, verify: 'true' }).work({
+  { why: 'added lines', text: `// sums\n${files['sum.test.js']}// more\n`, isEdited: false },
+  { why: 'a changed line', text: testOf('adds', 'ok(true)'), isEdited: true },
+])('the warning about edited tests: $why', async ({ isEdited, text }) => {
+  const { a } = await new WorktreeSwarm({ files, verify: 'true' }).work({
     a: ({ cwd }) => {
       write(cwd, { 'sum.test.js': text });
       return 'done';

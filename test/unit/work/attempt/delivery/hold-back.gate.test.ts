@@ -26,11 +26,8 @@ function published({ repository }: WorktreeSwarm): string {
   return repository.in(join(repository.folder, 'origin.git'), 'log', '--all', '--patch', '-m');
 }
 
-test.each([
-  { level: 6, history: 'merge' as const },
-  { level: 5, history: undefined },
-])('what the agent removes after a warning is in no published commit (level $level)', async ({ history, level }) => {
-  const swarm = new WorktreeSwarm({ machines: 'several', level, ...(history && { history }) });
+test('what the agent removes after a warning is in no published commit', async () => {
+  const swarm = new WorktreeSwarm({ machines: 'several', history: 'merge' });
   const { a } = await swarm.work({
     a: (execution, round) => {
       if (round === 1) return leaks(execution, round);
@@ -77,11 +74,10 @@ test('the agent is told once, also across attempts, and an approval survives a c
 });
 
 test.each([
-  { why: 'keeps', config: `\n${TOKEN}`, level: 9, holds: [{ kind: 'content', text: 'config.js:2: a GitHub token' }] },
-  { why: 'removes', config: 'none', level: 9, holds: [] },
-  { why: 'removes', config: 'none', level: 8, holds: undefined },
-])('the record at level $level of a revision that $why approved content', async ({ config, holds, level }) => {
-  const swarm = new WorktreeSwarm({ level });
+  { why: 'keeps', config: `\n${TOKEN}`, holds: [{ kind: 'content', text: 'config.js:2: a GitHub token' }] },
+  { why: 'removes', config: 'none', holds: [] },
+])('the record of a revision that $why approved content', async ({ config, holds }) => {
+  const swarm = new WorktreeSwarm();
   await swarm.work({ a: leaks });
   await swarm.work({ other });
   swarm.scripts.set('a', ({ cwd }) => {

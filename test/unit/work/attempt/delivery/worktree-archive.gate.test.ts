@@ -15,14 +15,14 @@ const writes =
     return answer;
   };
 
-test.each([6, 5])('a merged task has its ignored files archived, except build output (level %i)', async (level) => {
+test('a merged task has its ignored files archived, except build output', async () => {
   const steps = { setup: 'mkdir -p tmp; echo 1 >tmp/config; echo 1 >tmp/made', verify: 'echo $$ >tmp/built' };
-  const swarm = new WorktreeSwarm({ files, level, ...steps });
+  const swarm = new WorktreeSwarm({ files, ...steps });
   const { a } = await swarm.work({ a: writes({ 'b.txt': '', 'tmp/notes': 'n', 'tmp/built': '', 'tmp/config': '2' }) });
   await swarm.stop('agent-1');
   const [{ task: _task, ...archive } = { task: '' }] = await listArchives(swarm.repository.top, 'r1');
   expect(archive).toMatchObject({ files: 2, bytes: 2, paths: ['tmp/config', 'tmp/notes'] });
-  expect([a?.merged, a?.archived]).toEqual([true, level === 6 ? archive : undefined]);
+  expect([a?.merged, a?.archived]).toEqual([true, archive]);
   expect(existsSync(join(swarm.repository.place.root, 'r1', 'a'))).toBe(false);
 });
 

@@ -10,7 +10,6 @@ const after = (check) => collectFindings([AUTHOR, { id: 'check', submittedIndex:
 
 const ASKED = {
   id: 'f00',
-  level: 10,
   commit: 'c',
   tree: 't',
   criteria: [{ id: 'a', text: 'It works.' }],

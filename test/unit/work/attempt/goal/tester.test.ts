@@ -19,7 +19,7 @@ function textsWith(changes: Partial<TaskRecord>) {
   const goal = log.run('r').plannedGoal ?? expect.unreachable();
   const setting = { checkout: '/checkout', goal, record: log.task('r/replan'), tasks };
   const agent = { executor: { name: 'claude-code' } } as never;
-  const check = { id: 'f00', level: 10, commit: log.view.head, tree: 't', agent, sandbox: undefined, restored: [] };
+  const check = { id: 'f00', commit: log.view.head, tree: 't', agent, sandbox: undefined, restored: [] };
   return {
     tester: testerQuestion({ commands: new CommandWatch(), ...setting, ...check }).message,
     planner: replanQuestion(setting, offerOf([])).message,

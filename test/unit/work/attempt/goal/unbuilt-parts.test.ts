@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
-import { SPECIFICATION_LEVEL } from '#consensus/tasks/goal/specification.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { reportParts } from '#views/report.ts';
 import { offerOf } from '#work/attempt/goal/agent-offer.ts';
@@ -13,9 +12,9 @@ import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 
 const FEED = { status: 'unbuilt', summary: 'The feed.', evidence: 'no feed.xml' };
 
-function mergedRun(goal = {}, level = SPECIFICATION_LEVEL): GoalLog {
+function mergedRun(goal = {}): GoalLog {
   const log = new GoalLog();
-  log.ok({ kind: 'raise-level', level });
+  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   log.resume({ text: 'Add pages and a feed.', ...goal });
   log.work('pages');
   return log;
@@ -26,21 +25,21 @@ function settingOf(log: GoalLog, name: string) {
   return { checkout: '/checkout', goal, record: log.task(`r/${name}`), tasks: () => [...log.machine.tasks.values()] };
 }
 
-/** Lets a tester meet its criteria and report `findings`. Returns its message, and the level of its report. */
+/** Lets a tester meet its criteria and report `findings`. Returns its message. */
 function check(log: GoalLog, findings: readonly object[], name = log.addCheck()) {
   const { commit, criteria, tree } = log.verdicts(0).check;
   const agent = { executor: { name: 'program' } } as never;
-  const call = { id: 'f00', level: log.machine.level, commit, tree, agent, sandbox: undefined, restored: [] };
+  const call = { id: 'f00', commit, tree, agent, sandbox: undefined, restored: [] };
   const { message, read } = testerQuestion({ commands: new CommandWatch(), ...settingOf(log, name), ...call });
   const end = read({ output: '', denied: [], structured: { criteria, findings } } as never);
   if ('errors' in end) throw new Error(end.errors.join());
   const command = {
-    ...resultAt(call.level, end),
+    ...end,
     ...log.held(name),
     kind: end.kind === 'failed' ? 'fail' : 'complete',
   } as never;
   log.ok(command);
-  return { message, level: levelOf(command) };
+  return message;
 }
 
 const problemsIn = (log: GoalLog) =>
@@ -51,7 +50,7 @@ const problemsIn = (log: GoalLog) =>
 test('an unbuilt part is repaired and checked again, by agents that have the whole specification', () => {
   const specification = 'A long line.\n'.repeat(5_000);
   const log = mergedRun({ specification });
-  expect(check(log, [FEED])).toEqual({ message: expect.stringContaining(specification), level: 10 });
+  expect(check(log, [FEED])).toContain(specification);
   expect([log.goal?.status, log.close()]).toEqual(['unmet', 'WRONG_STATE']);
   const { message } = replanQuestion(settingOf(log, 'replan'), offerOf([]));
   expect(message).toContain(specification);
@@ -113,12 +112,6 @@ test('the tester is told what the user has dropped, and the report does not call
   log.work('other');
   expect(check(log, []).message).toMatch(/BEGIN dropped tasks.*\nFix\nWrite the feed\.\n=/);
   expect(problemsIn(log)).toEqual([]);
-});
-
-test('below level 10, an unbuilt part is a defect', () => {
-  const log = mergedRun({}, 9);
-  check(log, [FEED]);
-  expect(log.goal).toMatchObject({ isInRepair: true, check: { defects: [{ summary: 'The feed.' }] } });
 });
 
 test('each part counts once, also without evidence, and those beyond the limit are combined', () => {

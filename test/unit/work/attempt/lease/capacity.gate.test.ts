@@ -3,11 +3,10 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { WAITING_FOR_AGENT } from '#base/errors/reasons.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 
-const PLAN = { files: { 'a.test.js': 'old\n', state: 'good' }, level: UNATTENDED_LEVEL, verify: 'grep good state' };
+const PLAN = { files: { 'a.test.js': 'old\n', state: 'good' }, verify: 'grep good state' };
 
 test('the only agent starts the next task during the earlier tests, and a further round waits for it', async () => {
   const swarm = new WorktreeSwarm(PLAN);
@@ -74,7 +73,6 @@ test('a reviewer of holds keeps no agent during the earlier tests, and reviews a
   const swarm = new WorktreeSwarm({
     ...PLAN,
     files,
-    level: 11,
     review: { when: 'findings' },
     verify: 'cmp value value.golden',
   });

@@ -14,7 +14,7 @@ test.each([
     claim: log.held('a'),
     log: { execute: async (command) => log.ok(command) } as QueueLog,
     signal: new AbortController().signal,
-    isEnabled: async () => true,
+    isEnabled: true,
   });
   const finish = new Map<string, (value?: unknown) => void>();
   const untilFinished = (name: string) => new Promise((resolve) => finish.set(name, resolve));

@@ -71,16 +71,3 @@ test('an approved commit is not merged before its agent has received a message',
   expect((await swarm.settled()).fix).toMatchObject({ merged: true, messages: [{ deliveredAt: expect.any(Number) }] });
   expect(swarm.told.get('fix')).toEqual(['Comment from ann: one more thing']);
 });
-
-test('below level 6 the executor has no inbox, and is called again with the message', async () => {
-  const swarm = new WorktreeSwarm({ level: 5 });
-  const inboxes: unknown[] = [];
-  const fix = async ({ inbox }: Execution, round: number) => {
-    inboxes.push(inbox);
-    if (round === 1) await tell(swarm, 'in verse');
-    return 'done';
-  };
-  expect((await swarm.work({ fix }, SHARED)).fix?.state).toBe('completed');
-  expect(swarm.told.get('fix')).toEqual([undefined, 'Comment from ann: in verse']);
-  expect(inboxes).toEqual([undefined, undefined]);
-});

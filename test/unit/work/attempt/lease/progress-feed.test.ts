@@ -1,13 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { ProgressFeed } from '#work/attempt/lease/progress-feed.ts';
-import { Log } from '../../../../support/tasks/log.ts';
 
 const TASK = { taskId: 'a', fence: 7 };
 
 /** A feed whose batches are taken when the test says so. */
-function feedOf(machine: TaskMachine) {
+function feedOf() {
   const told: string[] = [];
   let wake: () => void = () => undefined;
   const next = (): Promise<void> =>
@@ -21,17 +18,11 @@ function feedOf(machine: TaskMachine) {
       return {} as never;
     },
   };
-  return { feed: new ProgressFeed({ machine, session, intervalMs: 1 }, TASK), told, next };
-}
-
-function raised(): TaskMachine {
-  const log = new Log();
-  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
-  return log.machine;
+  return { feed: new ProgressFeed({ session, intervalMs: 1 }, TASK), told, next };
 }
 
 test('gathers what comes within a moment, up to the end of a line', async () => {
-  const { feed, told, next } = feedOf(raised());
+  const { feed, told, next } = feedOf();
   const first = next();
   for (const token of ['rea', 'ding\n', 'thin']) feed.add(token);
   await first;
@@ -41,36 +32,28 @@ test('gathers what comes within a moment, up to the end of a line', async () => 
   expect(told).toEqual(['reading\n', 'thinking']);
 });
 
-test.each([
-  {
-    why: 'keeps sources apart',
-    level: LATEST_LEVEL,
-    sent: [
-      [undefined, 'a\n'],
-      ['check', 'b\nc\n'],
-      ['failure', 'c'],
-      [undefined, 'd\n'],
-    ],
-  },
-  { why: 'has no sources at level 7', level: 7, sent: [[undefined, 'a\nb\nc\nd\n']] },
-])('$why', async ({ level, sent }) => {
+test('keeps sources apart', async () => {
   const execute = vi.fn().mockResolvedValue({});
-  const feed = new ProgressFeed({ machine: { level }, session: { execute } }, TASK);
+  const feed = new ProgressFeed({ session: { execute } }, TASK);
   feed.add('a\n');
   for (const text of ['b\n', 'c\n']) feed.add(text, 'check');
   feed.add('c', 'failure');
   feed.add('d\n');
   await feed.close({ signal: new AbortController().signal, output: '' });
-  expect(execute.mock.calls.map(([{ source, text }]) => [source, text])).toEqual(sent);
+  expect(execute.mock.calls.map(([{ source, text }]) => [source, text])).toEqual([
+    [undefined, 'a\n'],
+    ['check', 'b\nc\n'],
+    ['failure', 'c'],
+    [undefined, 'd\n'],
+  ]);
 });
 
 test.each([
-  { why: 'precedes other output', level: 11, output: '', sent: ['pre: hook', 'run: work'] },
-  { why: 'has no source at level 10', level: 10, output: '', sent: ['run: hook', 'run: work'] },
-  { why: 'is not sent alone', level: 11, output: 'work', sent: [] },
-])('the output of the pre hook $why', async ({ level, output, sent }) => {
+  { why: 'precedes other output', output: '', sent: ['pre: hook', 'run: work'] },
+  { why: 'is not sent alone', output: 'work', sent: [] },
+])('the output of the pre hook $why', async ({ output, sent }) => {
   const execute = vi.fn().mockResolvedValue({});
-  const feed = new ProgressFeed({ machine: { level }, session: { execute } }, TASK);
+  const feed = new ProgressFeed({ session: { execute } }, TASK);
   feed.add('hook', 'pre');
   feed.add('work');
   await feed.close({ signal: new AbortController().signal, output });
@@ -78,7 +61,7 @@ test.each([
 });
 
 test('of a flood tells the latest, and never half a character', async () => {
-  const { feed, told, next } = feedOf(raised());
+  const { feed, told, next } = feedOf();
   const first = next();
   feed.add(`${'x'.repeat(10_000)}${'\u{1f600}'.repeat(2_048)}y`);
   await first;
@@ -86,7 +69,7 @@ test('of a flood tells the latest, and never half a character', async () => {
 });
 
 test('tells the rest when it is closed, and nothing after that', async () => {
-  const { feed, told, next } = feedOf(raised());
+  const { feed, told, next } = feedOf();
   const first = next();
   feed.add('one\ntw');
   await first;
@@ -102,30 +85,15 @@ test.each([
   { why: 'when the work was taken away', signal: AbortSignal.abort('lost'), output: '' },
   { why: 'that the record says', signal: new AbortController().signal, output: 'soon\nthe end' },
 ])('tells nothing $why', async (end) => {
-  const { feed, told } = feedOf(raised());
+  const { feed, told } = feedOf();
   feed.add('the end\n');
   await feed.close(end);
   feed.add('far too late\n');
-  const other = feedOf(raised());
+  const other = feedOf();
   const heard = other.next();
   other.feed.add('in time');
   await heard;
   expect(told).toEqual([]);
-});
-
-test('is silent while some member would not understand', async () => {
-  const log = new Log();
-  const { feed, told, next } = feedOf(log.machine);
-  feed.add('early\n');
-  const other = feedOf(raised());
-  const laterThanThat = other.next();
-  other.feed.add('now');
-  await laterThanThat;
-  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
-  const heard = next();
-  feed.add('later\n');
-  await heard;
-  expect(told).toEqual(['later\n']);
 });
 
 test.each([
@@ -133,7 +101,7 @@ test.each([
   { start: 'a line that just fits', text: `a\n${'x'.repeat(4_093)}\nb\n`, expected: `${'x'.repeat(4_093)}\nb\n` },
   { start: 'the end of a long last line', text: `a\n${'x'.repeat(5_000)}\n`, expected: `${'x'.repeat(4_095)}\n` },
 ])('truncated output starts with $start', async ({ expected, text }) => {
-  const { feed, told, next } = feedOf(raised());
+  const { feed, told, next } = feedOf();
   const first = next();
   feed.add(text);
   await first;
@@ -141,7 +109,7 @@ test.each([
 });
 
 test('sends what is pending on request, and only once', async () => {
-  const { feed, told } = feedOf(raised());
+  const { feed, told } = feedOf();
   feed.add('review: approve\n');
   await feed.sendPending();
   expect(told).toHaveLength(1);

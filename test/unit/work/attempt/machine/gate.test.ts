@@ -79,10 +79,9 @@ test.each<{ why: string; facts: GivenFacts; script: Script; reviews?: number; ho
   expect(all('forgetLostTests')).toHaveLength(holds === undefined ? 0 : 1);
 });
 
-const RECORDING = { ...CLEAN, recordsApproval: true };
 const REVISED: Script = { commit: [committed(TIP), committed('repair')], enqueue: [rejected('VERIFY_FAILED')] };
 
-test.each<{ why: string; kind: Hold['kind']; script: Script; approved: object | undefined }>([
+test.each<{ why: string; kind: Hold['kind']; script: Script; approved: object }>([
   {
     why: 'an approved loss of tests',
     kind: 'test-loss',
@@ -102,9 +101,8 @@ test.each<{ why: string; kind: Hold['kind']; script: Script; approved: object | 
     script: { screen: [{ start: 'base', commit: TIP, approvedContent: 'content' }] },
     approved: { holds: holding('content').holds, commit: TIP },
   },
-  { why: 'nothing in a log of an earlier level', kind: 'test-loss', script: { inspect: [CLEAN] }, approved: undefined },
 ])('the gate records $why', ({ approved, kind, script }) => {
-  const { all } = play(approvedWith(kind), { inspect: [RECORDING], ...script });
+  const { all } = play(approvedWith(kind), { inspect: [CLEAN], ...script });
   expect(all('enqueue').at(-1)?.work.checks?.approved).toEqual(approved);
 });
 
@@ -129,10 +127,9 @@ test('a revert that a user has asked for may lose tests', () => {
 });
 
 test.each([
-  { why: 'git alone has made it', findings: { isRequested: true, isPlainRevert: true }, reviews: 0 },
+  { why: 'git alone has made it', findings: { isRequested: true }, reviews: 0 },
   { why: 'an agent has changed it', findings: {}, reviews: 1 },
-  { why: 'the log would refuse it at its level', findings: { isRequested: true }, reviews: 1 },
-  { why: 'it has a verdict', findings: { isRequested: true, isPlainRevert: true, reviews: [REVIEW] }, reviews: 1 },
+  { why: 'it has a verdict', findings: { isRequested: true, reviews: [REVIEW] }, reviews: 1 },
 ])('a revert has $reviews reviews if $why', ({ findings, reviews }) => {
   const script = { inspect: [{ ...CLEAN, ...findings }], review: [APPROVES] };
   const { all } = play({ spec: { review: {}, reverts: 'merged' } }, script);

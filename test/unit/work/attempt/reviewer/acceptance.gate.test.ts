@@ -39,7 +39,7 @@ test.each<Row>([
   { why: 'with a message repeats both', isTold: true, reviews: 2, runs: 2 },
   { why: 'repeats only a full review', review: {}, reviews: 2, runs: 1 },
 ])('the resolution of a document $why', async ({ review = { when: 'findings' }, ...row }) => {
-  const swarm = new WorktreeSwarm({ files, verify, level: 11, agents: 2, review });
+  const swarm = new WorktreeSwarm({ files, verify, agents: 2, review });
   const lastReview = row.losesTest ? 2 : 1;
   let reviews = 0;
   const { a } = await swarm.work({

@@ -10,7 +10,6 @@ const REQUEST = { verdict: 'request-changes', summary: 'fine', comments: [{ file
 interface Row {
   readonly why: string;
   readonly files: Readonly<Record<string, string>>;
-  readonly level?: number;
   /** Whether the client hides its tool calls. */
   readonly isOpaque?: true;
   readonly calls: number;
@@ -25,7 +24,7 @@ test.each<Row>([
     calls: 2,
     is: ['partial'],
   },
-  { why: 'is partial at log level 10 too', files: { 'a.js': LARGE }, level: 10, calls: 2, is: ['partial'] },
+  { why: 'is partial without a hold', files: { 'a.js': LARGE }, calls: 2, is: ['partial'] },
   { why: 'is whole without a lock file', files: { '@a b/yarn.lock': LARGE }, calls: 1, is: [undefined] },
   { why: 'accepts no hold while a test is unread', files: { 'a.test.js': LARGE, ...HELD }, calls: 4, is: [] },
   {
@@ -35,14 +34,14 @@ test.each<Row>([
     calls: 2,
     is: ['unknown', 'unknown'],
   },
-])('a review of only the message $why', async ({ calls, files, is, isOpaque, level = 11 }) => {
+])('a review of only the message $why', async ({ calls, files, is, isOpaque }) => {
   let reviews = 0;
   const script: Script = ({ consultation, cwd }) => {
     if (consultation) return { structured: ++reviews < is.length ? REQUEST : APPROVAL };
     write(cwd, { ...files, 'a.txt': `${reviews}\n` });
     return 'DONE';
   };
-  const swarm = new WorktreeSwarm({ level, review: {}, streams: isOpaque ? undefined : true, verify: 'true' });
+  const swarm = new WorktreeSwarm({ review: {}, streams: isOpaque ? undefined : true, verify: 'true' });
   const { t } = await swarm.work({ t: script });
   expect(t?.evidence?.holds !== undefined).toBe('new.test.js' in files);
   expect([t?.state, reviews], t?.reason).toEqual([is.length > 0 ? 'completed' : 'parked', calls]);
@@ -57,7 +56,7 @@ test('a partial review does not replace a second pass', async () => {
     write(cwd, { 'a.js': LARGE });
     return 'DONE';
   };
-  const swarm = new WorktreeSwarm({ level: 11, review: {}, secondPass: true, streams: true, verify: 'true' });
+  const swarm = new WorktreeSwarm({ review: {}, secondPass: true, streams: true, verify: 'true' });
   const { t } = await swarm.work({ t: script });
   expect(t).toMatchObject({ state: 'parked', reason: expect.stringContaining('without reading the whole diff') });
 });

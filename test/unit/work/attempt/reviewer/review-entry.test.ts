@@ -21,9 +21,9 @@ const FINDINGS: readonly Finding[] = [
   { ...finding('comment', 'reviewer'), isChangeRequest: true },
 ];
 
-function entryOf(given: Partial<Given>, level = 11) {
+function entryOf(given: Partial<Given>) {
   const earlier = [{ ...REVIEW, ...OLD, index: 1, concerns: ['concern'] }];
-  return toReviewEntry({ ...REVIEW, ...given }, { earlier, findings: FINDINGS, level });
+  return toReviewEntry({ ...REVIEW, ...given }, { earlier, findings: FINDINGS });
 }
 
 test.each<Partial<Given> & { why: string; closes: string }>([
@@ -42,15 +42,8 @@ test.each<Partial<Given> & { why: string; closes: string }>([
   expect((entryOf(given).findings ?? []).map(({ id, is }) => `${id} ${is}`).join()).toBe(closes);
 });
 
-test('a comment keeps only a known id, and log level 10 gets none of the later fields', () => {
+test('a comment keeps only a known id', () => {
   const comment = { file: 'a.js', text: 'no' };
   const comments = ['own', 'unknown'].map((id) => ({ ...comment, finding: id }));
-  const given = { comments, coverage: 'partial', answers: [{ id: 'shown', state: 'repaired' }] } as const;
-  expect(entryOf(given).comments).toEqual([comments[0], comment]);
-  expect(entryOf(given, 10)).toEqual({
-    ...REVIEW,
-    summary: '(partial review) fine',
-    comments: [comment, comment],
-    restatesConcerns: true,
-  });
+  expect(entryOf({ comments }).comments).toEqual([comments[0], comment]);
 });

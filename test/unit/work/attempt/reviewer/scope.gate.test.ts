@@ -8,7 +8,6 @@ const PACKAGED = read(packagedFile('reviewer'));
 /** A task whose second pass removes the author's test, and whose reviewer escalates. */
 async function reviewAfterPass(agentFile?: string) {
   const swarm = new WorktreeSwarm({
-    level: 11,
     secondPass: true,
     executors: ['claude-code'],
     review: { when: 'findings' },

@@ -112,23 +112,17 @@ test('an exhausted budget parks the task without a review', async () => {
   expect([reviews.length, existsSync(join(swarm.repository.place.root, 'r1', 't'))]).toEqual([0, true]);
 });
 
-test.each([
-  { level: 7, concerns: ['b ignores a'] },
-  { level: 6, concerns: undefined },
-])('at log level $level, the concerns of an approval are $concerns', async ({ concerns, level }) => {
+test('an approval keeps its concerns', async () => {
   const script: Script = ({ consultation, cwd }) => {
     if (consultation) return { structured: { verdict: 'approve', summary: 'fine', concerns: ['b ignores a', ' '] } };
     write(cwd, { 'b.txt': 'b\n' });
     return 'DONE';
   };
-  const { t } = await new WorktreeSwarm({ level, review: {} }).work({ t: script });
-  expect([t?.state, t?.evidence?.reviews[0]?.concerns]).toEqual(['completed', concerns]);
+  const { t } = await new WorktreeSwarm({ review: {} }).work({ t: script });
+  expect([t?.state, t?.evidence?.reviews[0]?.concerns]).toEqual(['completed', ['b ignores a']]);
 });
 
-test.each([
-  { why: 'closes it', level: 9, open: [] },
-  { why: 'leaves it open in a log that cannot record that it was asked', level: 8, open: ['b ignores a'] },
-])('a review of revised work that does not repeat a concern $why', async ({ level, open }) => {
+test('a review of revised work that does not repeat a concern closes it', async () => {
   let round = 0;
   const script: Script = (execution) => {
     if (execution.consultation === undefined) {
@@ -139,8 +133,8 @@ test.each([
     const comments = [{ file: 'a.txt', text: 'fix it' }];
     return { structured: { verdict: 'request-changes', summary: 'wrong', comments, concerns: ['b ignores a'] } };
   };
-  const { t } = await new WorktreeSwarm({ level, review: {} }).work({ t: script });
-  expect([t?.merged, openConcerns(t ? [t] : [], undefined).map(({ text }) => text)]).toEqual([true, open]);
+  const { t } = await new WorktreeSwarm({ review: {} }).work({ t: script });
+  expect([t?.merged, openConcerns(t ? [t] : [], undefined).map(({ text }) => text)]).toEqual([true, []]);
 });
 
 test.each([
@@ -151,7 +145,7 @@ test.each([
   { why: 'may end without changes if that is approved', text: 'a\n', later: [APPROVE], state: 'completed' },
 ])('a task that the planner rewrites after the third request $why', async ({ later, state, text }) => {
   const goal = { criteria: [{ id: 'c1', text: 'works' }], assumptions: [], planner: {} };
-  const swarm = new WorktreeSwarm({ goal, level: 10, review: {} });
+  const swarm = new WorktreeSwarm({ goal, review: {} });
   const answers = [REQUEST, REQUEST, REQUEST, ...later];
   const [reviews, rounds, plans]: [Execution[], Execution[], Execution[]] = [[], [], []];
   swarm.scripts.set('replan', (execution) => {
@@ -186,7 +180,7 @@ test('a finding keeps its id through the rounds, and only an answer closes it', 
     write(cwd, { 'a.txt': `round ${prompts.length}\n` });
     return 'DONE';
   };
-  const { t } = await new WorktreeSwarm({ level: 11, review: {} }).work({ t: script });
+  const { t } = await new WorktreeSwarm({ review: {} }).work({ t: script });
   expect(prompts[2]?.match(/^- t#.*/gm)).toEqual(['- t#3: a.txt: fix it (defect)', '- t#1: racy (older-fault, low)']);
   expect(collectFindings(t ? [t] : []).map(({ state }) => state.is)).toEqual([
     'suspected',

@@ -24,7 +24,7 @@ export function relay(plan: ConstructorParameters<typeof WorktreeSwarm>[0] = {})
       return () => void timers.off(event, callback);
     },
   };
-  const shared = { agents: 2, machines: 'several', level: 10, isShared: true, pushUnfinished: true } as const;
+  const shared = { agents: 2, machines: 'several', isShared: true, pushUnfinished: true } as const;
   const swarm = new WorktreeSwarm({ ...shared, clock, ...plan });
   /** Resolves when the next snapshot has been tried, if one is scheduled. */
   const tick = async (): Promise<unknown> => timers.emit('due') && once(timers, 'set');

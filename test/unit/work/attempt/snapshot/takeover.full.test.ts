@@ -23,7 +23,7 @@ test.each([
 });
 
 test('a task of the default run hands over nothing that the pre-commit hook has not seen', async () => {
-  const swarm = new WorktreeSwarm({ agents: 2, machines: 'several', level: 10, files: { 'hooks/pre-commit': '' } });
+  const swarm = new WorktreeSwarm({ agents: 2, machines: 'several', files: { 'hooks/pre-commit': '' } });
   const clones = [swarm.repository.top, join(swarm.repository.folder, 'clone-2')];
   for (const cwd of clones) sh({ cwd }, 'git config core.hooksPath hooks');
   const { one } = await swarm.work({

@@ -54,7 +54,6 @@ test('a conflict continues with its resolutions so far, and cannot pass unresolv
 test("a second pass continues with its edits, which never become the author's", async () => {
   const executors = ['claude-code', 'claude-code'];
   const { die, dieAtOnce, does, inTurn, remote, seen, swarm } = relay({
-    level: 11,
     secondPass: true,
     executors,
     verify: 'test ! -e b -o -e c',

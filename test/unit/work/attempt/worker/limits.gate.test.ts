@@ -33,14 +33,14 @@ function releases(swarm: WorktreeSwarm, count: number): Promise<void> {
 }
 
 test('a stalled agent and its stalled reviewer continue in the same attempt', async () => {
-  const swarm = new WorktreeSwarm({ level: 7, review: {} });
+  const swarm = new WorktreeSwarm({ review: {} });
   const steps: Script[] = [untilStopped, finish, untilStopped, () => APPROVAL];
   const { t } = await swarm.work({ t: (call, round) => steps[round - 1]?.(call, round) ?? '' }, { t: { stallMs: 20 } });
   expect(t).toMatchObject({ state: 'completed', attempts: 1 });
 });
 
 test('an agent and the reviewer of another task stop at a hard budget, and continue when it is raised', async () => {
-  const swarm = new WorktreeSwarm({ agents: 2, level: 7, review: {} });
+  const swarm = new WorktreeSwarm({ agents: 2, review: {} });
   await swarm.execute(HARD);
   const stopped = releases(swarm, 2);
   const work: Script = (call) => (call.consultation === undefined ? finish(call) : APPROVAL);
@@ -62,7 +62,7 @@ test('an agent and the reviewer of another task stop at a hard budget, and conti
 });
 
 test('finished work is merged, although it has exhausted a hard budget', async () => {
-  const swarm = new WorktreeSwarm({ level: 7 });
+  const swarm = new WorktreeSwarm();
   await swarm.execute(HARD);
   const { t } = await swarm.work({ t: (call) => spend(call, 150).then(() => finish(call)) });
   expect(t).toMatchObject({ state: 'completed', merged: true });
@@ -73,17 +73,15 @@ test.each([
   { why: "is parked at the task's own budget", usage: costing(50), spec: { maxCostMicros: 50 }, state: 'parked' },
   { why: 'is parked if its cost is unknown', usage: { ...NO_USAGE, unpricedTokens: 9 }, spec: {}, state: 'parked' },
 ])('a client that stops at its own limit $why', async ({ spec, state, usage }) => {
-  const swarm = new WorktreeSwarm({ level: 7 });
+  const swarm = new WorktreeSwarm();
   await swarm.execute(HARD);
   const script: Script = (_call, round) =>
     round === 1 ? { outcome: 'failed', code: 'BUDGET', next: 'park', usage } : 'DONE';
   expect((await swarm.work({ t: script }, { t: { ...spec, worktree: undefined } })).t?.state).toBe(state);
 });
 
-test('a hard budget needs level 7 and a limit, and ends with its last limit', async () => {
-  const swarm = new WorktreeSwarm({ level: 6 });
-  await expect(swarm.execute(HARD)).rejects.toThrow();
-  await swarm.execute({ kind: 'raise-level', level: 7 });
+test('a hard budget needs a limit, and ends with its last limit', async () => {
+  const swarm = new WorktreeSwarm();
   await expect(swarm.execute({ kind: 'configure', hardBudget: true })).rejects.toThrow('requires a limit');
   await swarm.execute(HARD);
   await swarm.execute({ kind: 'configure', maxCostMicros: null });

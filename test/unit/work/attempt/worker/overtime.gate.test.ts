@@ -15,7 +15,7 @@ const endless: Script = ({ cwd }, call) => {
 };
 
 test('a coder that changes files continues in one attempt, with new messages and its remaining turns', async () => {
-  const swarm = new WorktreeSwarm({ level: 11 });
+  const swarm = new WorktreeSwarm();
   const turns: unknown[] = [];
   const script: Script = async (execution, call) => {
     turns.push(execution.maxTurns);
@@ -35,16 +35,15 @@ test.each([
   { why: "a written timeout of the default's value", spec: { timeoutMs: HOUR_MS } },
   { why: 'no retries', spec: { retries: 0 } },
   { why: 'a script', spec: { prompt: undefined, run: 'make' } },
-  { why: 'a log that cannot count the hours', level: 10 },
-])('there is no overtime with $why', async ({ level = 11, spec = {} }) => {
-  const swarm = new WorktreeSwarm({ level });
+])('there is no overtime with $why', async ({ spec }) => {
+  const swarm = new WorktreeSwarm();
   const { t } = await swarm.work({ t: endless }, { t: spec });
   expect(t.reason).toMatch(/^timed out after 1 h; .* a higher `timeout`/);
   expect(swarm.calls).toHaveLength(1);
 });
 
 test('ignored files and unchanged content are no progress', async () => {
-  const swarm = new WorktreeSwarm({ level: 11, files: { '.gitignore': 'log\n' } });
+  const swarm = new WorktreeSwarm({ files: { '.gitignore': 'log\n' } });
   const script: Script = ({ cwd }, call) => {
     write(cwd, { log: `${call}`, 'same.txt': 'same' });
     return TIMED_OUT;
@@ -54,7 +53,7 @@ test('ignored files and unchanged content are no progress', async () => {
 });
 
 test('the eight hours include earlier attempts on other machines', async () => {
-  const swarm = new WorktreeSwarm({ level: 11, agents: 2, machines: 'several', isShared: true });
+  const swarm = new WorktreeSwarm({ agents: 2, machines: 'several', isShared: true });
   const hold = { code: 'USAGE_LIMIT', until: Date.UTC(2100, 0), reason: 'limit' } as const;
   const script: Script = (execution, call) =>
     call === 4 ? { outcome: 'failed', hold, durationMs: HOUR_MS / 2 } : endless(execution, call);
@@ -69,7 +68,7 @@ test.each([
   { owner: 'task', spec: { maxCostMicros: 15 }, state: 'parked' },
   { owner: 'swarm', settings: { maxCostMicros: 15 }, state: 'queued' },
 ])('the budget of the $owner ends overtime without a failure', async ({ settings, spec = {}, state }) => {
-  const swarm = new WorktreeSwarm({ level: 11 });
+  const swarm = new WorktreeSwarm();
   swarm.log.ok({ kind: 'configure', ...settings });
   await new Promise<void>((resolve, reject) => {
     swarm.beforeCommand = ({ kind }) => ['release', 'fail'].includes(kind) && resolve();

@@ -14,8 +14,7 @@ import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 
 const goal = { text: 'Say b.', criteria: [{ id: 'b', text: 'a.txt has b.' }], assumptions: [], tester: {} };
 const verdict = (status: string) => ({ structured: { criteria: [{ id: 'b', status, evidence: 'read it' }] } });
-const swarmWith = (plan: ConstructorParameters<typeof WorktreeSwarm>[0] = {}) =>
-  new WorktreeSwarm({ level: 7, goal, ...plan });
+const swarmWith = (plan: ConstructorParameters<typeof WorktreeSwarm>[0] = {}) => new WorktreeSwarm({ goal, ...plan });
 
 async function check(swarm: WorktreeSwarm, script: Script, spec: object = {}) {
   return (
@@ -178,7 +177,7 @@ test('a planner continues after a usage limit', async () => {
     await checkpoint.save(TURN);
     return { outcome: 'failed', hold: { code: 'USAGE_LIMIT', reason: 'all used', until: 1 } };
   };
-  const task = await check(swarmWith({ level: 10 }), planner, { role: { name: 'planner' } });
+  const task = await check(swarmWith(), planner, { role: { name: 'planner' } });
   expect(task).toMatchObject({ state: 'completed', attempts: 2 });
 });
 

@@ -73,7 +73,7 @@ test.each([
   const nothing = () => undefined;
   const lease = { inbox: { take: nothing, confirm: nothing, notes: () => [] }, takeComments: nothing } as never;
   const execution = executionOf({ prompt: 'Prune.', worktree: { verify: undefined } });
-  const end = await new AgentRounds({ execute }, execution, { lease, isSteerable: () => false }).run();
+  const end = await new AgentRounds({ execute }, execution, { lease, isSteerable: false }).run();
   expect({ ...end, commitMessage: proposedMessage(end.output, end.commitMessage) }).toMatchObject(is);
   expect(count).toBe(calls.length);
 });

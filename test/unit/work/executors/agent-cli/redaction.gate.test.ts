@@ -17,7 +17,7 @@ test("a proxy's password reaches neither the answer nor the cause", async () => 
   const nothing = () => undefined;
   const lease = { inbox: { take: nothing, confirm: nothing, notes: () => [] }, takeComments: nothing } as never;
   const executor = { execute: () => client.execute() };
-  const rounds = new AgentRounds(executor, executionOf({ prompt: 'Prune.' }), { lease, isSteerable: () => false });
+  const rounds = new AgentRounds(executor, executionOf({ prompt: 'Prune.' }), { lease, isSteerable: false });
   await rounds.run();
   const end = await rounds.run('Continue.');
   expect(end.result?.answer).toBe(`Used ${SHOWN}`);

@@ -71,7 +71,7 @@ test.each([
 ])('the order of a division: $why', ({ diff, isEarly, path = 'f', ranges }) => {
   const change = numberLines([{ ...fileOf(...diff), path }]);
   const commits = ranges.map((lines) => ({ message: 'Add it', items: [], lines }));
-  expect(readParts({ commits }, { change, items: [], mayFold: true, required: [] })).toEqual(
+  expect(readParts({ commits }, { change, items: [], required: [] })).toEqual(
     isEarly ? expect.stringMatching(/^line 2 stands below line 1/) : commits,
   );
 });

@@ -25,7 +25,7 @@ function setUp(script: AcpScript, options?: { lateMs?: number; startMs?: number 
   const execution = (changed: Partial<Execution> = {}) =>
     executionOf({ prompt: 'prune', cwd, history, checkpoint, worktree: { verify: 'make' }, ...changed });
   const inbox = { take: () => undefined, notes: () => [], confirm: () => undefined };
-  const inputs = { lease: { inbox, takeComments: async () => undefined } as never, isSteerable: () => false };
+  const inputs = { lease: { inbox, takeComments: async () => undefined } as never, isSteerable: false };
   return {
     ...agent,
     checkpoint,

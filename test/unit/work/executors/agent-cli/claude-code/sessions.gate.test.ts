@@ -73,7 +73,7 @@ describe('a session', () => {
     const checkpoint = { load: async () => garden.saved.at(-1), save: async (turn) => void garden.saved.push(turn) };
     const nothing = () => undefined;
     const lease = { inbox: { take: nothing, confirm: nothing, notes: () => [] }, takeComments: nothing } as never;
-    const rounds = new AgentRounds({ execute }, executionOf({ checkpoint }), { lease, isSteerable: () => false });
+    const rounds = new AgentRounds({ execute }, executionOf({ checkpoint }), { lease, isSteerable: false });
     const first = await rounds.run();
     const aside = { ...first, usage: { ...NO_USAGE, costMicros: 100_000 } };
     await rounds.callAside({ execute: async () => aside }, executionOf({}));
