@@ -6,10 +6,8 @@ import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
 import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { followJson, resultJson } from '#consensus/tasks/run/run.ts';
 import type { TargetReading } from '#consensus/tasks/run/run-result.ts';
-import { markParked } from '#consensus/tasks/task/attempt-outcome.ts';
 import { rewriteWork } from '#consensus/tasks/task/division.ts';
 import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { type RunArchive, readArchive, saveArchive } from '#swarm/data-dir/run-folder.ts';
@@ -32,11 +30,8 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
   const revertedTasks = revertedAmong(markReverted(stored.tasks.map(({ detail }) => detail)));
   return {
     runs: async () => [{ ...archive.run, ...present({ revertedTasks }) }],
-    tasks: async () => archive.tasks.map(detailOf),
-    task: async (name) => {
-      const found = find(name);
-      return found === undefined ? null : detailOf(found);
-    },
+    tasks: async () => archive.tasks.map(({ detail }) => detail),
+    task: async (name) => find(name)?.detail ?? null,
     spec: async (id) => find(id)?.spec ?? null,
     defaultRunUsage: async () => NO_USAGE,
     queue: async () => archive.queue,
@@ -56,11 +51,6 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
     recordPulls: (_runId, pulls) => save({ ...archive, run: { ...archive.run, pulls } }),
     recordFollow: (_runId, follow) => save({ ...archive, run: { ...archive.run, ...followJson(follow) } }),
   };
-}
-
-/** The record of a task. An archive may have its parked attempts as the log does. */
-function detailOf({ detail }: RunArchive['tasks'][number]): TaskDetail {
-  return { ...detail, ...present({ history: detail.history?.map(markParked) }) };
 }
 
 function decided(archive: RunArchive, change: HeadChange): RunArchive {

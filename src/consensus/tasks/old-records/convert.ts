@@ -7,13 +7,14 @@
  */
 import type { AccountHold } from '../commands/command.ts';
 import { shortName } from '../machine/sites.ts';
+import { markParked } from '../task/attempt-outcome.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { noteKind, parseAnswer, parseCause, withCoverage } from './texts.ts';
 
-/** The task with the cause of its failure, its last answer, the kinds of its notes and the coverage of its reviews. */
+/** The task as today's release would have recorded it. */
 export function convertTask<Task extends TaskJson>(task: Task): Task {
   // `withAnswer` recognizes an old record by its notes, so it precedes their conversion.
-  return withCoverages(withNoteKinds(withAnswer(withCause(task))));
+  return withParkedAttempts(withCoverages(withNoteKinds(withAnswer(withCause(task)))));
 }
 
 /** A claimant may also leave out the cause. A worker that has none states null. */
@@ -39,6 +40,14 @@ function withCoverages<Task extends TaskJson>(task: Task): Task {
   const { evidence } = task;
   if (evidence === undefined || evidence.reviews.every((review) => withCoverage(review) === review)) return task;
   return { ...task, evidence: { ...evidence, reviews: evidence.reviews.map(withCoverage) } };
+}
+
+/** Old archives have a parked attempt as `failed`. */
+function withParkedAttempts<Task extends TaskJson>(task: Task): Task {
+  const { history = [] } = task;
+  return history.every((attempt) => markParked(attempt) === attempt)
+    ? task
+    : { ...task, history: history.map(markParked) };
 }
 
 /**

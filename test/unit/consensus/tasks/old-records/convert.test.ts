@@ -14,6 +14,7 @@ const result = { status: 'done', summary: 'Did a.\n\nAfter a follow-up:\nDid b.'
 const messages = [{ by: 'ann', at: 1, text: 'Do b.', interrupt: false, deliveredAt: 2 }];
 const answered = { result, messages, notes: [note], output: 'Did b.' };
 const reason = 'cannot enforce the cost budget: no price; remove the budget with "raft-manager swarm budget --none"';
+const attempt = { fence: 1, agent: 'coder', startedAt: 1, endedAt: 2, code: 'QUESTION', usage: null };
 const reviewed = (review: Partial<Review>) => ({ evidence: { approvals: [], reviews: [review as Review] } });
 
 describe.each<{ why: string; stored: Partial<TaskJson>; converted?: object }>([
@@ -42,6 +43,11 @@ describe.each<{ why: string; stored: Partial<TaskJson>; converted?: object }>([
     why: 'the coverage of a review is in its summary',
     stored: reviewed({ summary: '(partial review) Fine.' }),
     converted: reviewed({ summary: 'Fine.', coverage: 'partial' }),
+  },
+  {
+    why: 'a parked attempt has failed',
+    stored: { history: [{ ...attempt, outcome: 'failed' }] },
+    converted: { history: [{ ...attempt, outcome: 'parked' }] },
   },
 ])('$why', ({ converted, stored }) => {
   const task = { ...TASK, ...stored };
