@@ -307,8 +307,7 @@ export class Cards {
     this.#changes.set(task.id, Math.max(index, (this.#changes.get(task.id) ?? 0) + 1));
     this.#dirty.add(task.id);
     for (const id of task.dependsOn) {
-      const others = this.#dependents.get(id) ?? new Set();
-      this.#dependents.set(id, others.add(task.id));
+      this.#dependents.getOrInsert(id, new Set()).add(task.id);
     }
     if (wasOpen !== this.#isOpen(task.id)) this.#markDependentsDirty(task.id);
   }

@@ -1,9 +1,9 @@
 /** Runs the earlier versions of the tests that a task has changed or removed against its source. */
 
-import { createHash } from 'node:crypto';
 import { externalError } from '#base/errors/errors.ts';
 import { awaitedMachineReason } from '#base/errors/reasons.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
 import { clip, listText } from '#base/values/text.ts';
@@ -185,7 +185,7 @@ async function prepareTrial(
   const tree = await writeEarlierTree(worktree, edits, `${spec.setup ?? ''}\n${spec.verify}`);
   const trees = (await gitIn(worktree, ['rev-parse', `${edits.commit}^{tree}`, `${edits.baseline}^{tree}`])).stdout;
   const parts = [tree, spec.setup, spec.verify, spec.directory, spec.testReport];
-  const hash = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
+  const hash = (value: unknown): string => sha256Of(JSON.stringify(value));
   const all = [...parts, trees];
   return { tree, keys: { earlier: hash(parts), all: hash(all), unconfirmed: hash([...all, 'unconfirmed']) } };
 }
