@@ -101,6 +101,8 @@ export const RULE_LEVELS = {
   waitingVerdictKeepsRounds: 15,
   /** Tasks with `sandbox: off` do not share the checks of confined tasks. */
   separateUnconfinedChecks: 15,
+  /** The refusal of an ended lease says why its task was returned, and that it can be claimed again. */
+  suggestNewClaim: 15,
 } as const;
 
 /**

@@ -6,7 +6,7 @@ import { clip } from '#base/values/text.ts';
 import type { AccountHold, TaskFence } from '../commands/command.ts';
 import { applies } from '../commands/level-rules.ts';
 import type { Refusal } from '../commands/result.ts';
-import type { QueueRecord } from '../queue/queue-record.ts';
+import { isInQueue, type QueueRecord } from '../queue/queue-record.ts';
 import type { RunPhase, RunRecord } from '../run/run-record.ts';
 import { type Note, withNote } from '../task/note.ts';
 import { type Lease, leaseOf, type TaskRecord, type TaskState, type WorkPhase, workPhaseOf } from '../task/task.ts';
@@ -369,6 +369,11 @@ export function findHeld(state: MachineState, { taskId, fence }: TaskFence<FullI
   if (record === undefined) return unknownTask(taskId);
   const lease = leaseOf(record);
   if (lease !== undefined && lease.fence === fence) return { ok: true, record, lease };
+  const isReturned = record.phase.state === 'queued' && record.last?.fence === fence && !isInQueue(record.merge);
+  if (isReturned && applies('suggestNewClaim', state)) {
+    const why = record.reason === '' ? '' : ` (${record.reason})`;
+    return refuse('STALE_FENCE', `fence ${fence} is not valid: ${taskId} is queued${why}; claim it again to continue`);
+  }
   const now =
     lease === undefined
       ? `${taskId} is ${record.phase.state}`

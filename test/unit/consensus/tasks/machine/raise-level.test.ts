@@ -24,7 +24,10 @@ describe('the raise to the latest level', () => {
       expect(log.task(id)).toMatchObject({ phase: { state: 'queued', notBefore: 0 }, failures: 0, losses: 0 });
     }
     expect(log.machine.plan(log.at)).toEqual([]);
-    expect(log.code({ kind: 'complete', ...claim })).toBe('STALE_FENCE');
+    expect(log.apply({ kind: 'complete', ...claim }).result).toMatchObject({
+      code: 'STALE_FENCE',
+      message: expect.stringContaining('is queued (the swarm was upgraded); claim it again'),
+    });
     expect(log.claim('r/claimed')).toBeGreaterThan(claim.fence);
   });
 
