@@ -19,10 +19,15 @@ export async function unpackEtcdSwarm(
   { folder, url }: Record<'folder' | 'url', string>,
 ): Promise<EtcdSwarmFacts> {
   const facts = unpack<EtcdSwarmFacts>(release, 'etcd-swarm', folder);
-  await writeKeys(url, JSON.parse(readFileSync(join(folder, 'keys.json'), 'utf8')));
-  const { roster } = swarmFolder(join(folder, 'state/swarm'));
-  writeFileSync(roster, readFileSync(roster, 'utf8').replace(facts.engine, url.replace('http:', 'etcd:')));
+  await moveToEtcd({ folder, url, swarm: join(folder, 'state/swarm') });
   return facts;
+}
+
+/** Writes the keys of the recording in `folder` into the empty etcd at `url`, and makes that the engine of its `swarm`. */
+export async function moveToEtcd({ folder, swarm, url }: Record<'folder' | 'swarm' | 'url', string>): Promise<void> {
+  await writeKeys(url, JSON.parse(readFileSync(join(folder, 'keys.json'), 'utf8')));
+  const { roster } = swarmFolder(swarm);
+  writeFileSync(roster, readFileSync(roster, 'utf8').replace(/etcd:[^"]+/, url.replace('http:', 'etcd:')));
 }
 
 /** Follows the log of an unpacked swarm as its instance does, and returns the state at `index`. */

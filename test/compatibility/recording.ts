@@ -46,7 +46,7 @@ export const RECORDED_IN = '/tmp/raft-manager-recorded';
  * path is accepted as one that was moved.
  */
 const WITH_PATHS =
-  /\/((swarm|run|worktree|trust|assignment|history)\.json|slot-\d+|gitdir|\.git|\.git\/config|setup\/\w+\.json)$/;
+  /\/((swarm|run|worktree|trust|assignment|history)\.json|slot-\d+|gitdir|commondir|\.git|\.git\/config|setup\/\w+\.json)$/;
 
 /** Packs a folder without its log files for people. Throws if a file contains one of the `forbidden` texts. */
 export function pack(folder: string, forbidden: readonly string[]): Buffer {

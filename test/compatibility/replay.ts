@@ -1,3 +1,4 @@
+import type { Entry } from '#base/protocol/state.ts';
 import { findOfflineLog, ownerOf, readOfflineState, readSnapshot } from '#consensus/storage/offline-log.ts';
 import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
@@ -16,7 +17,7 @@ interface Replay {
  * Recovers the data in `wal` as a starting node does: loads the newest snapshot and applies the commands after it.
  * Throws if anything is missing or damaged.
  */
-export async function replay(wal: string): Promise<Replay> {
+export async function replay(wal: string, onApplied?: (machine: TaskMachine, entry: Entry) => void): Promise<Replay> {
   const owner = ownerOf((await findOfflineLog(wal)).segments);
   if (owner === undefined) throw new Error(`${wal} does not say whose log it is`);
   const found = await readOfflineState(wal, owner);
@@ -36,6 +37,7 @@ export async function replay(wal: string): Promise<Replay> {
     const { result } = machine.apply(entry);
     if (result.ok) kinds.add(decodeEnvelope(entry.data)?.body.kind ?? '');
     hashes.set(entry.index, machine.stateHash);
+    onApplied?.(machine, entry);
   }
   return { machine, hashes, kinds };
 }

@@ -25,6 +25,7 @@ import { holdUnfinishedSession } from '../../compatibility/unfinished-session.ts
 import { isClientCommand } from '../../support/cli/in-process.ts';
 import { type Command, openProject, type Project } from '../../support/process/harness.ts';
 import { standingFolder } from '../../support/process/swarm-view.ts';
+import { testKilledRuns } from './killed-run-story.ts';
 
 /** Defines the stories with processes on the recordings of these releases. */
 export function testReleases(releases: readonly string[]): void {
@@ -36,6 +37,7 @@ export function testReleases(releases: readonly string[]): void {
     finishProjectRuns,
     SESSION_MS,
   );
+  testKilledRuns('killed-run', releases);
   having('unattended-runs')(
     'the goal and the pull request of %s are shown, and its shared run lands without its lost member',
     finishUnattendedRuns,
