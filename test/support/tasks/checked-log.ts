@@ -1,4 +1,4 @@
-import { LATEST_LEVEL, resultAt } from '#consensus/tasks/commands/level.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
@@ -13,6 +13,12 @@ export const found = (summary: string, more = {}) => ({
   severity: 'medium',
   ...more,
 });
+
+/** The result of a tester as the release of a log level, from 10 on, wrote it. */
+function asWrittenAt(level: number, { findings = [], ...result }) {
+  if (level < 11) return result;
+  return { ...result, findings: level < 14 ? findings.map(({ about: _about, ...report }) => report) : findings };
+}
 
 /** A `GoalLog` with the merged task `a`, whose testers are models that have run a command. */
 export class CheckedLog extends GoalLog {
@@ -52,7 +58,8 @@ export class CheckedLog extends GoalLog {
     const answer = { output: '', denied: [], structured: { criteria, ...fields } };
     const first = read(answer);
     const end = first.errors ? read(answer) : first;
-    this.ok({ ...resultAt(level, end), ...this.held(name), kind: end.kind === 'failed' ? 'fail' : 'complete' });
+    const result = end.result && { result: asWrittenAt(level, end.result) };
+    this.ok({ ...end, ...result, ...this.held(name), kind: end.kind === 'failed' ? 'fail' : 'complete' });
     return { message, errors: first.errors };
   }
 

@@ -4,7 +4,6 @@ import { DEFECT_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { leaseOf } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { BASE, MergeLog } from './merge-log.ts';
 import { PLAN } from './run-log.ts';
 
@@ -16,7 +15,7 @@ export class GoalLog extends MergeLog {
 
   constructor(goal: object = {}, more: object = {}) {
     super();
-    this.ok({ kind: 'raise-level', level: UNATTENDED_LEVEL });
+    this.ok({ kind: 'raise-level', level: 7 });
     this.resume(goal, more);
   }
 

@@ -1,5 +1,6 @@
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
-import { RUN_LEVEL, type RunJson } from '#consensus/tasks/run/run.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunPhase } from '#consensus/tasks/run/run-record.ts';
 import { Log } from './log.ts';
 
@@ -11,7 +12,7 @@ export const PLAN = { settings: '{}' } as const;
 export class RunLog extends Log {
   constructor() {
     super();
-    this.ok({ kind: 'raise-level', level: RUN_LEVEL });
+    this.ok({ kind: 'raise-level', level: RULE_LEVELS.tasksInRuns });
   }
 
   start(name: string, more: Fields = {}): RunFence {

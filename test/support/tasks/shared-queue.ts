@@ -1,5 +1,5 @@
 import { present } from '#base/values/present.ts';
-import { MACHINE_CHECKS_LEVEL } from '#consensus/tasks/queue/machines.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
 import { type Batch, MergePolicy } from '#consensus/tasks/queue/merge-policy.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -15,7 +15,7 @@ export class SharedQueue extends MergeLog {
   readonly #level: number;
   readonly #merged: string[] = [];
 
-  constructor(machines: readonly string[], level = MACHINE_CHECKS_LEVEL) {
+  constructor(machines: readonly string[], level = RULE_LEVELS.checksPerMachine) {
     super();
     this.#level = level;
     this.ok({ kind: 'raise-level', level });
@@ -78,7 +78,7 @@ export class SharedQueue extends MergeLog {
       ? ({ code: 'VERIFY_FAILED', reason: `error of ${machine}`, output: '' } as const)
       : undefined;
     if (names.length === 0) {
-      const taskId = this.#level < MACHINE_CHECKS_LEVEL ? undefined : batch.task.taskId;
+      const taskId = this.#level < RULE_LEVELS.checksPerMachine ? undefined : batch.task.taskId;
       const base = { commit: this.view.head, ...present({ failure: failure?.reason, taskId }) };
       if (failure === undefined || policy.hasBaseFailed(batch)) this.ok({ kind: 'report-queue', ...this.holder, base });
       policy.onBase(batch, failure);

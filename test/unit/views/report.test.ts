@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { reportSections, taskSections } from '#views/report.ts';
 import { mergedTask, REVIEW } from '../../support/tasks/evidence.ts';
@@ -63,9 +63,13 @@ test.each([
   expect(textsOf(reportSections(undefined, [task]))['not-reported-again']).toEqual(['a.js: Off by one.']);
 });
 
-test('severities need level 10, and are left out below it', () => {
-  const command = { kind: 'complete', result: { check: { ...FINDINGS, criteria: [] } } };
-  expect([10, 9].map((level) => levelOf(resultAt(level, command)))).toEqual([10, 8]);
+test('severities need level 10', () => {
+  const { severities: _severities, ...unrated } = FINDINGS;
+  const reports = [FINDINGS, unrated].map((lists) => ({
+    kind: 'complete',
+    result: { check: { ...lists, criteria: [] } },
+  }));
+  expect(reports.map(levelOf)).toEqual([10, 8]);
 });
 
 test.each([

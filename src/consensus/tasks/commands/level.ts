@@ -1,33 +1,11 @@
-/**
- * The log level from which each command and each of its fields is valid. A log ignores an entry above its level, and must
- * do so again when it is replayed. `level-rules.ts` has the outcomes that depend on the level.
- */
-import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
-import { clip } from '#base/values/text.ts';
-import { EVIDENCE_LEVEL, FINDING_LEVEL, findingsAt } from '../findings/finding.ts';
 import { areasOf } from '../goal/areas.ts';
 import { damageVerdicts } from '../goal/damage.ts';
-import {
-  type AgentChoice,
-  AREA_LEVEL,
-  COVERAGE_LEVEL,
-  DEFECT_LEVEL,
-  type GoalCheck,
-  hasItems,
-  type RunGoal,
-  SKIP_LEVEL,
-} from '../goal/goal.ts';
-import { ITEM_LEVEL } from '../goal/item.ts';
-import { SEVERITY_LEVEL } from '../goal/severity.ts';
-import { hasLargeSpecification, withoutSpecification } from '../goal/specification.ts';
+import { type AgentChoice, hasItems } from '../goal/goal.ts';
+import { hasLargeSpecification } from '../goal/specification.ts';
 import { unbuiltParts } from '../goal/verdict.ts';
-import { RUN_LEVEL } from '../run/run.ts';
-import { CAUSE_LEVEL } from '../task/cause.ts';
 import type { AgentResult } from '../task/evidence.ts';
-import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
-import type { Usage } from '../task/usage.ts';
 import type { WorktreeSpec } from '../task/worktree.ts';
-import type { CommandOf, Envelope, TaskCommand, TaskSpec } from './command.ts';
+import type { Envelope, TaskCommand, TaskSpec } from './command.ts';
 import { applies } from './level-rules.ts';
 
 /**
@@ -116,7 +94,7 @@ function tasksOf(command: TaskCommand): readonly TaskSpec[] {
 }
 
 /** Whether the command submits or revises a task whose `worktree` has this key. */
-export function hasWorktreeKey(command: TaskCommand, key: keyof WorktreeSpec): boolean {
+function hasWorktreeKey(command: TaskCommand, key: keyof WorktreeSpec): boolean {
   return tasksOf(command).some(({ worktree }) => worktree?.[key] !== undefined);
 }
 
@@ -249,24 +227,18 @@ function usesLevel9(command: TaskCommand): boolean {
   if (command.kind === 'record-review') return command.review?.restatesConcerns !== undefined;
   if (command.kind === 'report-queue') return 'splitReason' in command || 'advice' in command;
   if (tasksOf(command).some(consultsAcpAgent)) return true;
-  return command.kind === 'start-run' && (hasCoverage(command.plan.goal) || namesAcpAgent(command.plan.goal));
+  const goal = command.kind === 'start-run' ? command.plan.goal : undefined;
+  return namesAcpAgent(goal) || goal?.criteria.some((criterion) => 'coveredBy' in criterion) === true;
 }
 
 /** Whether one of the consulted agents has an `acp:` executor. */
-export function namesAcpAgent(
-  agents: Partial<Record<'planner' | 'review' | 'role' | 'tester', AgentChoice>> = {},
-): boolean {
+function namesAcpAgent(agents: Partial<Record<'planner' | 'review' | 'role' | 'tester', AgentChoice>> = {}): boolean {
   const { planner, review, role, tester } = agents;
   return [planner, review, role, tester].some((one) => one?.executor?.startsWith('acp:'));
 }
 
 function consultsAcpAgent(spec: TaskSpec): boolean {
   return namesAcpAgent(spec) || namesAcpAgent(spec.worktree);
-}
-
-/** Whether a criterion of the goal names the tasks that cover it. */
-export function hasCoverage(goal: RunGoal | undefined): boolean {
-  return goal?.criteria.some((criterion) => 'coveredBy' in criterion) ?? false;
 }
 
 function usesLevel10(command: TaskCommand): boolean {
@@ -354,105 +326,4 @@ function usesLevel15(command: TaskCommand): boolean {
   if (tasksOf(command).some((spec) => 'sandboxPaths' in spec)) return true;
   if ('work' in command && command.work?.checks?.holds?.some(({ kind }) => kind === 'damage')) return true;
   return hasWorktreeKey(command, 'accepts') || damageVerdicts(Object(command).result?.check).length > 0;
-}
-
-/** First level with members' ids and addresses in the log. */
-export const ANNOUNCE_LEVEL = 2;
-
-/** First level with turns, usage, budgets, and instances of capacity 0. */
-export const USAGE_LEVEL = 3;
-
-/** First level at which `progress` may have a `source`. */
-export const OUTPUT_SOURCE_LEVEL = 8;
-
-/** The level from which `progress` may have the source `pre`. */
-export const HOOK_OUTPUT_LEVEL = 11;
-
-/** First level with `report-usage`, and at which usage may have `partialCalls`. */
-export const PARTIAL_USAGE_LEVEL = 11;
-
-/** First level with worktrees, holds on accounts, and answers of people. */
-export const WORKTREE_LEVEL = 5;
-
-/** First level at which `complete` may ask for the next task. */
-export const NEXT_TASK_LEVEL = 5;
-
-/** First level at which a reviewer or a role may be an `acp:` agent. A worker of an earlier release would fail its task. */
-export const ACP_LEVEL = 9;
-
-/** First level at which usage may have `unpricedTokens` and `model`. */
-const MODEL_LEVEL = 5;
-
-/** The goal as all members at `level` understand it. */
-export function goalAt(level: number, given: RunGoal): RunGoal {
-  if (level >= EVIDENCE_LEVEL) return given;
-  const { uncheckedCi: _ci, ...released } = given;
-  if (level >= SKIP_LEVEL) return released;
-  const { unfinished: _unfinished, ...whole } = released;
-  if (level >= ITEM_LEVEL) return whole;
-  const goal = { ...whole, criteria: whole.criteria.map(({ item: _item, ...criterion }) => criterion) };
-  if (level >= AREA_LEVEL) return goal;
-  const criteria = goal.criteria.map(({ area: _area, ...criterion }) => criterion);
-  return {
-    ...withoutSpecification(goal),
-    criteria: level >= COVERAGE_LEVEL ? criteria : criteria.map(({ id, text }) => ({ id, text })),
-  };
-}
-
-/** The fields of an attempt's report that depend on the level. */
-type Report = Pick<CommandOf<'fail'>, 'cause' | 'denied' | 'result' | 'ungrantable' | 'work'>;
-
-/** The report without the fields of `CAUSE_LEVEL`. */
-function withoutCause<T extends Report>({ cause: _cause, ...report }: T): T {
-  return withoutResultField(report as T, 'answer');
-}
-
-function withoutResultField<T extends Report>(report: T, field: keyof AgentResult): T {
-  const { [field]: value, ...result }: Partial<AgentResult> = report.result ?? {};
-  return value === undefined ? report : { ...report, result };
-}
-
-/** The result as all members at `level` understand it. */
-export function resultAt<T extends Report>(level: number, given: T): T {
-  const { findings } = given.result ?? {};
-  const said = findings ? { ...given, result: { ...given.result, findings: findingsAt(level, findings) } } : given;
-  if (level >= ITEM_LEVEL) return said;
-  const whole = withoutResultField(said, 'items');
-  if (level >= FINDING_LEVEL) return whole;
-  const reported = withoutResultField(level >= CAUSE_LEVEL ? whole : withoutCause(whole), 'findings');
-  if (level >= UNATTENDED_LEVEL) {
-    const check = reported.result?.check;
-    return check === undefined
-      ? reported
-      : { ...reported, result: { ...reported.result, check: checkAt(level, check) } };
-  }
-  const { concerns, ...result } = reported.result ?? {};
-  if (level >= RUN_LEVEL) return concerns === undefined ? reported : { ...reported, result };
-  const { denied: _denied, result: _result, ungrantable: _ungrantable, work, ...rest } = reported;
-  const { archived: _archived, checks: _checks, diffstat: _diffstat, ...known } = work ?? {};
-  // Only optional fields are left out.
-  return (work === undefined ? rest : { ...rest, work: known }) as T;
-}
-
-/** The check as all members at `level` understand it. */
-function checkAt(level: number, check: GoalCheck): GoalCheck {
-  if (level >= SEVERITY_LEVEL) return check;
-  const { severities: _severities, ...unrated } = check;
-  return level >= DEFECT_LEVEL ? unrated : withoutDefects(unrated);
-}
-
-/** The check for a log below `DEFECT_LEVEL`: its defects move to `uncovered`, so that they are still reported. */
-function withoutDefects({ confirmedConcerns: _confirmed, defects = [], ...check }: GoalCheck): GoalCheck {
-  const findings = defects.map(({ evidence, summary }) =>
-    clip(`defect, not repaired below log level ${DEFECT_LEVEL}: ${summary}\n${evidence}`, MAX_STATEMENT_CHARS),
-  );
-  return { ...check, uncovered: [...findings, ...check.uncovered].slice(0, MAX_EVIDENCE_ITEMS) };
-}
-
-/** The usage as all members at `level` understand it. */
-export function usageAt(level: number, usage: Usage): Usage {
-  if (level >= PARTIAL_USAGE_LEVEL) return usage;
-  const { partialCalls: _partial, ...withModel } = usage;
-  const { model: _model, unpricedTokens: _unpriced, ...counts } = withModel;
-  return level >= MODEL_LEVEL ? withModel : counts;
 }

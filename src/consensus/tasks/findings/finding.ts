@@ -3,15 +3,6 @@ import type { TaskId } from '#base/values/ids.ts';
 import { listWords } from '../goal/item.ts';
 import { bareId } from '../task/task-id.ts';
 
-/** First level at which the log keeps what agents say about findings, and gives each finding its id. */
-export const FINDING_LEVEL = 11;
-
-/** First level at which a `low` finding decides nothing, and a result that meets its criteria gets only one repair. */
-export const ONE_REPAIR_LEVEL = 12;
-
-/** First level at which a finding has `about`, a check has `proofs`, and a goal has `uncheckedCi`. */
-export const EVIDENCE_LEVEL = 14;
-
 export const FINDING_KINDS = ['regression', 'defect', 'older-fault', 'behavior-change', 'unclassified'] as const;
 
 /**
@@ -87,7 +78,7 @@ export interface Finding {
   readonly isChangeRequest?: true;
   /** Present if a repair that a goal check asked for has caused it, or has brought it back. */
   readonly isFromRepair?: true;
-  /** Its items, its marks and its quote. A later report replaces only the fields that it gives. From `EVIDENCE_LEVEL`. */
+  /** Its items, its marks and its quote. A later report replaces only the fields that it gives. From log level 14. */
   readonly about?: FindingSubject;
   readonly raisedBy: Witness;
   readonly state: FindingState;
@@ -153,11 +144,6 @@ export function listFindingItems(
   return ids.filter((id) => named.has(id));
 }
 
-/** The reports as all members at `level` understand them. */
-export function findingsAt(level: number, reports: readonly FindingReport[]): readonly FindingReport[] {
-  return level >= EVIDENCE_LEVEL ? reports : reports.map(({ about: _about, ...report }) => report);
-}
-
 /** Whether a finding is a rarer form of the requested use, which still fails. */
 export function isGap({ about, kind }: Finding): boolean {
   return kind === 'defect' && about?.isGap === true;
@@ -178,7 +164,7 @@ export function deservesRepair(finding: Finding): boolean {
   return (finding.kind === 'regression' || finding.kind === 'defect') && !isNegligible(finding);
 }
 
-/** Whether the finding deserves a repair, or is a regression of any severity. Below `ONE_REPAIR_LEVEL`, both are repaired. */
+/** Whether the finding deserves a repair, or is a regression of any severity. Below log level 12, both are repaired. */
 export function isFaultOfWork(finding: Finding): boolean {
   return finding.kind === 'regression' || deservesRepair(finding);
 }

@@ -10,9 +10,6 @@ import { type CheckRound, checkRounds, isCheck, roundOf } from './round.ts';
 import { verdictsIn } from './status.ts';
 import { verdictOf } from './verdict.ts';
 
-/** First level at which a repair that breaks something is corrected, or else removed. */
-export const CORRECTION_LEVEL = 11;
-
 /** The run of a check, and the level of its log. */
 interface CheckedRun {
   readonly goal: RunGoal;

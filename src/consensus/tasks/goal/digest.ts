@@ -1,8 +1,5 @@
 /** The rows that a model has written about the findings of a backlog, for its closing message. They decide nothing. */
 
-/** First level with `record-digest`, and at which the description of a pull request is the closing message. */
-export const DIGEST_LEVEL = 14;
-
 /** The most rows of a digest, and the most remarks that one row covers. */
 export const MAX_DIGEST_ROWS = 200;
 

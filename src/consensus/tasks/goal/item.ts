@@ -2,9 +2,6 @@
 
 import { MAX_ITEMS } from '#base/limits/tasks.ts';
 
-/** First level at which a criterion may be an item, and agents report the outcomes of items. */
-export const ITEM_LEVEL = 12;
-
 export const ITEM_OUTCOMES = ['done', 'partial', 'no-change', 'duplicate', 'open'] as const;
 
 /** What an agent says has become of an item. That of the tester counts, and any other is a claim. */

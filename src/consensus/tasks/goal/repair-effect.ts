@@ -9,7 +9,7 @@ import { toJson } from '../task/task-json.ts';
 export interface RepairEffect {
   /** The findings that no longer occur, as they were before it. */
   readonly cured: readonly Finding[];
-  /** The findings that it has caused or made worse, and that remain. From `ONE_REPAIR_LEVEL`, the most severe is first. */
+  /** The findings that it has caused or made worse, and that remain. Under the rule `damageBySeverity`, the most severe is first. */
   readonly damage: readonly Finding[];
 }
 

@@ -1,9 +1,6 @@
 /** The list `severities` of a check, which names findings by their text. */
 import { SEVERITIES, type Severity } from '../findings/finding.ts';
 
-/** First level at which a check has `severities`. */
-export const SEVERITY_LEVEL = 10;
-
 /** The severity that a tester has given to one finding. */
 export interface FindingSeverity {
   /** The first line of a defect's summary or of an entry of `uncovered`, or the id of a confirmed concern. */

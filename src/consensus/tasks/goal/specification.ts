@@ -3,9 +3,6 @@ import { MAX_GOAL_CHARS, MAX_SPECIFICATION_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import type { RunGoal } from './goal.ts';
 
-/** First level at which a goal has a `specification`, and a check has verdicts on parts that were not built. */
-export const SPECIFICATION_LEVEL = 10;
-
 const EXCERPT_NOTICE = '\n\n[This is the start of a longer specification.]';
 /** The notice in a stored goal. Plans of release 0.6.0 have a second sentence in it. */
 const STORED_NOTICE = /^\[This is the start of a longer specification\..*\]$/m;
@@ -29,7 +26,7 @@ export function isContainedIn(text: string, goal: Pick<RunGoal, 'specification' 
 /** The two texts of a goal. */
 export type GoalTexts = { readonly [Key in 'specification' | 'text']?: string | undefined };
 
-/** Whether a specification is too long for the log below `SKIP_LEVEL`. */
+/** Whether a specification is too long for the log below level 13. */
 export function hasLargeSpecification({ specification = '' }: GoalTexts = {}): boolean {
   return specification.length > MAX_SPECIFICATION_CHARS;
 }

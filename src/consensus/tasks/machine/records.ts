@@ -5,9 +5,6 @@ import type { TaskResult } from '../commands/result.ts';
 import { accept, type Change, refuse } from './change.ts';
 import type { MachineState, StoredRecord } from './state.ts';
 
-/** First level with records of plugins. */
-export const RECORD_LEVEL = 4;
-
 /** Writes all records or none. Their new version is the log index of the command. */
 export function writeRecords(change: Change, { writes }: CommandOf<'record'>): TaskResult<'record'> {
   const { index, state } = change;

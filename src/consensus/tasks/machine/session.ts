@@ -5,15 +5,12 @@ import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, type Change, refuse } from './change.ts';
 import type { MachineState, Session } from './state.ts';
 
-/** First level at which late copies of refused or forgotten commands are never applied. */
-export const EXACTLY_ONCE_LEVEL = 5;
-
 /**
  * Exactly-once commands: the answers to a client's commands are kept until the client acknowledges them, and a
  * repeated command gets its first answer instead of being applied again. Thesis §6.3
  *
  * A copy may reach the log at any later time, for example from a paused node. Not all refusals and ended sessions can
- * be remembered, so from `EXACTLY_ONCE_LEVEL` on:
+ * be remembered, so under the rule `exactlyOnce`:
  * - a refusal for lack of room settles all sequences up to the refused one,
  * - a first command opens its session only while no ended session has been forgotten; `session-open` always does,
  * - commands of a session repeat the log index of its `session-open`, so they never reach a later session with the

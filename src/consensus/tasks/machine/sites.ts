@@ -5,9 +5,6 @@ import { RunningHash } from './hash.ts';
 import { isAccountPause } from './hold-code.ts';
 import type { Instance, MachineState } from './state.ts';
 
-/** First level at which a task leaves a worker that is on hold or has failed it. */
-export const HANDOVER_LEVEL = 8;
-
 /**
  * The name of an executor in accounts and sites. A command line becomes its prefix and a hash, as in `exec-3fa2c1`,
  * because it may contain a key, and these names appear in notifications.

@@ -13,9 +13,6 @@ import { bareId } from '../task/task-id.ts';
 import { checkKey } from './check-key.ts';
 import { baseFailureNotice, type MachineChecks, type MachineFailure, type QueueRecord } from './queue-record.ts';
 
-/** First level at which the queue records where its checks have passed and failed. */
-export const MACHINE_CHECKS_LEVEL = 8;
-
 /** The queue after the outcome of a check, and what the user should know about it. */
 interface Judged {
   readonly queue: QueueRecord;

@@ -6,12 +6,6 @@ import type { AttemptResult } from '../commands/command.ts';
 import type { CapacityUse, Rejection, RequestedWork, Rewrite, VerifyTime } from '../commands/queue-command.ts';
 import type { WorktreeResult } from '../task/worktree.ts';
 
-/** First level with merge queues. */
-export const QUEUE_LEVEL = 6;
-
-/** First level at which `report-queue` may have `splitReason` and `advice`. */
-export const SPLIT_NOTICE_LEVEL = 9;
-
 /** Starts the notice about a failing base. */
 export const BASE_FAILS = 'the base fails without any new work';
 

@@ -5,9 +5,6 @@ import { refuse } from '../machine/change.ts';
 import type { RunState } from './run.ts';
 import type { RunPhase } from './run-record.ts';
 
-/** First level with `hostFence`. */
-export const HOST_FENCE_LEVEL = 10;
-
 /** The commands that take a `hostFence`. */
 export const HOST_COMMANDS: ReadonlySet<TaskCommand['kind']> = new Set([
   ...(['submit', 'revise', 'retry', 'pause', 'resume'] as const),

@@ -10,9 +10,6 @@ import { isAccountPause } from '../machine/hold-code.ts';
 import type { MachineState } from '../machine/state.ts';
 import type { Incident, RunRecord } from './run-record.ts';
 
-/** First level with incidents. */
-export const INCIDENT_LEVEL = 9;
-
 /** The latest incidents of each kind that a run keeps. Its record is hashed with every change. */
 export const MAX_INCIDENTS = 10;
 const MAX_CAUSE_CHARS = 120;

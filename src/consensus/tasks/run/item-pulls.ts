@@ -3,9 +3,6 @@
 import type { Rewrite } from '../commands/queue-command.ts';
 import type { ItemJson } from '../goal/item.ts';
 
-/** First level with `record-pulls`. */
-export const ITEM_PULL_LEVEL = 14;
-
 /** The pull request of one item, or of several that need each other. */
 export interface ItemPull {
   readonly branch: string;

@@ -24,9 +24,6 @@ export interface RunResult {
   readonly error?: string;
 }
 
-/** First level with `record-target`, and at which a run keeps its `proposal`. */
-export const TARGET_LEVEL = 14;
-
 /** The latest result that a run has pushed to its pull request. */
 export interface PushedResult {
   readonly url: string;

@@ -37,12 +37,6 @@ import type { LandedPart, PushedResult, RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
 import { awaitsStarter } from './succession.ts';
 
-/** First level with runs. */
-export const RUN_LEVEL = 6;
-
-/** First level at which the planning of a run can count against its budget. */
-export const PLANNING_LEVEL = 15;
-
 /** `needs-review` and `interrupted` runs have no workers until they are resumed. */
 export type RunState = (typeof RUN_STATES)[number];
 export const RUN_STATES = ['running', 'needs-review', 'interrupted', 'finished', 'cancelled'] as const;

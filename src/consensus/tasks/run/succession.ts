@@ -14,9 +14,6 @@ import { noteIncident } from './incidents.ts';
 import type { RunRecord } from './run-record.ts';
 import { helps, hostLeaseMs, startingMachineOf } from './sharing.ts';
 
-/** First level with `take-run`. */
-export const SUCCESSION_LEVEL = 8;
-
 /** The namespace of the records in which members say whether they could stand in. Each writes one for each start of a run. */
 export const READINESS_NAMESPACE = 'stand-in';
 

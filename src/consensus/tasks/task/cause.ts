@@ -1,8 +1,5 @@
 /** Why an attempt has failed, as data. `views/cause-text.ts` renders it. */
 
-/** First level with the `cause` of a failure, the `answer` of a result and the `kind` of a note. */
-export const CAUSE_LEVEL = 10;
-
 export const CAUSE_KINDS = ['denied', 'ungrantable', 'unenforced-budget', 'settings'] as const;
 export const LIMIT_KINDS = ['cost', 'token'] as const;
 

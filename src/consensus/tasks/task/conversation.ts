@@ -7,9 +7,6 @@ import { type Change, putTask } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { isFinished, type TaskRecord } from './task.ts';
 
-/** First level at which a conversation outlives a failure, a cancellation and new settings, and with `workedMs`. */
-export const LONG_WORK_LEVEL = 11;
-
 export function withoutConversation({ saved: _dropped, ...record }: TaskRecord): TaskRecord {
   return record;
 }

@@ -1,13 +1,10 @@
-/** How the change of a task is divided into one commit for each item. It belongs to `ITEM_LEVEL`, unless it names `FOLD_LEVEL`. */
+/** How the change of a task is divided into one commit for each item. It belongs to log level 12, unless noted. */
 
 import { messageOf } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
-
-/** First level at which the commits of an item are folded into one. */
-export const FOLD_LEVEL = 14;
 
 /** The most commits of one task. */
 export const MAX_PARTS = 100;
@@ -23,9 +20,9 @@ export interface PlannedPart {
   readonly items: readonly string[];
   /** The numbers of its changed lines, such as `1-40,77`. */
   readonly lines: string;
-  /** The lines that it adds in an earlier form, because later parts change them too. From `FOLD_LEVEL`. */
+  /** The lines that it adds in an earlier form, because later parts change them too. From log level 14. */
   readonly drafts?: readonly LineDraft[];
-  /** The message for the earlier commit of its items, once it is folded into that one. From `FOLD_LEVEL`. */
+  /** The message for the earlier commit of its items, once it is folded into that one. From log level 14. */
   readonly amended?: string;
 }
 
@@ -48,7 +45,7 @@ export interface ItemDivision {
 export interface MergedPart extends Pick<PlannedPart, 'amended' | 'items'> {
   /** After a fold, the commit that has its changes. That of a repair is an earlier task's too. */
   readonly commit: string;
-  /** Present if a fold has left it out of the history, because it was undone or undid other work. From `FOLD_LEVEL`. */
+  /** Present if a fold has left it out of the history, because it was undone or undid other work. From log level 14. */
   readonly isRemoved?: true;
 }
 

@@ -90,9 +90,6 @@ export interface Hold {
   readonly text: string;
 }
 
-/** First level at which checks have `approved`. */
-export const APPROVED_WORK_LEVEL = 9;
-
 /** What the approvals of users cover in one commit. */
 export interface ApprovedWork {
   /** The approved findings that the commit still has. */
@@ -105,7 +102,7 @@ export interface ApprovedWork {
 export interface Checks {
   /** The findings on the commit, including accepted ones, except approved content and an approved loss of tests. */
   readonly holds?: readonly Hold[];
-  /** Absent if the task has no approval, and below `APPROVED_WORK_LEVEL`. */
+  /** Absent if the task has no approval, and below log level 9. */
   readonly approved?: ApprovedWork;
   /** Absent if no existing test was changed. */
   readonly earlierTests?: EarlierTests;
@@ -134,9 +131,6 @@ export interface ReviewComment {
   /** The id of the known finding whose repair it requires. Absent if it raises a new one. From log level 11. */
   readonly finding?: string;
 }
-
-/** First level at which a review has `restatesConcerns`. */
-export const RESTATED_CONCERNS_LEVEL = 9;
 
 export const REVIEW_COVERAGES = ['partial', 'unknown'] as const;
 

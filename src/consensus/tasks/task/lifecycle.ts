@@ -155,15 +155,12 @@ export function cancel(change: Change, { taskId, reason }: CommandOf<'cancel'>):
 
 /**
  * Whether the task is in a run that has not ended, and so waits for its failed tasks to be retried or cancelled.
- * No task has a run below `RUN_LEVEL`.
+ * No task has a run without the rule `tasksInRuns`.
  */
 function isInUnfinishedRun({ runs }: MachineState, { runId }: TaskRecord): boolean {
   const run = runId === undefined ? undefined : runs.get(runId);
   return run !== undefined && !hasEnded(run.phase);
 }
-
-/** First level at which `retry` ends the pause after a failure. */
-export const RETRY_PAUSED_LEVEL = 5;
 
 /** Queues a task again; for a blocked one also the failed dependencies. */
 export function retry(change: Change, command: CommandOf<'retry'>): TaskResult<'retry'> {

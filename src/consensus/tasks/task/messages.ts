@@ -12,9 +12,6 @@ import { isInQueue } from '../queue/queue-record.ts';
 import { isUndelivered, type MessageDelivery } from './note.ts';
 import { isPrompt, isSettled, leaseOf, type TaskRecord } from './task.ts';
 
-/** First level at which the delivery of messages is recorded, and a message can interrupt. */
-export const STEERING_LEVEL = 6;
-
 export function comment(change: Change, command: CommandOf<'comment'>): TaskResult<'comment'> {
   const { state } = change;
   const { taskId } = command;

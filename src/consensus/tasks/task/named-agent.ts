@@ -2,9 +2,6 @@
 import { isDecided } from '../queue/queue-record.ts';
 import type { TaskRecord } from './task.ts';
 
-/** First level at which a task may name its agent. */
-export const NAMED_AGENT_LEVEL = 8;
-
 /** The code of a failure by which a worker says that it lacks, or does not trust, the agent that the task names. */
 export const AGENT_UNAVAILABLE = 'AGENT_UNAVAILABLE';
 

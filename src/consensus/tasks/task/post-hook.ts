@@ -6,9 +6,6 @@ import type { MachineState } from '../machine/state.ts';
 import { takersOf } from '../machine/takers.ts';
 import type { TaskRecord } from './task.ts';
 
-/** First level at which `enqueue` may have `hasPostHook`. */
-export const POST_HOOK_LEVEL = 9;
-
 export const POST_HOOK_MISSED = 'The post hook did not run, because the worker was lost while the work was merged.';
 
 /**

@@ -19,9 +19,6 @@ import { type TaskDetail, type TaskRecord, withoutPendingReview, withoutSecondPa
 import { applyUsageUpdate, NO_USAGE, type Usage, usageSince, usageUpdate } from './usage.ts';
 import type { WorktreeSpec } from './worktree.ts';
 
-/** First level at which a revert that git has made alone needs no review. */
-export const PLAIN_REVERT_LEVEL = 9;
-
 /** Moves a task to the review stage, stores the work to be reviewed, and renews the lease. */
 export function startReview(change: Change, command: CommandOf<'start-review'>): TaskResult<'start-review'> {
   const held = findReviewed(change.state, command);

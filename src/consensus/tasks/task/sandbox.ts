@@ -28,9 +28,6 @@ export function addedPaths({ sandboxPaths = [] }: SandboxSpec, allowed: SandboxS
   return sandboxPaths.filter((path) => !allowed.sandboxPaths?.includes(path));
 }
 
-/** First level with `sandboxPaths`, and at which `setup` and `verify` are confined unless the mode is `off`. */
-export const SANDBOX_PATHS_LEVEL = 15;
-
 export const MAX_SANDBOX_PATHS = 100;
 
 export const SANDBOX_PATH_RULE =

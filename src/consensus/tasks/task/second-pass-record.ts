@@ -5,9 +5,6 @@ import type { AgentResult } from './evidence.ts';
 import type { PendingReview } from './review-record.ts';
 import type { Usage } from './usage.ts';
 
-/** First level with the key `secondPass`, and with the `scope` of a review. */
-export const SECOND_PASS_LEVEL = 11;
-
 /** The state of a task's second pass. A task has none until its author has committed a change. */
 export type SecondPass =
   /** The pass is running, or the next attempt continues it. */

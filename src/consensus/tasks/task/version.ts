@@ -2,9 +2,6 @@
 import type { Refusal } from '../commands/result.ts';
 import type { TaskJson } from './task.ts';
 
-/** First level at which the log checks the `version` of a decision. */
-export const VERSION_LEVEL = 10;
-
 type Task = Pick<TaskJson, 'changedIndex' | 'fence' | 'id' | 'merged' | 'role' | 'state' | 'submittedIndex'>;
 
 /**

@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest';
-import { SECOND_PASS_LEVEL } from '#consensus/tasks/task/second-pass-record.ts';
 import { planCheck, planRound } from '#runs/host/check-task.ts';
 import type { RunSettings } from '#runs/record/settings.ts';
 import { GoalLog } from '../../../support/tasks/goal-log.ts';
 
 function checkWith(defaults: object) {
   const log = new GoalLog({ tester: { model: 'opus' } });
-  log.ok({ kind: 'raise-level', level: SECOND_PASS_LEVEL });
+  log.ok({ kind: 'raise-level', level: 11 });
   const worktree = { setup: 'npm ci', directory: 'web', testChanges: 'allow', review: {}, secondPass: true };
   log.add('a', worktree, { sandbox: 'strict', env: { MODE: 'test' } });
   const settings = { defaults, worktrees: { repository: '/repository', root: '/worktrees' } } as RunSettings;

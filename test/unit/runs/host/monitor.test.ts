@@ -2,7 +2,6 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { systemClock } from '#base/time/clock.ts';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import { gateOfSubmission } from '#consensus/tasks/task/submission-gate.ts';
 import { bareId, renameTask } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -20,7 +19,7 @@ type Command = Parameters<Log['apply']>[0];
 /** A monitor of the run `r` in a real state machine. The test decides when notices and task lists arrive. */
 async function followed(tasks: readonly Record<string, unknown>[], options: { readonly isAttended?: boolean } = {}) {
   const log = new Log();
-  log.ok({ kind: 'raise-level', level: RUN_LEVEL });
+  log.ok({ kind: 'raise-level', level: 6 });
   const held = log.ok({ kind: 'start-run', key: 'k', name: 'r', plan: { settings: '{}' }, maxTokens: 10 });
   log.submit(...tasks);
   /** Applies a command, and returns its notice without delivering it. */

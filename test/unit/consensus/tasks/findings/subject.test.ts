@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
-import { EVIDENCE_LEVEL } from '#consensus/tasks/findings/finding.ts';
 import { FindingSet } from '#consensus/tasks/findings/finding-set.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { goalHeadline } from '#views/goal-report.ts';
@@ -42,7 +41,7 @@ test('an answer and a duplicate add to what is known of a finding, and an earlie
     undefined,
   ]);
   const result = { status: 'done', summary: '', findings: [{ id: 'a#1', is: 'absent', about: {} }] };
-  expect(levelOf({ kind: 'complete', taskId: 'r/a', fence: 1, result })).toBe(EVIDENCE_LEVEL);
+  expect(levelOf({ kind: 'complete', taskId: 'r/a', fence: 1, result })).toBe(14);
 });
 
 test('a gap shows in the outcome of its item, and an older risk is never minor', () => {

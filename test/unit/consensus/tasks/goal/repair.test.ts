@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { isWorkDone } from '#views/run-result.ts';
@@ -139,11 +139,8 @@ test('without a planner, a defect is only reported', () => {
   expect([log.goal?.check?.defects?.length, log.close()]).toEqual([1, 'landing']);
 });
 
-test('at level 7, a defect is reported as a finding that no criterion covers', () => {
+test('a defect needs level 8', () => {
   const { result } = withDefect().log.task('r/check').last ?? expect.unreachable();
   const complete = { kind: 'complete', taskId: 'r/check', fence: 1, output: '', hooks: [], result } as never;
-  expect([levelOf(complete), levelOf(resultAt(7, complete))]).toEqual([8, 7]);
-  expect(resultAt(7, { result: result ?? expect.unreachable() }).result.check?.uncovered).toEqual([
-    'defect, not repaired below log level 8: No default.\nran it without a name',
-  ]);
+  expect(levelOf(complete)).toBe(8);
 });

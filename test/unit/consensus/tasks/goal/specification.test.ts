@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { goalAt } from '#consensus/tasks/commands/level.ts';
-import { excerptOf, SPECIFICATION_LEVEL, wholeGoal } from '#consensus/tasks/goal/specification.ts';
+import { excerptOf, wholeGoal, withoutSpecification } from '#consensus/tasks/goal/specification.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { checkGoalWithin } from '#runs/config/restrictions.ts';
 import { goalHeadline } from '#views/goal-report.ts';
@@ -12,7 +11,7 @@ const EXCERPT = excerptOf(specification, 10);
 /** A run with the specification, and one merged task. */
 function specifiedRun(goal = {}): GoalLog {
   const log = new GoalLog();
-  log.ok({ kind: 'raise-level', level: SPECIFICATION_LEVEL });
+  log.ok({ kind: 'raise-level', level: 10 });
   log.resume({ text: EXCERPT, specification, ...goal });
   log.work('pages');
   return log;
@@ -37,7 +36,7 @@ test('tasks and further hosts get the specification from the log, until the run 
 });
 
 test.each([EXCERPT, 'A blog.', undefined])('below its level, the report on %j says what was not checked', (text) => {
-  const log = new GoalLog(goalAt(9, specifiedRun({ text }).run('r').plannedGoal ?? expect.unreachable()));
+  const log = new GoalLog(withoutSpecification(specifiedRun({ text }).run('r').plannedGoal ?? expect.unreachable()));
   log.work('pages');
   log.check(0);
   expect(goalHeadline(log.goal)).toMatch(/; the specification was not checked$/);
@@ -52,7 +51,8 @@ test('a session may add to the specification, but remove nothing', () => {
 
 test.each([9, 10])('a session may add to a goal that was stored at level %i, but remove nothing', (level) => {
   const goal = specifiedRun({ text: 'A blog. Be brief.' }).run('r').plannedGoal ?? expect.unreachable();
-  const resume = (text: string) => () => checkGoalWithin({}, { ...goal, text }, goalAt(level, goal));
+  const resume = (text: string) => () =>
+    checkGoalWithin({}, { ...goal, text }, level < 10 ? withoutSpecification(goal) : goal);
   expect(resume('A blog. Be brief. Add tags.')).not.toThrow();
   expect(resume('A blog.')).toThrow('removes or rewords `goal`');
 });

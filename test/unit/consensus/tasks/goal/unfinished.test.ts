@@ -7,8 +7,6 @@ import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { describeClosing, NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { TARGET_LEVEL } from '#consensus/tasks/run/run-result.ts';
-import { FOLD_LEVEL } from '#consensus/tasks/task/division.ts';
 import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -272,8 +270,8 @@ test('a fold drops an item with its removal, keeps the verdict, and needs its lo
     to: head,
     folded: listFoldedWork({ dropped: [i2, removal], groups, head }, backlog),
   });
-  expect(levelOf(fold)).toBe(FOLD_LEVEL);
-  night.ok({ kind: 'raise-level', level: FOLD_LEVEL });
+  expect(levelOf(fold)).toBe(14);
+  night.ok({ kind: 'raise-level', level: 14 });
   night.ok(fold);
   night.record();
   expect(['i1', 'i2', 'i3'].flatMap((id) => night.commitsOf(id))).toEqual([i1, i2, head]);
@@ -288,7 +286,7 @@ test('a fold drops an item with its removal, keeps the verdict, and needs its lo
 
 test.each([
   { level: SKIP_LEVEL, due: { kind: 'add' } },
-  { level: FOLD_LEVEL, due: undefined },
+  { level: 14, due: undefined },
 ])(
   'at level $level, the check of a result whose work is all taken out while a task waits: $due',
   async ({ due, level }) => {
@@ -561,8 +559,8 @@ test('a closed issue takes out nothing that has landed, that still waits, or who
 function recordTarget(night: Night, { goneItems = [] as string[], isMerged = true } = {}): void {
   const reading = { goneItems, ...(isMerged && { merged: { commit: commitId(9_000), upTo: night.index } }) };
   const command = { kind: 'record-target', runId: 'r', reading };
-  expect(levelOf(command)).toBe(TARGET_LEVEL);
-  night.ok({ kind: 'raise-level', level: TARGET_LEVEL });
+  expect(levelOf(command)).toBe(14);
+  night.ok({ kind: 'raise-level', level: 14 });
   night.ok(command);
 }
 
@@ -605,7 +603,7 @@ test('an item that was not merged gets a new removal if the one that it shares i
   night.deliver('b');
   await night.addRemoval({ items: night.closeIssues('i2', 'i3'), source: NOT_PLANNED_SOURCE });
   night.hold('take-out');
-  night.ok({ kind: 'raise-level', level: TARGET_LEVEL });
+  night.ok({ kind: 'raise-level', level: 14 });
   night.ok({ kind: 'record-target', runId: 'r', reading: { goneItems: [], merged: { commit: commitId(1), upTo } } });
   expect(night.items).toBe('done/landed done/landed unmet/to-take-out');
   expect(night.dueRemovals).toHaveLength(1);
@@ -621,7 +619,7 @@ test('a removal that precedes the merge of its item undoes merged work, and may 
   const revert = () => selectWork({ run: { record: night.run('r') }, task }, night.tasks);
   expect(undoesMergedWork(task, night.goal.items)).toBe(false);
   expect(revert).toThrow('would deliver the unmet');
-  night.ok({ kind: 'raise-level', level: TARGET_LEVEL });
+  night.ok({ kind: 'raise-level', level: 14 });
   night.ok({ kind: 'record-target', runId: 'r', reading: { goneItems: [], merged: { commit: commitId(1), upTo } } });
   expect([undoesMergedWork(task, night.goal.items), revert().commits.length]).toEqual([true, 1]);
 });

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { HANDOVER_LEVEL, shortName } from '#consensus/tasks/machine/sites.ts';
+import { shortName } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -15,7 +16,7 @@ const AT_ONCE = { isDeclined: true };
 
 /** Each worker is named `EXECUTOR.MACHINE`, with an optional number, and takes one task at a time. */
 class Swarm extends RunLog {
-  constructor(workers: readonly string[], level = HANDOVER_LEVEL) {
+  constructor(workers: readonly string[], level = RULE_LEVELS.handover) {
     super();
     this.ok({ kind: 'raise-level', level });
     for (const id of workers) this.employ(id);
@@ -23,7 +24,7 @@ class Swarm extends RunLog {
 
   employ(id: string, fields: object = {}): void {
     const [executor, machine] = id.split('.');
-    const site = this.machine.level < HANDOVER_LEVEL ? {} : { executor };
+    const site = this.machine.level < RULE_LEVELS.handover ? {} : { executor };
     const capabilities = [PROMPT_WORK, WORKTREE_WORK];
     this.register(id, { capabilities, capacity: 1, machine, account: `${executor}@${machine}`, ...site, ...fields });
   }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { goalAt, levelOf } from '#consensus/tasks/commands/level.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
@@ -51,8 +51,7 @@ test('tasks without a common goal hear nothing of each other', () => {
   expect(planContextOf(log.task('r/a'), log.machine)).toEqual({});
 });
 
-test('coveredBy needs level 9, and is left out below it', () => {
-  const levelAt = (level: number) => levelOf({ kind: 'start-run', plan: { ...PLAN, goal: goalAt(level, GOAL) } });
-  expect([8, 9].map(levelAt)).toEqual([7, 9]);
-  expect(goalAt(8, GOAL).criteria.map(({ text }) => text)).toEqual(ALL);
+test('coveredBy needs level 9', () => {
+  const uncovered = { ...GOAL, criteria: GOAL.criteria.map(({ id, text }) => ({ id, text })) };
+  expect([uncovered, GOAL].map((goal) => levelOf({ kind: 'start-run', plan: { ...PLAN, goal } }))).toEqual([7, 9]);
 });

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MAX_REMEMBERED, MAX_SESSION_RESULTS, MAX_SESSIONS } from '#base/limits/tasks.ts';
-import { EXACTLY_ONCE_LEVEL } from '#consensus/tasks/machine/session.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../../support/tasks/log.ts';
 
 let log: Log;
@@ -114,10 +114,10 @@ function fill(): void {
   }
 }
 
-describe(`late copies, from level ${EXACTLY_ONCE_LEVEL} on`, () => {
+describe(`late copies, from level ${RULE_LEVELS.exactlyOnce} on`, () => {
   const next = MAX_SESSION_RESULTS + 1;
 
-  beforeEach(() => log.ok({ kind: 'raise-level', level: EXACTLY_ONCE_LEVEL }));
+  beforeEach(() => log.ok({ kind: 'raise-level', level: RULE_LEVELS.exactlyOnce }));
 
   test('a command refused for lack of room is never applied, and a new one is', () => {
     log.ok({ kind: 'session-open', sessionId: 's' });
@@ -177,7 +177,7 @@ describe('raising the log level', () => {
     expect(log.apply(submit('a'), { ...stamp(1), openedIndex: 1 }).result).toMatchObject({
       code: 'MALFORMED',
     });
-    log.ok({ kind: 'raise-level', level: EXACTLY_ONCE_LEVEL });
+    log.ok({ kind: 'raise-level', level: RULE_LEVELS.exactlyOnce });
     expect(log.ok({ kind: 'session-open', sessionId: 's' })).toEqual({ sessionId: 's' });
     expect(log.apply(submit('a'), stamp(1)).result).toMatchObject({ ok: true });
   });
@@ -187,7 +187,7 @@ describe('raising the log level', () => {
     fill();
     log.apply(submit('a'), stamp(MAX_SESSION_RESULTS + 1));
     const before = log.index;
-    log.ok({ kind: 'raise-level', level: EXACTLY_ONCE_LEVEL });
+    log.ok({ kind: 'raise-level', level: RULE_LEVELS.exactlyOnce });
     log.ok({ kind: 'session-open', sessionId: 'new' });
     log.apply(submit('b'), stamp(MAX_SESSION_RESULTS + 2));
     log.apply(submit('c'), stamp(MAX_SESSION_RESULTS + 3, 3));

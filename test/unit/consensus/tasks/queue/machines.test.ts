@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { outageReason } from '#base/errors/reasons.ts';
-import { MACHINE_CHECKS_LEVEL } from '#consensus/tasks/queue/machines.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
 import { BASE_FAILS, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { BASE } from '../../../../support/tasks/merge-log.ts';
 import { type Fails, on, SharedQueue } from '../../../../support/tasks/shared-queue.ts';
@@ -62,7 +62,7 @@ describe('a failure on one machine', () => {
       fails: on('m'),
       story: 'm: -a, -base, -base, returns a',
       failure: 'error of m',
-      level: MACHINE_CHECKS_LEVEL - 1,
+      level: RULE_LEVELS.checksPerMachine - 1,
     },
   ])('$why', ({ fails, failure, level, order, story }) => {
     const log = new SharedQueue(order.split(' '), level);

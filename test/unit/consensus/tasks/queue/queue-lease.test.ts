@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { SPLIT_NOTICE_LEVEL, validNotices } from '#consensus/tasks/queue/queue-record.ts';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
+import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { bytesOf, iterated, Log, restored } from '../../../../support/tasks/log.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 import { RunLog } from '../../../../support/tasks/run-log.ts';
@@ -8,7 +8,7 @@ import { RunLog } from '../../../../support/tasks/run-log.ts';
 describe('starting a queue', () => {
   test('needs the log level of runs', () => {
     const log = new Log();
-    log.ok({ kind: 'raise-level', level: RUN_LEVEL - 1 });
+    log.ok({ kind: 'raise-level', level: RULE_LEVELS.tasksInRuns - 1 });
     expect(log.code({ kind: 'start-queue', queue: 'r', head: BASE })).toBe('MALFORMED');
   });
 
@@ -136,8 +136,8 @@ test('watchers hear each reason for a split and the advice once, and only the ad
   const log = new MergeLog();
   const report = { kind: 'report-queue', ...log.holder, splitReason: 'why', advice: 'how' } as const;
   const heard = () => log.apply(report).events.flatMap((event) => (event.type === 'queue' && event.notice) || []);
-  log.ok({ kind: 'raise-level', level: SPLIT_NOTICE_LEVEL - 1 });
+  log.ok({ kind: 'raise-level', level: 8 });
   expect(heard()).toEqual([]);
-  log.ok({ kind: 'raise-level', level: SPLIT_NOTICE_LEVEL });
+  log.ok({ kind: 'raise-level', level: 9 });
   expect([heard(), heard(), log.view.notices]).toEqual([['why', 'how'], ['why'], ['how']]);
 });

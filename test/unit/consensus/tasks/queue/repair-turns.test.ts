@@ -3,14 +3,13 @@ import { REPAIR_TURN_MS } from '#base/limits/tasks.ts';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 class RepairLog extends MergeLog {
   constructor() {
     super();
-    this.ok({ kind: 'raise-level', level: UNATTENDED_LEVEL });
+    this.ok({ kind: 'raise-level', level: 7 });
   }
 
   /** Submits a change of `files`. A new task is claimed by `holder` first. */
@@ -148,5 +147,5 @@ test('requests of level 6 have no files, and take no turns', () => {
   log.reject('a', { code: 'MERGE_CONFLICT' });
   expect(log.task('r/a').merge).not.toHaveProperty('repair');
   const requested = { commit: BASE, start: BASE, files: [] };
-  expect(levelOf(parseCommand(log.request('a', { requested })))).toBe(UNATTENDED_LEVEL);
+  expect(levelOf(parseCommand(log.request('a', { requested })))).toBe(7);
 });

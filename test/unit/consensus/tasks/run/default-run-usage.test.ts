@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { iterated, Log, restored } from '../../../../support/tasks/log.ts';
 
 test.each([true, false])('a deleted run is no usage of the default run (shared budget: %s)', (sharesBudget) => {
   const log = new Log();
-  log.ok({ kind: 'raise-level', level: RUN_LEVEL });
+  log.ok({ kind: 'raise-level', level: RULE_LEVELS.tasksInRuns });
   log.ok({ kind: 'start-run', key: 'one', name: 'one', taken: [], plan: { settings: '{}', sharesBudget } });
   for (const [taskId, inputTokens] of Object.entries({ 'one/a': 100, b: 7 })) {
     log.submit(taskId);

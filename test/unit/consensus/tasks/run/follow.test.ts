@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { MAX_ENDED_RUNS } from '#base/limits/tasks.ts';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { STATUS } from '../../../../support/forge/readings.ts';
 import { RunLog } from '../../../../support/tasks/run-log.ts';
@@ -12,7 +11,7 @@ const write = (runId: string, version: number, status: Partial<FollowStatus> = {
 
 function openLog(): RunLog {
   const log = new RunLog();
-  log.ok({ kind: 'raise-level', level: UNATTENDED_LEVEL });
+  log.ok({ kind: 'raise-level', level: 7 });
   return log;
 }
 
@@ -28,7 +27,7 @@ test('only the latest follower of an ended run can record, and its journal is no
   );
   expect(log.run('r')).toMatchObject({ follow: { checks: { counts: { passed: 2 } } }, follower: { version: 2 } });
   expect(publicRun(log.run('r'))).not.toHaveProperty('follower');
-  expect(levelOf(write('r', 3))).toBe(UNATTENDED_LEVEL);
+  expect(levelOf(write('r', 3))).toBe(7);
 });
 
 test('the history keeps a run while it is followed', () => {

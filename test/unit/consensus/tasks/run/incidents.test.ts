@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { outageReason } from '#base/errors/reasons.ts';
-import { INCIDENT_LEVEL, MAX_INCIDENTS } from '#consensus/tasks/run/incidents.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
+import { MAX_INCIDENTS } from '#consensus/tasks/run/incidents.ts';
 import type { Incident } from '#consensus/tasks/run/run-record.ts';
 import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { iterated, restored } from '../../../../support/tasks/log.ts';
@@ -13,7 +14,7 @@ const MINUTE = 60_000;
 
 /** A shared run on `alpha` with the tasks `a` and `b`. Times are minutes from its start. */
 class Night extends MergeLog {
-  constructor(level = INCIDENT_LEVEL) {
+  constructor(level = RULE_LEVELS.incidents) {
     super('a', 'b');
     this.ok({ kind: 'raise-level', level });
     this.start('r', { plan: { ...PLAN, sharing: { host: 'alpha', helpers: 'all' } } });
@@ -125,6 +126,6 @@ test('many outages do not displace the incidents of other kinds', () => {
 });
 
 test('a swarm with members of an earlier release keeps none', () => {
-  const night = new Night(INCIDENT_LEVEL - 1).hold('USAGE_LIMIT', 1).on(9).wait('a').replaceHost('beta');
+  const night = new Night(RULE_LEVELS.incidents - 1).hold('USAGE_LIMIT', 1).on(9).wait('a').replaceHost('beta');
   expect(night.run('r')).not.toHaveProperty('incidents');
 });

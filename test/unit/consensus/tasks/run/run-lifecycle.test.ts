@@ -8,7 +8,8 @@ import {
   MAX_UNFINISHED_RUNS,
 } from '#base/limits/tasks.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
-import { RUN_LEVEL, type RunState } from '#consensus/tasks/run/run.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
+import type { RunState } from '#consensus/tasks/run/run.ts';
 import type { RunPhase } from '#consensus/tasks/run/run-record.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { bytesOf, iterated, Log, restored } from '../../../../support/tasks/log.ts';
@@ -321,14 +322,14 @@ describe('the history', () => {
 describe('a run that adopts the tasks of an earlier release', () => {
   function adopted(): Log {
     const log = new Log();
-    log.ok({ kind: 'raise-level', level: RUN_LEVEL - 1 });
+    log.ok({ kind: 'raise-level', level: RULE_LEVELS.tasksInRuns - 1 });
     log.ok({ kind: 'configure', maxTokens: 100 });
     log.submit({ id: 'next', dependsOn: ['done'] }, 'done', 'held', 'broken', { id: 'after', dependsOn: ['broken'] });
     log.ok({ kind: 'complete', taskId: 'done', fence: log.claim('done'), output: 'kept', ...tokens(30) });
     log.ok({ kind: 'fail', taskId: 'broken', fence: log.claim('broken'), reason: 'no', next: 'final' });
     log.claim('held');
     log.ok({ kind: 'pause', reason: 'the run was interrupted' });
-    log.ok({ kind: 'raise-level', level: RUN_LEVEL });
+    log.ok({ kind: 'raise-level', level: RULE_LEVELS.tasksInRuns });
     log.ok({ kind: 'start-run', key: 'k', name: 'r', plan: PLAN, adopt: true });
     return log;
   }
@@ -383,9 +384,9 @@ test.each<Command>([
   { kind: 'register', instanceId: 'w', agent: 'a', capabilities: [], capacity: 1, life: 'l', runKey: 'k' },
 ])('$kind for a run is ignored below level 6', (command) => {
   const log = new Log();
-  log.ok({ kind: 'raise-level', level: RUN_LEVEL - 1 });
+  log.ok({ kind: 'raise-level', level: RULE_LEVELS.tasksInRuns - 1 });
   expect(log.apply(command)).toMatchObject({ result: { code: 'MALFORMED' }, events: [] });
-  log.ok({ kind: 'raise-level', level: RUN_LEVEL });
+  log.ok({ kind: 'raise-level', level: RULE_LEVELS.tasksInRuns });
   expect(log.code(command)).not.toBe('MALFORMED');
 });
 

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
-import { budgetOver, RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
+import { budgetOver } from '#consensus/tasks/run/run.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 /** A swarm with a budget of 100 tokens, and two tasks in each of three runs and outside them. */
 function openLog(): Log {
   const log = new Log();
-  log.ok({ kind: 'raise-level', level: RUN_LEVEL });
+  log.ok({ kind: 'raise-level', level: RULE_LEVELS.tasksInRuns });
   log.ok({ kind: 'configure', maxTokens: 100 });
   for (const name of ['one', 'two', 'separate']) {
     const plan = { settings: '{}', sharesBudget: name !== 'separate' };

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
 
@@ -10,7 +9,7 @@ const JOINED = { capabilities: [WORKTREE_WORK], machine: 'beta', isJoined: true 
 
 function sharedRun(helpers?: 'joined' | 'all') {
   const log = new RunLog();
-  log.ok({ kind: 'raise-level', level: UNATTENDED_LEVEL });
+  log.ok({ kind: 'raise-level', level: 7 });
   const start = (host: string) => log.start('r', helpers && { plan: { ...PLAN, sharing: { host, helpers } } });
   return { log, start, held: start('alpha') };
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import { isSuccessionKnown, SUCCESSION_LEVEL, successionOf } from '#consensus/tasks/run/succession.ts';
+import { isSuccessionKnown, successionOf } from '#consensus/tasks/run/succession.ts';
 import { WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { iterated, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
@@ -11,7 +11,7 @@ const MACHINES = ['alpha', 'beta', 'gamma'] as const;
 
 /** `alpha` has started the run `r`, and two machines have joined. Each has an instance of its name. */
 class Swarm extends RunLog {
-  constructor({ level = SUCCESSION_LEVEL, tasks = [TASK] } = {}) {
+  constructor({ level = 8, tasks = [TASK] } = {}) {
     super();
     this.ok({ kind: 'raise-level', level });
     for (const machine of MACHINES) this.join(machine);

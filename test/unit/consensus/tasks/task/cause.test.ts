@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
-import { levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { grantNote } from '#consensus/tasks/task/note.ts';
 import { PROMPT_WORK } from '#consensus/tasks/task/task.ts';
@@ -49,10 +49,6 @@ test.each([
   { kind: 'note', text: 'why?', isStop: true },
 ])('the field of $kind needs level 10', (fields) => {
   expect(levelOf(parseCommand({ ...fields, taskId: 'a', fence: 1 }))).toBe(10);
-});
-
-test('a report for level 9 has neither cause nor answer', () => {
-  expect(resultAt(9, { cause, result })).toStrictEqual({ result: { status: 'done', summary: result.summary } });
 });
 
 test.each([

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { RETRY_PAUSED_LEVEL } from '#consensus/tasks/task/lifecycle.ts';
+import { RULE_LEVELS } from '#consensus/tasks/commands/level-rules.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
@@ -171,13 +171,13 @@ describe('the delay after a failure', () => {
 
   test('ends with a manual retry, from level 5 on', () => {
     expect(log.code({ kind: 'retry', taskId: 'a' })).toBe('WRONG_STATE');
-    log.ok({ kind: 'raise-level', level: RETRY_PAUSED_LEVEL });
+    log.ok({ kind: 'raise-level', level: RULE_LEVELS.retryEndsPause });
     expect(log.ok({ kind: 'retry', taskId: 'a' })).toEqual({ taskIds: ['a'] });
     expect(log.task('a')).toMatchObject({ phase: { notBefore: 0 }, failures: 0 });
   });
 
   test('ends when the coordinator proposes it, and the failure still counts', () => {
-    log.ok({ kind: 'raise-level', level: RETRY_PAUSED_LEVEL });
+    log.ok({ kind: 'raise-level', level: RULE_LEVELS.retryEndsPause });
     const until = pausedUntil();
     expect(log.code({ kind: 'retry', taskId: 'a', pausedUntil: until + 1 })).toBe('WRONG_STATE');
     expect(log.ok({ kind: 'retry', taskId: 'a', pausedUntil: until })).toEqual({ taskIds: ['a'] });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { AGENT_UNAVAILABLE, NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
+import { AGENT_UNAVAILABLE } from '#consensus/tasks/task/named-agent.ts';
 import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
@@ -13,7 +13,7 @@ const NAMED = { id: 'a', prompt: 'Migrate.', agentName: 'migrations', retries: 0
 class Swarm extends RunLog {
   constructor() {
     super();
-    this.ok({ kind: 'raise-level', level: NAMED_AGENT_LEVEL });
+    this.ok({ kind: 'raise-level', level: 8 });
   }
 
   get planned(): readonly string[] {
@@ -88,7 +88,7 @@ test('a claimant gets such a task only by its id', () => {
 
 test('a replanned task keeps its agent, and neither the planner nor new tasks inherit it', () => {
   const log = new GoalLog();
-  log.ok({ kind: 'raise-level', level: NAMED_AGENT_LEVEL });
+  log.ok({ kind: 'raise-level', level: 8 });
   log.add('a', {}, { prompt: 'Migrate.', agentName: 'migrations' });
   log.stop('a');
   log.propose('a', 'plain', { id: 'docs', agentName: 'writer' });

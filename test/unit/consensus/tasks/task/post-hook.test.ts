@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { MAX_LOSSES } from '#base/limits/tasks.ts';
-import { POST_HOOK_LEVEL, POST_HOOK_MISSED } from '#consensus/tasks/task/post-hook.ts';
+import { POST_HOOK_MISSED } from '#consensus/tasks/task/post-hook.ts';
 import { leaseOf } from '#consensus/tasks/task/task.ts';
 import { SharedQueue } from '../../../../support/tasks/shared-queue.ts';
 
@@ -8,7 +8,7 @@ const ID = 'r/a';
 
 /** A run in which the worker on `m` has submitted `a`, on which `b` depends. */
 function submitted(machines: readonly string[], fields: object = { hasPostHook: true }): SharedQueue {
-  const log = new SharedQueue(machines, POST_HOOK_LEVEL);
+  const log = new SharedQueue(machines, 9);
   log.holder = log.take('holder');
   log.add('a');
   log.add('b', {}, { dependsOn: [ID] });

@@ -3,7 +3,7 @@ import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { spendingOf } from '#consensus/tasks/run/spending.ts';
 import { freshBudget } from '#consensus/tasks/task/lifecycle.ts';
-import { PLAIN_REVERT_LEVEL, spentBeforeRetry, spentByAgent } from '#consensus/tasks/task/review.ts';
+import { spentBeforeRetry, spentByAgent } from '#consensus/tasks/task/review.ts';
 import { toDetail, toJson } from '#consensus/tasks/task/task-json.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
@@ -84,14 +84,14 @@ test.each([
   { why: 'changes were requested', worktree: { reverts: BASE }, verdicts: ['request-changes'], code: 'WRONG_STATE' },
 ])('enqueue of a plain revert without an approval, if $why: $code', ({ code, verdicts, worktree }) => {
   const log = new ReviewLog({}, worktree);
-  log.ok({ kind: 'raise-level', level: PLAIN_REVERT_LEVEL });
+  log.ok({ kind: 'raise-level', level: 9 });
   for (const verdict of verdicts) log.review(verdict);
   expect([log.enqueueCode(), log.enqueueCode({ isPlainRevert: true })]).toEqual(['WRONG_STATE', code]);
 });
 
 test('members of an earlier level do not know plain reverts', () => {
   const request = new ReviewLog().request('a', { requested: { commit: COMMIT, start: BASE, isPlainRevert: true } });
-  expect(levelOf(parseCommand(request))).toBe(PLAIN_REVERT_LEVEL);
+  expect(levelOf(parseCommand(request))).toBe(9);
 });
 
 test('members of an earlier level do not know the record of approved work', () => {

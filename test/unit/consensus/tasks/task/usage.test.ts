@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { usageAt } from '#consensus/tasks/commands/level.ts';
 import {
   addUsage,
   costText,
@@ -80,12 +79,12 @@ test.each([
   expect([log.task('a').usage, log.machine.usage]).toEqual([total, total]);
 });
 
-test('level 10 counts an estimate without its mark', () => {
+test('the mark of an estimate needs level 11', () => {
   const log = new Log();
   log.submit('a');
   log.ok({ kind: 'raise-level', level: 10 });
   const complete = { kind: 'complete', taskId: 'a', fence: log.claim('a') } as const;
   expect(log.code({ ...complete, usage: estimate })).toBe('MALFORMED');
-  log.ok({ ...complete, usage: usageAt(10, estimate) });
-  expect(costText(log.machine.usage)).toBe('$1.50');
+  log.ok({ kind: 'raise-level', level: 11 });
+  log.ok({ ...complete, usage: estimate });
 });

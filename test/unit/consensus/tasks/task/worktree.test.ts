@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { resultAt } from '#consensus/tasks/commands/level.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { Log } from '../../../../support/tasks/log.ts';
@@ -55,7 +54,6 @@ describe('a task in a worktree', () => {
     const complete = { kind: 'complete', taskId: 'a', fence: assign(), work: counted } as const;
     const followUp = { kind: 'submit', key: 'k', tasks: [{ id: 'b', prompt: 'more', continues: 'a' }] } as const;
     expect([log.code(complete), log.code(followUp)]).not.toContain('ok');
-    expect(resultAt(5, { work: counted }).work).toEqual({ ...work, merged: true });
     log.ok({ kind: 'raise-level', level: 6 });
     expect([log.code(complete), log.code(followUp)]).toEqual(['ok', 'ok']);
     expect(toJson(log.task('a')).diffstat).toEqual(counted.diffstat);
