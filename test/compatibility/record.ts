@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { recordBacklogRuns } from './backlog-runs.ts';
@@ -38,6 +38,12 @@ const SUBJECTS = {
   surface: recordSurface,
 };
 
+/** The table of stored formats in the manual: versions by name. */
+function formatsIn(docs: string): Readonly<Record<string, number>> {
+  const rows = docs.slice(docs.indexOf('## Stored formats')).matchAll(/^\| ([^|]+) \| (\d+) \|/gm);
+  return Object.fromEntries([...rows].map(([, file = '', version]) => [file.replaceAll('`', ''), Number(version)]));
+}
+
 const [wanted, ...subjects] = process.argv.slice(2);
 if (wanted === undefined || !subjects.every((subject) => subject in SUBJECTS))
   throw new Error(`usage: record.ts COMMIT [${Object.keys(SUBJECTS).join('|')}]...`);
@@ -51,6 +57,8 @@ try {
   const release = await openRelease({ name, folder: checkout });
   const target = join(import.meta.dirname, 'recordings', name);
   mkdirSync(target, { recursive: true });
+  const formats = formatsIn(readFileSync(join(checkout, 'docs/internals/storage.md'), 'utf8'));
+  writeFileSync(join(target, 'formats.json'), `${JSON.stringify(formats)}\n`);
   // Paths that exist only on this machine.
   const local = [ROOT, work, `${homedir()}/`];
   for (const [subject, record] of Object.entries(SUBJECTS)) {
