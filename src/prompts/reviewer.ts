@@ -49,7 +49,7 @@ export interface DiffExcerpt {
 
 export interface ReviewBrief {
   readonly spec: Pick<WorktreeSpec, 'checkChanges' | 'directory' | 'testChanges' | 'verify'>;
-  /** Whether the reviewer is an `exec:` program, which may parse the labelled lines of earlier releases. */
+  /** Whether the reviewer is an `exec:` program. */
   readonly isProgram?: boolean;
   readonly order: ReviewedWork;
   readonly task: Pick<
@@ -190,7 +190,7 @@ function contextLines(brief: ReviewBrief): readonly string[] {
   // Whether the final message lacks a text of the result, as it may if the result is from an earlier round.
   const isNew = (text: string | undefined) => text?.split('\n').some((line) => !output.includes(line));
   const isPlain = asData(prompt) === `"${prompt}"`;
-  // Programs may parse the lines of release 0.7.0, which lists findings as texts, and calls the holds "findings".
+  // The manual promises a program its holds under this label.
   const holdsLabel = isProgram ? 'findings' : 'holds';
   const labelled = {
     task: { title, ...(run === null ? isPlain && { prompt } : { command: run }), directory: spec.directory },
@@ -199,13 +199,9 @@ function contextLines(brief: ReviewBrief): readonly string[] {
     'other-tasks': task.otherTasks,
     'known-concerns': task.dependencies?.flatMap(({ concerns = [] }) => concerns),
     'user-comments': messagesTo(task),
-    'earlier-reviews': earlier
-      .slice(-2)
-      .map(({ comments, summary, verdict }) => ({ verdict, summary, ...(isProgram && { comments }) })),
-    'earlier-concerns': isProgram && earlierConcerns(brief),
+    'earlier-reviews': earlier.slice(-2).map(({ summary, verdict }) => ({ verdict, summary })),
     'author-summary': isNew(result?.summary) && result?.summary,
     'author-on-test-changes': isNew(result?.testChanges) && result?.testChanges,
-    'author-concerns': isProgram && result?.concerns?.filter(isNew),
     [holdsLabel]: holds,
   };
   const lines = Object.entries(labelled)
@@ -219,10 +215,6 @@ function contextLines(brief: ReviewBrief): readonly string[] {
     ...(output ? [asBlock('author-message', output, { maxChars: MAX_QUOTED_CHARS.message })] : []),
     ...findingLines(findings),
   ];
-}
-
-function earlierConcerns({ findings }: ReviewBrief): readonly string[] {
-  return findings.flatMap((one) => (one.raisedBy.role === 'reviewer' && !one.isChangeRequest ? one.summary : []));
 }
 
 function findingLines(findings: readonly Finding[]): readonly string[] {

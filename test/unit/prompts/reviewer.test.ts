@@ -115,11 +115,7 @@ test.each([
 
 test.each([
   { why: 'a model', more: {}, labels: ['earlier-reviews', 'holds'] },
-  {
-    why: 'a program',
-    more: { isProgram: true },
-    labels: ['earlier-reviews', 'earlier-concerns', 'author-concerns', 'findings'],
-  },
+  { why: 'a program', more: { isProgram: true }, labels: ['earlier-reviews', 'findings'] },
 ])('lists findings and holds for $why', ({ labels, more }) => {
   const raisedBy = { task: 't', role: 'reviewer' } as const;
   const state = { ...raisedBy, is: 'suspected' } as const;

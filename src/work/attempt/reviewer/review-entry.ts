@@ -12,27 +12,16 @@ type ReviewEntry = Omit<Review, 'index'>;
 /** A verdict, with the change and the reviewer that it belongs to. */
 type GivenReview = ReviewEntry & ReviewerVerdict;
 
-interface ReviewContext {
-  /** The open findings that the reviewer was given. */
-  readonly findings: readonly Finding[];
-  /** The task's earlier reviews, oldest first. */
-  readonly earlier: readonly Review[];
-}
-
-/** The review with limited texts, and without unknown ids. */
-export function toReviewEntry(given: GivenReview, context: ReviewContext): ReviewEntry {
-  const { answers, concerns, coverage, ...review } = given;
-  const { earlier, findings } = context;
+/** The review with limited texts, and without ids other than those of `findings`, which the reviewer was given. */
+export function toReviewEntry(given: GivenReview, findings: readonly Finding[]): ReviewEntry {
+  const { answers: _answers, concerns, coverage, ...review } = given;
   const comments = review.comments.map(({ finding, ...comment }) =>
     findings.some(({ id }) => id === finding) ? { ...comment, finding } : comment,
   );
-  const isAnswered = answers !== undefined;
-  const reports = isAnswered ? reportsOfAnswers(given, findings) : reportsOfOmissions(given, context);
-  const restates = !isAnswered && review.scope === undefined && earlier.at(-1)?.concerns !== undefined;
+  const reports = reportsOfAnswers(given, findings);
   return reviewSchema.parse({
     ...review,
     comments,
-    ...(restates && { restatesConcerns: true }),
     ...present({ concerns, coverage }),
     ...(reports.length > 0 && { findings: reports }),
   });
@@ -48,19 +37,4 @@ function reportsOfAnswers(
     if (is === 'repaired') return state?.commit !== commit;
     return is === 'duplicate' || (is === 'absent' && state?.is === 'suspected');
   });
-}
-
-/**
- * Closes what the reviews of another diff have raised, for a verdict without `answers`. The log then opens those again that
- * the verdict repeats. An escalation says nothing about required changes.
- */
-function reportsOfOmissions(
-  { diff, verdict }: GivenReview,
-  { earlier, findings }: ReviewContext,
-): readonly FindingReport[] {
-  return findings
-    .filter(({ raisedBy, state }) => raisedBy.role === 'reviewer' && state.role === 'reviewer')
-    .filter(({ state }) => !earlier.some((review) => review.commit === state.commit && review.diff === diff))
-    .filter(({ isChangeRequest }) => !isChangeRequest || verdict !== 'escalate')
-    .map(({ id }) => ({ id, is: 'not-reported-again' }));
 }

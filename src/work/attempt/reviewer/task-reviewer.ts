@@ -194,7 +194,7 @@ export class TaskReviewer implements Reviewer {
     }
     const extent = present({ coverage, scope: subject.order.scope });
     const facts = { diff, start, commit, holds, ...by, ...extent, ...present({ model: usage?.model ?? agent.model }) };
-    const review = toReviewEntry({ ...facts, ...verdict }, { ...call, earlier: request.task.evidence?.reviews ?? [] });
+    const review = toReviewEntry({ ...facts, ...verdict }, call.findings);
     await this.#record({ call: id, review, ...present({ usage }) });
     return undefined;
   }

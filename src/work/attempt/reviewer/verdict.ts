@@ -14,7 +14,7 @@ import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/results/agent-r
 import { findingAnswerSchema, withoutNulls } from '../../executors/results/finding-answer.ts';
 
 export interface ReviewerVerdict extends Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'> {
-  /** What it says about open findings. Absent in the format of release 0.7.0 and earlier. */
+  /** What it says about open findings. */
   readonly answers?: readonly z.output<typeof answerSchema>[];
 }
 

@@ -22,8 +22,7 @@ const FINDINGS: readonly Finding[] = [
 ];
 
 function entryOf(given: Partial<Given>) {
-  const earlier = [{ ...REVIEW, ...OLD, index: 1, concerns: ['concern'] }];
-  return toReviewEntry({ ...REVIEW, ...given }, { earlier, findings: FINDINGS });
+  return toReviewEntry({ ...REVIEW, ...given }, FINDINGS);
 }
 
 test.each<Partial<Given> & { why: string; closes: string }>([
@@ -35,9 +34,7 @@ test.each<Partial<Given> & { why: string; closes: string }>([
   { why: 'reading reproduces nothing', answers: [{ id: 'own', state: 'reproduced' }], closes: '' },
   { why: 'a duplicate', answers: [{ id: 'own', state: 'duplicate', of: 'shown' }], closes: 'own duplicate' },
   { why: "another task's finding", answers: [{ id: 'other#1', state: 'repaired' }], closes: '' },
-  { why: 'the released format', closes: 'concern not-reported-again,comment not-reported-again' },
-  { why: 'that format on the same diff', diff: OLD.diff, closes: '' },
-  { why: 'an escalation in that format', verdict: 'escalate', closes: 'concern not-reported-again' },
+  { why: 'a verdict without answers', closes: '' },
 ])('what a review closes: $why', ({ closes, why: _why, ...given }) => {
   expect((entryOf(given).findings ?? []).map(({ id, is }) => `${id} ${is}`).join()).toBe(closes);
 });

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import { openConcerns } from '#consensus/tasks/findings/released.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
@@ -122,21 +121,6 @@ test('an approval keeps its concerns', async () => {
   expect([t?.state, t?.evidence?.reviews[0]?.concerns]).toEqual(['completed', ['b ignores a']]);
 });
 
-test('a review of revised work that does not repeat a concern closes it', async () => {
-  let round = 0;
-  const script: Script = (execution) => {
-    if (execution.consultation === undefined) {
-      write(execution.cwd, { 'a.txt': `round ${++round}\n` });
-      return 'DONE';
-    }
-    if (round > 1) return APPROVE(execution);
-    const comments = [{ file: 'a.txt', text: 'fix it' }];
-    return { structured: { verdict: 'request-changes', summary: 'wrong', comments, concerns: ['b ignores a'] } };
-  };
-  const { t } = await new WorktreeSwarm({ review: {} }).work({ t: script });
-  expect([t?.merged, openConcerns(t ? [t] : [], undefined).map(({ text }) => text)]).toEqual([true, []]);
-});
-
 test.each([
   { why: 'is merged after an approval', later: [REQUEST, APPROVE], state: 'completed' },
   { why: 'goes to a user at its second request', later: [REQUEST, REQUEST], state: 'parked' },
@@ -182,11 +166,7 @@ test('a finding keeps its id through the rounds, and only an answer closes it', 
   };
   const { t } = await new WorktreeSwarm({ review: {} }).work({ t: script });
   expect(prompts[2]?.match(/^- t#.*/gm)).toEqual(['- t#3: a.txt: fix it (defect)', '- t#1: racy (older-fault, low)']);
-  expect(collectFindings(t ? [t] : []).map(({ state }) => state.is)).toEqual([
-    'suspected',
-    'not-reported-again',
-    'repaired',
-  ]);
+  expect(collectFindings(t ? [t] : []).map(({ state }) => state.is)).toEqual(['suspected', 'suspected', 'repaired']);
 });
 
 test('a review continues its own conversation after a usage limit and a timeout, and the coder keeps its own', async () => {
