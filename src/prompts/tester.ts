@@ -3,7 +3,6 @@
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath, shortened } from '#base/values/text.ts';
 import { type Finding, isOpenFinding, isTriedAgain } from '#consensus/tasks/findings/finding.ts';
-import { isConcern } from '#consensus/tasks/findings/released.ts';
 import { readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
 import type { Criterion, GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { verdictWord } from '#consensus/tasks/goal/goal.ts';
@@ -231,10 +230,7 @@ const FINDING_BLOCKS = {
 } as const;
 
 function findingParagraphs({ findings, isModel, isUnasked }: TesterBrief): readonly string[] {
-  const labelOf = (one: Finding): string | undefined => {
-    if (isUnasked?.(one)) return 'behavior changes';
-    return !isModel && isForEveryCheck(one) ? 'concerns' : blockOf(one);
-  };
+  const labelOf = (one: Finding): string | undefined => (isUnasked?.(one) ? 'behavior changes' : blockOf(one));
   return Object.entries(FINDING_BLOCKS).flatMap(([label, duty]) => {
     const listed = findings.filter((one) => labelOf(one) === label);
     // A program may parse the lines of this block.
@@ -242,13 +238,6 @@ function findingParagraphs({ findings, isModel, isUnasked }: TesterBrief): reado
     const lines = listed.map(({ id, summary }) => `- ${id}: ${summary}`).join('\n');
     return listed.length === 0 ? [] : `${duty}\n${isPlain ? asBlock(label, lines) : findingsBlock(label, listed)}`;
   });
-}
-
-/** Whether a program gets the finding in each check, even if it is settled. Its answer may rely on that. */
-function isForEveryCheck(finding: Finding): boolean {
-  return (
-    isConcern(finding) && !isTriedAgain(finding) && ![finding.raisedBy.role, finding.state.role].includes('second-pass')
-  );
 }
 
 /** The block that lists a finding. Undefined for one that is settled. */

@@ -30,6 +30,15 @@ const BREAKS: readonly Break[] = [
     reason: 'The concerns of a run were an older form of its findings.',
   },
   { name: 'Concern is not exported', in: ['exports'], reason: 'These were the types of those concerns.' },
+  ...['uncovered', 'resolvedConcerns'].map(
+    (list): Break => ({
+      name: `.${list} `,
+      in: ['exports', 'busy-swarm', 'unattended-runs', 'backlog-runs', 'unfinished-runs'],
+      reason: 'This list of a goal check was an older form of its findings.',
+    }),
+  ),
+  { name: 'check.severities is gone', in: ['exports', 'busy-swarm'], reason: 'Each finding has its severity.' },
+  { name: 'check.confirmedConcerns is gone', in: ['exports'], reason: 'Each finding has its state.' },
   { name: '"remove" any more', in: ['exports'], reason: 'No plan of the quorum manager has ever removed a member.' },
 ];
 

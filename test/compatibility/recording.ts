@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
+import { present } from '#base/values/present.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'recordings');
@@ -80,7 +82,19 @@ export function unpack<Facts>(release: string, subject: string, folder: string):
 }
 
 export function readFacts<Facts>(release: string, subject: string): Facts {
-  return JSON.parse(readFileSync(join(RECORDINGS, release, `${subject}.json`), 'utf8')) as Facts;
+  return JSON.parse(readFileSync(join(RECORDINGS, release, `${subject}.json`), 'utf8'), withoutCheckLists) as Facts;
+}
+
+/** Reads `goal.check` of a run as it is shown today. Its former lists remain in the results of the testers. */
+function withoutCheckLists(key: string, value: GoalJson['check']): unknown {
+  if (key !== 'check' || value?.task === undefined) return value;
+  const { commit, defects, task, tree } = value;
+  return {
+    task,
+    commit,
+    tree,
+    ...present({ defects: defects?.map(({ evidence, summary }) => ({ summary, evidence })) }),
+  };
 }
 
 /** Recorded tasks as the state machine has them: without `session`, which a running instance adds. */

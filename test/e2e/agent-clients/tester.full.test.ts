@@ -15,7 +15,7 @@ test('Claude Code: met counts only after the tester has run the result, which it
   let conversation = '';
   const answer = ({ body }: ApiRequest) => {
     conversation = JSON.stringify(body.messages);
-    return wants(use('StructuredOutput', { criteria, uncovered: [], resolvedConcerns: [] }));
+    return wants(use('StructuredOutput', { criteria }));
   };
   const command = `touch ${outside}/file 2>/dev/null; node price.js >seen && cat seen`;
   const api = await startClaudeApi([answer, wants(use('Bash', { command })), answer], () => undefined);

@@ -120,7 +120,7 @@ test('a message is pending until the agent receives it', async () => {
 });
 
 const TESTER = `const criteria = [{ id: 'parses', status: 'unmet', evidence: 'It printed <b>NaN</b>.' }];
-console.log('VERDICT ' + process.env.RAFT_REVIEW_ID + ': ' + JSON.stringify({ criteria, uncovered: ['Leap years'] }));`;
+console.log('VERDICT ' + process.env.RAFT_REVIEW_ID + ': ' + JSON.stringify({ criteria, findings: [{ summary: 'Leap years', evidence: 'ran it', kind: 'older-fault', severity: 'high' }] }));`;
 
 test('questions survive a reload, edited criteria reach the run, and an unmet result lands once it is accepted', async () => {
   const { executor, planner, project, repository } = openGoalSetting();

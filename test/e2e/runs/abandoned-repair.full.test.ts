@@ -9,8 +9,8 @@ const SCRIPTS = {
   coder: 'touch "$TASK_ID.txt"; echo DONE',
   planner: `echo '{"tasks": [{"id": "repair", "title": "Add a default", "prompt": "Add a default."}]}'`,
   tester: `[ -e repair.txt ] && status=unmet || status=met
-    printf 'VERDICT %s: {"criteria": [{"id": "c1", "status": "%s", "evidence": "ran ls"}], "defects": [%s]}\\n' \\
-      "$RAFT_REVIEW_ID" "$status" '{"summary": "There is no default.", "evidence": "ran it"}'`,
+    printf 'VERDICT %s: {"criteria": [{"id": "c1", "status": "%s", "evidence": "ran ls"}], "findings": [%s]}\\n' \\
+      "$RAFT_REVIEW_ID" "$status" '{"kind": "defect", "summary": "There is no default.", "evidence": "ran it"}'`,
 };
 
 test.each([

@@ -12,12 +12,13 @@ const PLAN = {
   tasks: [{ id: 'cli', title: 'Greet by name', prompt: 'Do the whole goal in cli.sh.', files: ['cli.sh'] }],
 };
 const MET = [{ id: 'greets', status: 'met', evidence: 'It printed "hello Ada".' }];
-const DEFECT = { summary: 'A surname is lost', evidence: 'sh cli.sh Ada King', concerns: [], status: 'defect' };
-const CORNER = { summary: 'A backslash is lost', evidence: 'Tried with dash', status: 'outside-goal', severity: 'low' };
+const DEFECT = { summary: 'A surname is lost', evidence: 'sh cli.sh Ada King', kind: 'defect' };
+const CORNER = { summary: 'A backslash is lost', evidence: 'Tried with dash', kind: 'older-fault', severity: 'low' };
 const COMMENT = { file: 'cli.sh', line: 1, text: 'The name is not printed.' };
 const APPROVAL = { verdict: 'approve', summary: 'It does what was asked.', comments: [] };
 const REPAIR = { id: 'surname', title: 'Keep the surname', prompt: 'Print all arguments, to repair check#1.' };
 
+const repaired = (id: string) => [{ id, state: 'repaired' }];
 const coding = (script: string) => ({ files: { 'cli.sh': `${script}\n` }, answer: 'I have changed cli.sh.\n\nDONE' });
 
 /** The calls of the run in their order, by the name of their snapshot. */
@@ -26,12 +27,14 @@ const TURNS = {
   coder: coding('echo hello you'),
   reviewer: { answer: { verdict: 'request-changes', summary: 'It has no name.', comments: [COMMENT] } },
   'coder-after-review': coding('echo "hello $1"'),
-  'reviewer-second-round': { answer: { ...APPROVAL, concerns: ['The script has no usage text.'] } },
+  'reviewer-second-round': {
+    answer: { ...APPROVAL, answers: repaired('cli#1'), concerns: ['The script has no usage text.'] },
+  },
   tester: { answer: { criteria: MET, findings: [DEFECT, CORNER] } },
   'repair-planner': { answer: { summary: 'Only the first argument is used.', tasks: [REPAIR] } },
   'repair-coder': coding('echo "hello $*"'),
   'repair-reviewer': { answer: APPROVAL },
-  'tester-after-repair': { answer: { criteria: MET } },
+  'tester-after-repair': { answer: { criteria: MET, answers: repaired('check#1') } },
 };
 
 function render({ flags, message }): string {

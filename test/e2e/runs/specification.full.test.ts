@@ -13,7 +13,7 @@ case $AGENT_NAME:$TASK_ID in
   planner:*) echo '{"criteria": [{"id": "c", "text": "It has pages."}], "tasks": [{"id": "pages", "prompt": "Add pages."}]}' ;;
   reviewer:*) echo "VERDICT $RAFT_REVIEW_ID:" '{"verdict": "approve", "summary": "Fine.", "comments": []}' ;;
   tester:*)
-    test -f feed || finding='{"status": "unbuilt", "summary": "The feed."}'
+    test -f feed || finding='{"kind": "unbuilt", "summary": "The feed."}'
     echo "VERDICT $RAFT_REVIEW_ID:" '{"criteria": [{"id": "c", "status": "met", "evidence": "ls"}], "findings": [' "$finding" ']}' ;;
   *) echo built > "$TASK_ID"; echo DONE ;;
 esac

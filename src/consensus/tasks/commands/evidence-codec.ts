@@ -87,10 +87,10 @@ const check = record<goal.GoalCheck>(
         { isUnbuilt: (value) => value === true, outcome, damage: texts },
       ),
     ),
-    uncovered: texts,
-    resolvedConcerns: texts,
   },
   {
+    uncovered: texts,
+    resolvedConcerns: texts,
     defects: list(record<goal.Defect>({ summary: text, evidence: text }, { concerns: texts })),
     confirmedConcerns: list(texts),
     severities: list(record<FindingSeverity>({ finding: text, severity: oneOf(...SEVERITIES) })),

@@ -132,8 +132,8 @@ const check = z.strictObject({
     )
     // The last one is `NO_DAMAGE`.
     .max(MAX_CRITERIA + MAX_ITEMS + MAX_EVIDENCE_ITEMS + 1),
-  uncovered: firstOf(statement),
-  resolvedConcerns: z.array(name),
+  uncovered: firstOf(statement).exactOptional(),
+  resolvedConcerns: z.array(name).exactOptional(),
   defects: firstOf(
     z.strictObject({ summary: line, evidence: statement, concerns: z.array(name).exactOptional() }),
   ).exactOptional(),

@@ -105,7 +105,7 @@ export interface Defect {
   readonly summary: string;
   /** How the tester has reproduced it. */
   readonly evidence: string;
-  /** The ids of the concerns that describe it. Absent if there are none. */
+  /** Only in old logs: the ids of the concerns that describe it. */
   readonly concerns?: readonly string[];
 }
 
@@ -115,15 +115,15 @@ export interface GoalCheck {
   readonly commit: string;
   readonly tree: string;
   readonly criteria: readonly CriterionVerdict[];
-  /** The parts of the goal that no criterion covers. */
-  readonly uncovered: readonly string[];
-  /** The ids of the concerns that the tester has shown not to apply to this result. */
-  readonly resolvedConcerns: readonly string[];
-  /** Absent if there are none, and below `DEFECT_LEVEL`, as is `confirmedConcerns`. */
+  /** The most severe of the findings that need repair. Absent if there are none. */
   readonly defects?: readonly Defect[];
+  /** Only in old logs, like the next three lists: the problems that no criterion covers. */
+  readonly uncovered?: readonly string[];
+  /** The ids of the concerns that the tester has shown not to apply to this result. */
+  readonly resolvedConcerns?: readonly string[];
   /** The other problems that the tester has reproduced, each as the ids of the concerns that describe it. */
   readonly confirmedConcerns?: readonly (readonly string[])[];
-  /** The severities of the problems above. Absent if the tester gave none, and below `SEVERITY_LEVEL`. */
+  /** The severities of the problems above. */
   readonly severities?: readonly FindingSeverity[];
   /** What the tests of the items prove. raft-manager adds it to the report of a round's first tester. From `EVIDENCE_LEVEL`. */
   readonly proofs?: readonly ItemProof[];
@@ -168,7 +168,7 @@ export interface GoalJson {
   readonly uncheckedCi?: string;
   readonly assumptions: readonly string[];
   /** The latest check that gave verdicts, with the bare id of one of its testers; null if none has. That of an abandoned repair does not count. */
-  readonly check: (Omit<GoalCheck, 'criteria' | 'proofs'> & { readonly task: string }) | null;
+  readonly check: (Pick<GoalCheck, 'commit' | 'defects' | 'tree'> & { readonly task: string }) | null;
   /** How often unmet criteria went to the planner. */
   readonly rounds: number;
   /** The user; null unless the status is `accepted`. */

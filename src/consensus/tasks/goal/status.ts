@@ -63,7 +63,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     criteria,
     ...present({ items, isUndone, unfinished: goal.unfinished, uncheckedCi: goal.uncheckedCi }),
     assumptions: goal.assumptions,
-    check: round && check ? { task: bareId(representativeOf(round).id), ...withoutVerdicts(check) } : null,
+    check: round && check ? { task: bareId(representativeOf(round).id), ...describeCheck(check) } : null,
     rounds: roundsIn(tasks),
     acceptedBy: acceptedBy ?? null,
     ...(goal.specification === undefined && isExcerpt(goal.text) && { lacksSpecification: true }),
@@ -129,12 +129,8 @@ function exemptVerdict(
   return { ...(kept ?? { id, text, status: 'unchecked', evidence: '' }), isExempt: true };
 }
 
-function withoutVerdicts({
-  criteria: _criteria,
-  proofs: _proofs,
-  ...check
-}: GoalCheck): Omit<GoalCheck, 'criteria' | 'proofs'> {
-  return check;
+function describeCheck({ commit, defects, tree }: GoalCheck): Pick<GoalCheck, 'commit' | 'defects' | 'tree'> {
+  return { commit, tree, ...present({ defects: defects?.map(({ evidence, summary }) => ({ summary, evidence })) }) };
 }
 
 function statusOf(criteria: GoalJson['criteria'], { isJudged }: { readonly isJudged: boolean }): GoalJson['status'] {

@@ -41,7 +41,8 @@ export function verdictOf(round: CheckRound, goal: RunGoal): GoalCheck | undefin
     ...damaged.values(),
     ...[...unbuilt.values()].map((part, at) => ({ ...part, id: unbuiltId(at) })),
   ];
-  return { commit: first.commit, tree: first.tree, criteria, ...mergeFindings(reports) };
+  const defects = mergeDefects(reports.flatMap((report) => report.defects ?? []));
+  return { commit: first.commit, tree: first.tree, criteria, ...(defects.length > 0 && { defects }) };
 }
 
 /** Whether a tester has reported or failed. One with a dependency has, and waits for the planner. */
@@ -56,34 +57,12 @@ function verdictsBy(tester: TaskRecord, { criteria }: RunGoal): readonly Criteri
   return given ?? criteria.map(({ id, text }) => ({ id, text, status: 'blocked', evidence }));
 }
 
-/** The findings of all reports, each once. A concern counts as a defect, else as confirmed, else as resolved. */
-function mergeFindings(reports: readonly GoalCheck[]): Omit<GoalCheck, 'commit' | 'criteria' | 'tree'> {
-  const defects = mergeDefects(reports.flatMap((report) => report.defects ?? []));
-  const claimed = new Set(defects.flatMap(({ concerns = [] }) => concerns));
-  const claim = (ids: readonly string[]) => ids.filter((id) => !claimed.has(id) && claimed.add(id));
-  const confirmedConcerns = reports
-    .flatMap((report) => report.confirmedConcerns ?? [])
-    .map(claim)
-    .filter((ids) => ids.length > 0);
-  const severities = reports.flatMap((report) => report.severities ?? []);
-  return {
-    uncovered: [...new Set(reports.flatMap((report) => report.uncovered))],
-    resolvedConcerns: claim(reports.flatMap((report) => report.resolvedConcerns)),
-    ...(defects.length > 0 && { defects }),
-    ...(confirmedConcerns.length > 0 && { confirmedConcerns }),
-    ...(severities.length > 0 && { severities }),
-  };
-}
-
 /** Merges defects with equal summaries, and keeps the evidence of each. */
 function mergeDefects(defects: readonly Defect[]): readonly Defect[] {
-  return defects.flatMap((defect, at) => {
-    if (defects.findIndex(({ summary }) => summary === defect.summary) < at) return [];
-    const equal = defects.filter(({ summary }) => summary === defect.summary);
-    const evidence = [...new Set(equal.map((one) => one.evidence))].join('\n');
-    const concerns = [...new Set(equal.flatMap((one) => one.concerns ?? []))];
-    return { ...defect, evidence, ...(concerns.length > 0 && { concerns }) };
-  });
+  return [...Map.groupBy(defects, ({ summary }) => summary)].map(([summary, equal]) => ({
+    summary,
+    evidence: [...new Set(equal.map(({ evidence }) => evidence))].join('\n'),
+  }));
 }
 
 /** The latest round that has a verdict, except on a repair that is no longer in the result. */

@@ -64,7 +64,7 @@ function reportsOfWork({ commit, evidence, id: task, result }: OldTask): readonl
 }
 
 function reportsOfCheck(check: GoalCheck): readonly FindingReport[] {
-  const { confirmedConcerns = [], defects = [], resolvedConcerns, severities, uncovered } = check;
+  const { confirmedConcerns = [], defects = [], resolvedConcerns = [], severities, uncovered = [] } = check;
   const reproduced = (...names: readonly string[]) =>
     ({ is: 'reproduced', ...present({ severity: severityOf(names, severities) }) }) as const;
   return [

@@ -5,6 +5,7 @@ import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHA
 import { isTruncated } from '#base/shell/output.ts';
 import { asData, counted, firstItems, oneLine, shortened } from '#base/values/text.ts';
 import {
+  bySeverity,
   type Finding,
   type FindingReport,
   isDamage,
@@ -14,13 +15,13 @@ import {
   withFindingIds,
 } from '#consensus/tasks/findings/finding.ts';
 import { FindingSet } from '#consensus/tasks/findings/finding-set.ts';
-import { toReleasedLists } from '#consensus/tasks/findings/released-lists.ts';
 import { NO_DAMAGE } from '#consensus/tasks/goal/damage.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import {
   CRITERION_STATUSES,
   type Criterion,
   type CriterionVerdict,
+  type Defect,
   type GoalCheck,
   hasItems,
   isPassing,
@@ -48,10 +49,10 @@ const verdicts = z.array(
 );
 const answerSchema = z.preprocess(withoutNulls, findingFieldsSchema.extend({ criteria: verdicts }));
 
-/** The schema of a tester's structured output. It is open, so that a client does not reject the earlier fields. */
+/** The schema of a tester's structured output. */
 export function checkSchema(goal: RunGoal): JsonSchema {
   const offered = hasItems(goal) ? verdict.extend({ outcome: outcomeSchema.optional() }) : verdict;
-  return z.toJSONSchema(z.looseObject({ criteria: z.array(offered), ...OFFERED_FIELDS }), { target: 'openapi-3.0' });
+  return z.toJSONSchema(z.object({ criteria: z.array(offered), ...OFFERED_FIELDS }), { target: 'openapi-3.0' });
 }
 
 /** The task in the ids of new findings until the log has given them theirs. No task has a space in its id. */
@@ -101,18 +102,20 @@ export function readCheck(
         : read;
     return { id: criterion.id, text: criterion.text, ...said };
   };
-  const { isReleasedFormat, reports: given, unbuilt } = readFindings(data, asked);
-  const reported = withReports(given, asked).all;
+  const given = readFindings(data, asked);
+  const reported = withReports(given, asked);
   const isAccepted = ({ summary }: Finding): boolean => accepted.includes(summary);
   const unasked = reported.filter((one) => asked.isUnasked?.(one) && !isAccepted(one));
   const reports = asAccepted(asRegressions(given, unasked), reported.filter(isAccepted));
   const findings = withReports(reports, asked);
-  const damage = findings.all.filter((one) => isDamage(one) && !isAccepted(one));
+  const damage = findings.filter((one) => isDamage(one) && !isAccepted(one));
+  const unbuilt = data.findings.filter(({ kind }) => kind === 'unbuilt');
   const judged = withDamage([...criteria.map(verdictOn), ...unbuiltVerdicts(unbuilt)], damage, asked);
-  const check = { commit, tree, criteria: judged, ...toReleasedLists(findings, reports) };
-  const outcome = outcomeOf(check, { findings: findings.all, reports });
+  const defects = listDefects(findings);
+  const check = { commit, tree, criteria: judged, ...(defects.length > 0 && { defects }) };
+  const outcome = outcomeOf(check, { findings, reports });
   if (errors.size > 0 && outcome.kind === 'failed') return { errors: [...errors], fallback: outcome };
-  const unanswered = findings.all.filter(
+  const unanswered = findings.filter(
     (one) => isTriedAgain(one) && (one.state.role !== 'tester' || one.state.commit !== commit),
   );
   const omissions = [
@@ -123,18 +126,24 @@ export function readCheck(
       ? []
       : [`${UNQUOTED} ${asData(unasked.map((one) => (one.id.startsWith(UNLOGGED) ? one.summary : one.id)))}`]),
   ];
-  const isComplete = omissions.length === 0 || (isReleasedFormat && !unanswered.some(isDamage));
-  return isComplete || !asked.needsAllAnswers ? outcome : { errors: omissions };
+  return omissions.length === 0 || !asked.needsAllAnswers ? outcome : { errors: omissions };
 }
 
 const UNQUOTED =
   'give each of these behavior changes a "quote" with the exact words of the goal that ask for it, or else the kind "regression":';
 
 /** The findings of a tester after its `reports`. */
-function withReports(reports: readonly FindingReport[], { commit, findings: known, task }: Asked): FindingSet {
+function withReports(reports: readonly FindingReport[], { commit, findings: known, task }: Asked): readonly Finding[] {
   const findings = new FindingSet(known);
   for (const report of withFindingIds(UNLOGGED, reports)) findings.apply(report, { task, role: 'tester', commit });
-  return findings;
+  return findings.all;
+}
+
+/** The most severe of the findings that need repair. */
+function listDefects(findings: readonly Finding[]): readonly Defect[] {
+  return bySeverity(findings.filter(needsRepair))
+    .slice(0, MAX_EVIDENCE_ITEMS)
+    .map(({ evidence = '', summary }) => ({ summary: shortened(summary, MAX_LINE_CHARS), evidence }));
 }
 
 /** The one verdict on the criterion `id`, or what the tester must correct. */

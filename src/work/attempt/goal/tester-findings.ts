@@ -8,84 +8,48 @@ import {
   newFindingSchema,
   reportAnswers,
   reportNewFindings,
-  toReport,
   withoutNulls,
 } from '../../executors/results/finding-answer.ts';
-import {
-  convertReleasedFindings,
-  findingsInLists,
-  type ReleasedFinding,
-  releasedFindingSchema,
-  releasedListsSchema,
-  reportOmissions,
-} from './released-answer.ts';
 
 const mark = {
   fromRepair: z.boolean().describe('True only if a repair since an earlier check has caused it.').optional(),
 };
 const finding = newFindingSchema
   .extend({ kind: z.enum([...ANSWER_KINDS, 'unbuilt']), ...mark })
-  .partial({ kind: true, severity: true });
+  .partial({ severity: true });
 const answer = findingAnswerSchema.extend(mark);
 
-/** The fields that a client's structured output offers. They are open, so that it does not reject a released format. */
-export const OFFERED_FIELDS = {
-  findings: z.array(finding.loose()).optional(),
-  answers: z.array(answer).optional(),
-};
+/** The fields that a client's structured output offers. */
+export const OFFERED_FIELDS = { findings: z.array(finding).optional(), answers: z.array(answer).optional() };
 
-const findingOfAnyFormat = finding
-  .extend(releasedFindingSchema.partial({ status: true }).shape)
-  .extend({ kind: finding.shape.kind.catch(undefined) })
-  .refine(({ kind, status }) => (kind ?? status) !== undefined, {
-    path: ['kind'],
-    message: `expected one of ${ANSWER_KINDS.join(', ')} or unbuilt`,
-  });
+/** A finding as it is accepted. A missing text or an unknown severity is no reason to reject the answer. */
+const givenFinding = finding
+  .partial({ summary: true, evidence: true })
+  .extend({ severity: finding.shape.severity.catch(undefined) });
 
-/** The fields of an answer besides `criteria`, in any format. */
-export const findingFieldsSchema = releasedListsSchema.extend({
-  findings: z.array(z.preprocess(withoutNulls, findingOfAnyFormat)).default([]),
-  answers: z.array(z.preprocess(withoutNulls, answer)).optional(),
+/** The fields of an answer besides `criteria`. Any other is rejected, because it may hold a finding. */
+export const findingFieldsSchema = z.strictObject({
+  findings: z.array(z.preprocess(withoutNulls, givenFinding)).default([]),
+  answers: z.array(z.preprocess(withoutNulls, answer)).default([]),
 });
 
 /** What decides how the findings in an answer are read. */
 export interface FindingContext {
-  /** The commit that is checked. */
-  readonly commit: string;
   /** The findings that the tester may answer. */
   readonly findings: readonly Finding[];
-  /** Whether the tester is a model, and not a program or a function. */
-  readonly isModel: boolean;
   /** Why the tester's answer proves nothing, such as that it ran no command. Undefined if it counts as evidence. */
   readonly whyUnproven: string | undefined;
 }
 
-interface ReadFindings {
-  readonly reports: readonly FindingReport[];
-  readonly unbuilt: readonly ReleasedFinding[];
-  /** Whether the answer has none of the fields that came after release 0.7.0. */
-  readonly isReleasedFormat: boolean;
-}
-
-/** Converts the fields to reports. An answer that proves nothing can only raise suspicions. */
-export function readFindings(fields: z.output<typeof findingFieldsSchema>, context: FindingContext): ReadFindings {
+/** Converts the fields to reports, without the unbuilt parts. An answer that proves nothing can only raise suspicions. */
+export function readFindings(
+  { answers, findings }: z.output<typeof findingFieldsSchema>,
+  context: FindingContext,
+): readonly FindingReport[] {
   const isProven = context.whyUnproven === undefined;
-  const given = isProven ? context.findings : [];
-  const withStatus = [...findingsInLists(fields)];
-  const drafts: DraftReport[] = [];
-  for (const { fromRepair, kind, status, ...one } of fields.findings) {
-    if (kind === 'unbuilt' || status === 'unbuilt') withStatus.push({ ...one, status: 'unbuilt' });
-    else if (status !== undefined) withStatus.push({ ...one, status });
-    else drafts.push({ ...one, kind, is: 'reproduced', isFromRepair: fromRepair || undefined });
-  }
-  const isReleasedFormat = fields.answers === undefined && fields.findings.every(({ status }) => status !== undefined);
-  const converted = convertReleasedFindings(withStatus, given);
-  const raised = [...drafts, ...converted.filter(({ id }) => id === undefined)];
-  const reports = [
-    ...(isReleasedFormat ? reportOmissions(context.findings, context) : []),
-    ...converted.filter(({ id }) => id !== undefined).map(toReport),
-    ...reportAnswers(fields.answers ?? [], given),
-    ...reportNewFindings(isProven ? raised : raised.map((one) => ({ ...one, is: 'suspected' }))),
-  ];
-  return { reports, unbuilt: withStatus.filter(({ status }) => status === 'unbuilt'), isReleasedFormat };
+  const is = isProven ? 'reproduced' : 'suspected';
+  const drafts = findings.flatMap(({ fromRepair, kind, ...one }): readonly DraftReport[] =>
+    kind === 'unbuilt' ? [] : [{ ...one, kind, is, isFromRepair: fromRepair || undefined }],
+  );
+  return [...reportAnswers(answers, isProven ? context.findings : []), ...reportNewFindings(drafts)];
 }

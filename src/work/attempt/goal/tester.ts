@@ -67,7 +67,7 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
       answers += 1;
       const needsAllAnswers = isModel && hasExecuted && answers === 1;
       const task = bareId(setting.record.id);
-      return readCheck(answer, { ...setting, ...share, isModel, isUnasked, needsAllAnswers, task, whyUnproven });
+      return readCheck(answer, { ...setting, ...share, isUnasked, needsAllAnswers, task, whyUnproven });
     },
   };
 }

@@ -6,7 +6,7 @@ import { unbuiltId } from '#consensus/tasks/goal/verdict.ts';
 
 /** An unmet verdict for each reported part. Unlike a defect, it needs no evidence, because there is nothing to run. */
 export function unbuiltVerdicts(
-  findings: readonly { readonly summary: string; readonly evidence?: string | null | undefined }[],
+  findings: readonly { readonly summary?: string | undefined; readonly evidence?: string | undefined }[],
 ): readonly CriterionVerdict[] {
   const parts = new Map(findings.map(({ evidence, summary }) => [oneLine(summary || evidence || ''), evidence ?? '']));
   parts.delete('');

@@ -10,7 +10,7 @@ import { TestRepository } from '../../../support/worktree/repository.ts';
 
 const pathIn = ({ worktree }: Assignment, name: string): string => join(worktree?.path ?? '/nonexistent', name);
 
-const DEFECTS = [{ summary: 'No default.', evidence: 'ran it' }];
+const DEFECTS = [{ kind: 'defect', summary: 'No default.', evidence: 'ran it' }];
 
 /** The answer of a tester who gives the only criterion this status. */
 function verdict({ prompt = '' }: Assignment, status: string, more: object = {}): string {
@@ -63,7 +63,7 @@ test('a repair that breaks a criterion is kept on its branch, and the rest lands
     prompts.push(assignment.prompt ?? '');
     const status = existsSync(pathIn(assignment, 'connect.txt')) ? 'unmet' : 'met';
     if (assignment.taskId === 'check') repository.commit({ 'mine.txt': 'mine\n' });
-    return verdict(assignment, status, { defects: DEFECTS });
+    return verdict(assignment, status, { findings: DEFECTS });
   };
   for (const id of ['check', 'check-2', 'check-3']) project.work.set(id, tester);
   const report = await project.run(writePlan());
@@ -76,7 +76,7 @@ test('a repair that breaks a criterion is kept on its branch, and the rest lands
 
 test('the advice to land a run that has stopped during a repair names that repair', async () => {
   const { project, writePlan } = await openGoal();
-  project.work.set('check', (assignment) => verdict(assignment, 'met', { defects: DEFECTS }));
+  project.work.set('check', (assignment) => verdict(assignment, 'met', { findings: DEFECTS }));
   const checking = project.hold('check-2');
   const host = await project.host(await project.plan(writePlan()));
   await checking;

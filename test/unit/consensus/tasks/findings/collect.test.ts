@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { needsRepair } from '#consensus/tasks/findings/finding.ts';
 import { FindingSet } from '#consensus/tasks/findings/finding-set.ts';
@@ -7,7 +8,6 @@ import { reportOfConcern } from '#consensus/tasks/findings/reports.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
 
-const RELEASED = { summary: 'Lost', evidence: 'try Lost', status: 'defect' };
 const QUOTE = '**C1** … holds';
 const said = (state, id = 'check#1') => ({ answers: [{ id, state }] });
 
@@ -29,7 +29,7 @@ test('a concern stays one record from its author to its repair, and its duplicat
   const log = new CheckedLog({ concerns: ['[defect, low] Slow.', 'Not fast.'] });
   const shown = { id: 'a#1', state: 'reproduced', kind: 'regression', severity: 'high', evidence: 'time it', of: null };
   log.answer({ answers: [shown, { id: 'a#2', state: 'duplicate', of: 'a#1' }, { id: 'b#1', state: 'absent' }] });
-  expect(log.goal.check.defects).toEqual([{ summary: 'Slow.', evidence: 'time it', concerns: ['a#1', 'a#2'] }]);
+  expect(log.goal.check.defects).toEqual([{ summary: 'Slow.', evidence: 'time it' }]);
   log.repair().answer({ answers: [{ id: 'a#1', state: 'repaired', evidence: 'fine now' }] });
   expect(log.findings).toMatchObject([
     {
@@ -42,7 +42,6 @@ test('a concern stays one record from its author to its repair, and its duplicat
     },
     { id: 'a#2', state: { is: 'duplicate', of: 'a#1' } },
   ]);
-  expect(log.goal.check.resolvedConcerns).toEqual(['a#1', 'a#2']);
 });
 
 test('a tester that is silent about a defect is asked once more, and the defect stays', () => {
@@ -52,17 +51,22 @@ test('a tester that is silent about a defect is asked once more, and the defect 
   expect([log.findingStates, log.goal.check.defects.length]).toEqual([{ 'check#1': 'reproduced' }, 1]);
 });
 
-test.each([10, 11])(
-  'at level %i, a defect that a released answer omits is not reported again, and is tried again',
-  (level) => {
-    const log = new CheckedLog({ level });
-    log.answer({ unmet: ['c1', 'c2'], findings: [RELEASED] });
-    log.repair().answer({ unmet: ['c1'] });
-    expect([log.findingStates, log.goal.check.defects]).toEqual([{ 'check#1': 'not-reported-again' }, undefined]);
-    expect(log.repair().answer({ findings: [RELEASED] }).message).toMatch(/BEGIN defects.*\n- check#1: Lost/);
-    expect(log.findingStates).toEqual({ 'check#1': 'reproduced', 'check-3#1': 'duplicate' });
-  },
-);
+/** A check of an old log, which has the list `defects` and no findings. It leaves two criteria unmet. */
+function listLostDefect(log: CheckedLog): void {
+  const { check, ...result } = log.verdicts(2);
+  const defects = [{ summary: 'Lost', evidence: 'try Lost' }];
+  log.stop(log.addCheck(), { code: 'GOAL_UNMET', result: { ...result, check: { ...check, defects } } });
+}
+
+test('a defect that a later check of an old log omits is not reported again, and is tried again', () => {
+  const log = new CheckedLog({ level: 10 });
+  listLostDefect(log);
+  log.repair().check(1);
+  expect([log.findingStates, log.goal.check.defects]).toEqual([{ 'check#1': 'not-reported-again' }, undefined]);
+  log.upgrade(LATEST_LEVEL);
+  expect(log.repair().answer({ findings: [found('Lost')] }).message).toMatch(/BEGIN defects.*\n- check#1: Lost/);
+  expect(log.findingStates).toEqual({ 'check#1': 'reproduced', 'check-3#1': 'duplicate' });
+});
 
 test('a later tester gets a repaired defect with its command, and can open it again', () => {
   const log = new CheckedLog();
@@ -78,8 +82,8 @@ test('findings keep their ids through an upgrade and through an attempt without 
   const log = new CheckedLog({ level: 10 });
   const retry = () => log.ok({ kind: 'retry', taskId: 'r/check' });
   log.resume({ planner: undefined });
-  log.answer({ unmet: ['c1'], findings: [RELEASED] });
-  log.ok({ kind: 'raise-level', level: 11 });
+  listLostDefect(log);
+  log.upgrade(LATEST_LEVEL);
   retry();
   log.answer({ unmet: ['c1'], findings: [found('Other')] }, 'check');
   retry();
@@ -93,7 +97,6 @@ test('findings keep their ids through an upgrade and through an attempt without 
 test.each([
   { kind: 'regression', severity: 'low' },
   { kind: 'regression', severity: 'medium', planner: 'queued' },
-  { kind: 'defect', severity: 'low', status: 'defect', planner: 'queued' },
   { kind: 'defect', severity: 'medium', planner: 'queued' },
   { kind: 'defect', severity: 'high', evidence: '' },
   { kind: 'defect', severity: 'low' },

@@ -136,8 +136,8 @@ test.each([
   { why: 'a model says that it is repaired', fields: REPAIRED, lands: true },
   { why: 'a model does not answer it', fields: { answers: [] }, isAsked: true, lands: false },
   { why: 'a model gives no list of answers', fields: {}, isAsked: true, lands: false },
-  { why: 'a program no longer lists it', executor: 'program', fields: {}, lands: true },
-  { why: 'a program omits it on the same commit', executor: 'program', fields: {}, isSame: true, lands: false },
+  { why: 'a program answers that it is repaired', executor: 'program', fields: REPAIRED, lands: true },
+  { why: 'a program does not answer it', executor: 'program', fields: {}, lands: false },
   { why: 'a model calls it repaired on the same commit', fields: REPAIRED, isSame: true, lands: false },
 ])('after a repair, $why', ({ executor, fields, isAsked = false, isSame, lands }) => {
   const night = new Night();

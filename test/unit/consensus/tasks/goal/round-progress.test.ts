@@ -49,22 +49,15 @@ test.each(['xyz', 'yzx', 'zxy'])('unmet areas share one repair, and all are chec
   expect([log.goal?.rounds, log.testerStates]).toEqual([2, ['completed', 'completed', 'parked']]);
 });
 
-test('each area adds up to 20 defects to one list, and a concern counts once', () => {
+test('each area adds up to 20 defects to one list, which has each once', () => {
   const log = new AreaLog();
   const twenty = (area: string) => Array.from({ length: 20 }, (_, at) => defect(`${area}${at}`));
-  log.report('x', 'met', { defects: twenty('x'), resolvedConcerns: ['a#1', 'a#2', 'a#3'], uncovered: ['slow'] });
-  log.report('y', 'met', { defects: twenty('y'), confirmedConcerns: [['a#1'], ['a#2']], uncovered: ['slow'] });
-  const severities = [{ finding: 'x0', severity: 'high' }];
-  log.report('z', 'met', { severities, defects: [defect('x0', { evidence: 'saw it', concerns: ['a#1'] })] });
+  log.report('x', 'met', { defects: twenty('x') });
+  log.report('y', 'met', { defects: twenty('y') });
+  log.report('z', 'met', { defects: [defect('x0', { evidence: 'saw it' })] });
   const { check, isInRepair } = log.goal ?? {};
   expect([isInRepair, check?.defects?.length]).toEqual([true, 40]);
-  expect(check?.defects?.[0]).toEqual({ summary: 'x0', evidence: 'ran it\nsaw it', concerns: ['a#1'] });
-  expect(check).toMatchObject({
-    severities,
-    confirmedConcerns: [['a#2']],
-    resolvedConcerns: ['a#3'],
-    uncovered: ['slow'],
-  });
+  expect(check?.defects?.[0]).toEqual({ summary: 'x0', evidence: 'ran it\nsaw it' });
 });
 
 test.each(['met', 'unmet'])('a repair of defects stays only if every area passes: one is %s', (status) => {

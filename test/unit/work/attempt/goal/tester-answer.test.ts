@@ -6,7 +6,6 @@ import { keptAnswer } from '#work/executors/results/agent-result.ts';
 const CHECK_SCHEMA = checkSchema({ criteria: [] });
 
 const AUTHOR = { id: 'x', result: { concerns: ['slow'] } };
-const after = (check) => collectFindings([AUTHOR, { id: 'check', submittedIndex: 1, result: { check } }]);
 
 const ASKED = {
   id: 'f00',
@@ -14,95 +13,69 @@ const ASKED = {
   tree: 't',
   criteria: [{ id: 'a', text: 'It works.' }],
   task: 'check',
-  isModel: true,
   findings: collectFindings([AUTHOR]),
   whyUnproven: undefined,
 } as const;
 const MET = { id: 'a', status: 'met', evidence: 'ran it' };
 const line = (...criteria: readonly object[]): string => `VERDICT f00: ${JSON.stringify({ criteria })}`;
 
-test('only known criteria and concerns are reported, with the text of the plan', () => {
+const SLOW = { summary: 'It is slow.', evidence: 'ran it' };
+const read = (fields: object, asked = {}) =>
+  readCheck({ output: '', structured: { criteria: [MET], ...fields } }, { ...ASKED, ...asked });
+
+test('only known criteria and findings are reported, with the text of the plan', () => {
   const criteria = [
     { ...MET, text: 'Anything.' },
     { ...MET, id: 'b' },
   ];
-  const structured = { criteria, uncovered: ['docs', ' '], resolvedConcerns: ['x#1', 'y#1'] };
-  expect(readCheck({ output: '', structured }, ASKED)).toMatchObject({
+  const answers = ['x#1', 'y#1'].map((id) => ({ id, state: 'absent' }));
+  const findings = [{ summary: 'docs', kind: 'older-fault' }];
+  expect(read({ criteria, answers, findings })).toMatchObject({
     kind: 'completed',
     output: 'a: met\n  ran it\nnot covered by a criterion: docs',
-    result: { check: { criteria: [{ ...MET, text: 'It works.' }], uncovered: ['docs'], resolvedConcerns: ['x#1'] } },
+    result: {
+      check: { criteria: [{ ...MET, text: 'It works.' }] },
+      findings: [{ id: 'x#1', is: 'absent' }, { summary: 'docs' }],
+    },
   });
 });
 
-const SLOW = { summary: 'It is slow.', evidence: 'ran it' };
-const NOTHING = { uncovered: [], resolvedConcerns: [] };
-
 test.each([
-  { why: 'a defect', findings: [{ ...SLOW, status: 'defect' }], lists: { defects: [SLOW] } },
+  { why: 'a new defect', fields: { findings: [{ ...SLOW, kind: 'defect' }] }, defects: [SLOW] },
   {
     why: 'a concern that is a defect',
-    findings: [{ ...SLOW, status: 'defect', concerns: ['x#1'] }],
-    lists: { defects: [{ ...SLOW, concerns: ['x#1'] }] },
+    fields: { answers: [{ id: 'x#1', state: 'reproduced', kind: 'defect', evidence: 'ran it' }] },
+    defects: [{ ...SLOW, summary: 'slow' }],
   },
-  {
-    why: 'a problem outside the goal',
-    findings: [{ ...SLOW, status: 'outside-goal', concerns: ['unknown#1'] }],
-    lists: { uncovered: ['It is slow.\nran it'] },
-  },
-  {
-    why: 'a concern outside the goal',
-    findings: [{ ...SLOW, status: 'outside-goal', concerns: ['x#1'] }],
-    lists: { confirmedConcerns: [['x#1']] },
-  },
-  {
-    why: 'a resolved concern',
-    findings: [{ status: 'resolved', concerns: ['x#1'] }],
-    lists: { resolvedConcerns: ['x#1'] },
-  },
-  {
-    why: 'a concern with two findings, as the worse one',
-    findings: ['resolved', 'defect'].map((status) => ({ ...SLOW, status, concerns: ['x#1'] })),
-    lists: { defects: [{ ...SLOW, concerns: ['x#1'] }] },
-  },
-])('the findings report $why', ({ findings, lists }) => {
-  const criteria = [{ ...ASKED.criteria[0], coveredBy: ['x'] }];
-  const { result } = readCheck({ output: '', structured: { criteria: [MET], findings } }, { ...ASKED, criteria });
-  const verdicts = [{ ...MET, text: 'It works.' }];
-  expect(result.check).toEqual({ commit: 'c', tree: 't', criteria: verdicts, ...NOTHING, ...lists });
+  { why: 'no older fault', fields: { findings: [{ ...SLOW, kind: 'older-fault' }] } },
+  { why: 'no defect without evidence', fields: { findings: [{ summary: 'A guess.', kind: 'defect' }] } },
+  { why: 'nothing for the minimal answer', fields: {} },
+])('the defects of a check have $why', ({ defects, fields }) => {
+  const criteria = [{ ...MET, text: 'It works.' }];
+  expect(read(fields).result.check).toEqual({ commit: 'c', tree: 't', criteria, defects });
 });
 
-test('in the fields of earlier releases, defects are merged by summary, need evidence, and take their concerns with them', () => {
-  const findings = ['x#1', 'x#2', 'x#3', 'x#4'].map((id) => ({ ...ASKED.findings[0], id }));
-  const structured = {
-    criteria: [MET],
-    defects: [
-      { summary: 'No default.', evidence: 'ran it', concerns: ['x#1', 'y#1'] },
-      { summary: 'No default.', evidence: 'ran it again' },
-      { summary: 'A guess.' },
-    ],
-    confirmedConcerns: [['x#1', 'x#2', 'x#3'], 'x#4'],
-    resolvedConcerns: ['x#1', 'x#4'],
-  };
-  const check = {
-    defects: [{ summary: 'No default.', evidence: 'ran it\nran it again', concerns: ['x#1'] }],
-    uncovered: ['A guess.'],
-    confirmedConcerns: [['x#2', 'x#3'], ['x#4']],
-    resolvedConcerns: [],
-  };
-  expect(readCheck({ output: '', structured }, { ...ASKED, findings })).toMatchObject({
+test.each([
+  { why: 'a list of defects', fields: { defects: [SLOW] }, error: /^verdict: .*"defects"/ },
+  { why: 'a finding without a kind', fields: { findings: [{ ...SLOW, status: 'defect' }] }, error: /kind: .*"defect"/ },
+])('$why is rejected, so that no finding is lost', ({ error, fields }) => {
+  expect(read(fields)).toEqual({ errors: [expect.stringMatching(error)] });
+});
+
+test('the minimal answer leaves an earlier defect open', () => {
+  const state = { is: 'reproduced', task: 'check', role: 'tester', commit: 'b' };
+  const findings = [{ ...SLOW, id: 'check#1', kind: 'defect', severity: 'medium', raisedBy: state, state }];
+  expect(read({}, { findings })).toMatchObject({
     kind: 'completed',
-    result: { summary: '1 of 1 criteria met, but with 1 defect', check },
+    result: { findings: [], check: { defects: [SLOW] } },
   });
 });
 
 test('the report says what the limits have cut', () => {
-  const uncovered = Array.from({ length: 25 }, (_, at) => `gap ${at}`);
-  const structured = { criteria: [{ ...MET, evidence: 'x'.repeat(3_000) }], uncovered };
-  const check = {
-    criteria: [{ evidence: `${'x'.repeat(2_047)}…` }],
-    uncovered: [...uncovered.slice(0, 19), '6 more findings were omitted'],
-  };
-  expect(readCheck({ output: '', structured }, ASKED)).toMatchObject({ result: { check } });
+  const findings = Array.from({ length: 65 }, (_, at) => ({ summary: `fault ${at}`, kind: 'older-fault' }));
+  const { result } = read({ criteria: [{ ...MET, evidence: 'x'.repeat(3_000) }], findings });
+  expect(result.check.criteria).toMatchObject([{ evidence: `${'x'.repeat(2_047)}…` }]);
+  expect(result.findings.at(-1).summary).toBe('6 more findings were omitted');
 });
 
 test('a verdict may have evidence of full size for the most criteria', () => {
@@ -140,47 +113,26 @@ test.each([
 
 test('the schema offers findings and answers, and suits strict structured output', () => {
   expect(Object.keys(CHECK_SCHEMA.properties)).toEqual(['criteria', 'findings', 'answers']);
-  expect(CHECK_SCHEMA.additionalProperties).not.toBe(false);
   expect(CHECK_SCHEMA).toMatchObject({
+    additionalProperties: false,
     required: ['criteria'],
     properties: {
       criteria: { items: { additionalProperties: false, required: ['id', 'status', 'evidence'] } },
-      findings: { items: { required: ['summary', 'evidence'] } },
+      findings: { items: { additionalProperties: false, required: ['summary', 'evidence', 'kind'] } },
       answers: { items: { additionalProperties: false, required: ['id', 'state'] } },
     },
   });
 });
 
-const checkWith = (findings, asked = {}) =>
-  readCheck({ output: '', structured: { criteria: [{ ...MET, status: 'blocked' }], findings } }, { ...ASKED, ...asked })
-    .result.check;
-
 test('the limit of defects keeps the serious ones, and an unknown severity counts as none', () => {
-  const defect = (summary, severity) => ({ summary, severity, evidence: 'ran it', status: 'defect' });
+  const defect = (summary, severity) => ({ summary, severity, evidence: 'ran it', kind: 'defect' });
   const many = Array.from({ length: 20 }, (_, at) => defect(`d${at}`, 'major'));
-  const { defects, severities, uncovered } = checkWith([...many, defect('loses data', 'high')]);
-  expect([defects[0].summary, uncovered]).toEqual(['loses data', ['d19\nran it']]);
-  expect(severities).toEqual([{ finding: 'loses data', severity: 'high' }]);
+  const { check, findings } = read({ findings: [...many, defect('loses data', 'high')] }).result;
+  expect([check.defects.length, check.defects[0].summary]).toEqual([20, 'loses data']);
+  expect(findings.flatMap(({ severity }) => severity ?? [])).toEqual(['high']);
 });
 
-const CORNER = { summary: 'Corner', evidence: 'ran it', status: 'outside-goal', severity: 'low' };
-const RESOLVED = { status: 'resolved', concerns: ['check#1'] };
-
-test.each([
-  { why: 'stays if it is not mentioned', findings: [], uncovered: ['Corner\nran it'] },
-  { why: 'goes if it is resolved', findings: [RESOLVED], uncovered: [] },
-  { why: 'stays if nothing was executed', findings: [RESOLVED], whyUnproven: 'idle', uncovered: ['Corner\nran it'] },
-  { why: 'appears once if it is repeated', findings: [{ ...CORNER, evidence: 'again' }], uncovered: ['Corner\nagain'] },
-])('a finding of the earlier check $why', ({ findings, uncovered, whyUnproven }) => {
-  const earlier = after(checkWith([CORNER]));
-  expect(checkWith(findings, { findings: earlier, whyUnproven }).uncovered).toEqual(uncovered);
-});
-
-test('a later check keeps confirmed concerns and severities', () => {
-  const first = checkWith([CORNER, { ...CORNER, summary: 'Slow', severity: 'high', concerns: ['x#1'] }]);
-  expect(first.severities).toEqual([
-    { finding: 'x#1', severity: 'high' },
-    { finding: 'Corner', severity: 'low' },
-  ]);
-  expect(checkWith([], { findings: after(first) })).toEqual(first);
+test('an answer of a tester that has run nothing closes no finding', () => {
+  const fields = { criteria: [{ ...MET, status: 'blocked' }], answers: [{ id: 'x#1', state: 'absent' }] };
+  expect(read(fields, { whyUnproven: 'idle' }).result.findings).toEqual([]);
 });

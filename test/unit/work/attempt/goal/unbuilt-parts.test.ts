@@ -10,11 +10,11 @@ import { CommandWatch } from '#work/executors/calls/command-watch.ts';
 import { AreaLog } from '../../../../support/tasks/area-log.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 
-const FEED = { status: 'unbuilt', summary: 'The feed.', evidence: 'no feed.xml' };
+const FEED = { kind: 'unbuilt', summary: 'The feed.', evidence: 'no feed.xml' };
 
 function mergedRun(goal = {}): GoalLog {
   const log = new GoalLog();
-  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
+  log.upgrade(LATEST_LEVEL);
   log.resume({ text: 'Add pages and a feed.', ...goal });
   log.work('pages');
   return log;
@@ -57,7 +57,7 @@ test('an unbuilt part is repaired and checked again, by agents that have the who
   expect(message).toContain('unbuilt 1 (unmet): The feed.');
   log.propose('feed');
   log.work('feed');
-  expect(check(log, []).message).toMatch(/BEGIN unbuilt parts.*\nThe feed\./);
+  expect(check(log, [])).toMatch(/BEGIN unbuilt parts.*\nThe feed\./);
   expect([log.goal?.status, log.close()]).toEqual(['met', 'landing']);
   expect(problemsIn(log)).toEqual([]);
 });
@@ -95,22 +95,23 @@ test('a part that is found after a repair of defects does not let the earlier re
 
 test.each([0, 2])('a part that tester %i of three reports counts for the round', (finder) => {
   const log = new AreaLog();
+  log.upgrade(LATEST_LEVEL);
   for (const [at, { id }] of log.testers.entries()) check(log, at === finder ? [FEED] : [], id.slice('r/'.length));
   expect([log.goal?.status, log.goal?.criteria.length, log.states.replan]).toEqual(['unmet', 6, 'queued']);
   log.propose('feed');
   log.work('feed');
-  const messages = log.addRound().map((name) => check(log, [], name).message);
+  const messages = log.addRound().map((name) => check(log, [], name));
   expect(messages.findIndex((text) => text.includes('BEGIN unbuilt parts'))).toBe(finder);
   expect(log.goal?.status).toBe('met');
 });
 
 test('the tester is told what the user has dropped, and the report does not call that built', () => {
   const log = mergedRun();
-  expect(check(log, [FEED]).message).not.toContain('dropped tasks');
+  expect(check(log, [FEED])).not.toContain('dropped tasks');
   log.propose('other', { id: 'feed', prompt: 'Write the feed.' });
   log.ok({ kind: 'cancel', taskId: 'r/feed' });
   log.work('other');
-  expect(check(log, []).message).toMatch(/BEGIN dropped tasks.*\nFix\nWrite the feed\.\n=/);
+  expect(check(log, [])).toMatch(/BEGIN dropped tasks.*\nFix\nWrite the feed\.\n=/);
   expect(problemsIn(log)).toEqual([]);
 });
 
