@@ -47,8 +47,7 @@ export function statusOf(card: Card, now: number): Status {
 
 function activeStatusOf({ column, phase, reason }: Card): Status {
   if (reason === WAITING_FOR_TURN) return { kind: 'waiting', label: 'Waiting to verify' };
-  if (column === 'at-work') return { kind: 'running', label: PHASES[phase ?? 'working'] };
-  return { kind: 'merging', label: phase === null || phase === 'working' ? 'Merging' : PHASES[phase] };
+  return { kind: column === 'at-work' ? 'running' : 'merging', label: PHASES[phase ?? 'working'] };
 }
 
 function queuedStatusOf({ state, waitsFor, waitsUntil }: Card, now: number): Status {

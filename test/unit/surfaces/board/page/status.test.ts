@@ -13,7 +13,6 @@ test.each<{ why: string; task: Partial<Card>; label: string }>([
   { why: 'is past its backoff', task: { waitsUntil: 9 }, label: 'Ready' },
   { why: 'is being reviewed', task: { column: 'at-work', phase: 'review' }, label: 'In review' },
   { why: 'waits for its turn', task: { column: 'merging', reason: WAITING_FOR_TURN }, label: 'Waiting to verify' },
-  { why: 'holds the merge lock of an older swarm', task: { column: 'merging' }, label: 'Merging' },
   { why: 'has failed in a run', task: { column: 'needs-you', state: 'failed' }, label: 'Failed' },
   { why: 'had changes', task: { column: 'done', state: 'completed', branch: 'b' }, label: 'Merged' },
   { why: 'had none', task: { column: 'done', state: 'completed' }, label: 'Completed' },
