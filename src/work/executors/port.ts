@@ -25,7 +25,7 @@ export interface SavedTurn {
   readonly usage: Usage;
   /** When loading: what this attempt has used since the turn in calls outside of its conversation. */
   readonly spentAside?: Usage;
-  /** Executor-specific data, possibly written by another release. At most `MAX_BLOB_BYTES`. */
+  /** Executor-specific data, possibly written by an earlier release. At most `MAX_BLOB_BYTES`. */
   readonly state: Uint8Array;
 }
 

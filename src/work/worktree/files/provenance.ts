@@ -27,8 +27,8 @@ const entrySchema = z.object({
   stamp: z.string().optional(),
   hash: z.string().optional(),
   /**
-   * `FileState.writeStamp` of a file that a hook of the client wrote. Its `writer` is `setup`, so earlier releases also
-   * archive it instead of committing it.
+   * `FileState.writeStamp` of a file that a hook of the client wrote. Its `writer` is `setup`, so it is archived
+   * instead of committed.
    */
   hookStamp: z.string().optional(),
 });

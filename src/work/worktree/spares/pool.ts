@@ -115,8 +115,8 @@ export function runsWithSpares(repository: string): readonly string[] {
 }
 
 /**
- * The directory with the records of a run's spares. It is apart from the records of worktrees, where older releases
- * would take spares for tasks.
+ * The directory with the records of a run's spares. It is apart from the records of worktrees, which belong
+ * to tasks.
  */
 export function poolOf({ repository, run }: Run): string {
   return join(poolsOf(repository), refName(run));

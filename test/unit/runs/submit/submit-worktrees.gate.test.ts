@@ -11,7 +11,7 @@ import { TestRepository } from '../../../support/worktree/repository.ts';
 
 const RESULT = 'raft/tasks/result';
 
-/** `answers`: by kind of query. Any other query fails the test, as it would fail on an older release. */
+/** `answers`: by kind of query. Any other query fails the test. */
 function openResult(answers: Readonly<Record<string, unknown>>) {
   const repository = new TestRepository();
   const first = repository.commit({ 'base.txt': 'base\n' });
@@ -27,19 +27,11 @@ function openResult(answers: Readonly<Record<string, unknown>>) {
   return { first, plan, repository };
 }
 
-test('below log level 6, the result follows HEAD as before, and history and batch are rejected', async () => {
-  const { plan, repository } = openResult({ overview: { level: 5 } });
-  const base = repository.commit({ 'new.txt': 'new\n' });
-  await expect(plan({ merging: { batch: 1 } })).rejects.toThrow('`batch` requires log level 6');
-  expect((await plan()).place).toEqual({ run: 'tasks', base });
-  expect(repository.git('rev-parse', RESULT)).toBe(base);
-});
-
 test.each([
   { why: 'stays while it has a merge queue', queue: { requests: [] }, moves: false },
   { why: 'starts again without one', queue: null, moves: true },
 ])('a result that HEAD contains $why, also in the remote', async ({ moves, queue }) => {
-  const { first, plan, repository } = openResult({ overview: { level: 6 }, queue, tasks: [] });
+  const { first, plan, repository } = openResult({ queue, tasks: [] });
   const remote = join(repository.folder, 'remote.git');
   repository.git('clone', '--quiet', '--bare', '.', remote);
   repository.git('remote', 'add', 'origin', remote);

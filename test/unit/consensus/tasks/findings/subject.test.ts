@@ -67,12 +67,11 @@ test.each([
   { quote: 'reject a name with a slash', kind: 'behavior-change', errors: 0 },
   { quote: 'Reject a name with a space', kind: 'regression', errors: 1 },
   { quote: undefined, kind: 'regression', errors: 1 },
-  { quote: undefined, level: 13, kind: 'behavior-change', errors: 0 },
-])('a behavior change with the quote $quote is a $kind', ({ errors, kind, level = 14, quote }) => {
-  const log = backlog({ level, concerns: ['[behavior-change, low] Some names are rejected.'] });
+])('a behavior change with the quote $quote is a $kind', ({ errors, kind, quote }) => {
+  const log = backlog({ concerns: ['[behavior-change, low] Some names are rejected.'] });
   const said = log.answer({ answers: [{ id: 'a#1', state: 'reproduced', evidence: 'try it', quote }] });
   expect([log.findings[0].kind, said.errors?.length ?? 0]).toEqual([kind, errors]);
-  expect(said.message.includes('BEGIN behavior changes')).toBe(level === 14);
+  expect(said.message).toContain('BEGIN behavior changes');
 });
 
 test.each([

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { AttemptCapacity } from '#work/attempt/lease/capacity.ts';
 import type { QueueLog } from '#work/merge-queue/port.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
@@ -9,7 +10,7 @@ test.each([
   { why: 'stays while it is busy', order: ['checks'], use: 'checks' },
 ])('during checks without a model, the agent $why', async ({ order, use }) => {
   const log = new MergeLog('a');
-  log.ok({ kind: 'raise-level', level: 7 });
+  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   const capacity = new AttemptCapacity({
     claim: log.held('a'),
     log: { execute: async (command) => log.ok(command) } as QueueLog,

@@ -74,6 +74,7 @@ async function employ(
   { clock = systemClock, onAsked = () => undefined }: { clock?: Clock; onAsked?(kind: string): void } = {},
 ) {
   const log = new Log();
+  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   const asked: TaskCommand[] = [];
   let onCompleted = (): void => undefined;
   const completed = new Promise<void>((resolve) => {
@@ -136,7 +137,6 @@ test('a task that a stopping worker hands back is not assigned to it again', asy
       if (kind === 'unregister') planned = log.machine.plan(log.at);
     },
   });
-  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   assign('a');
   await worker.leave();
   expect(planned).toEqual([]);
@@ -196,7 +196,6 @@ test('an instance begins the task that came with the end of the last one, withou
     begun.push(id);
     return DONE;
   });
-  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   log.submit('b', 'c');
   assign('a');
   await vi.waitFor(() => expect(log.state('c')).toBe('completed'));
@@ -214,7 +213,6 @@ test('an instance that heard late of its next task asks whether it still has it'
       if (kind === 'complete') ask();
     },
   });
-  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
   log.submit('b');
   ask = () => {
     sleptMs += 60_000;
