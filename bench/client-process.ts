@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { clusterId, nodeId } from '#base/values/ids.ts';
 import { openClientLink } from '#consensus/transport/client-link.ts';
+import { RELEASE } from '#swarm/client/release.ts';
 import { endWithParent } from './children.ts';
 import { ENTRY_BYTES, measureLoad } from './load.ts';
 
@@ -15,6 +16,7 @@ const link = await openClientLink({
     nodeId: nodeId('bench-client'),
     token: 'bench',
     version: 'bench',
+    ...RELEASE,
     nonce: randomUUID(),
   },
 });

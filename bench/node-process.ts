@@ -10,6 +10,7 @@ import { raftConfig } from '#consensus/raft/config.ts';
 import { openWal } from '#consensus/storage/wal.ts';
 import { STATUS_ERROR, STATUS_OK } from '#consensus/transport/client-codec.ts';
 import { openTransportServer } from '#consensus/transport/server.ts';
+import { RELEASE } from '#swarm/client/release.ts';
 import { findEndpoint, publishEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { endWithParent } from './children.ts';
 
@@ -26,6 +27,7 @@ const identity = {
   nodeId: nodeId(id),
   token: 'bench',
   version: 'bench',
+  ...RELEASE,
   nonce: randomUUID(),
 };
 const storage = await openWal({

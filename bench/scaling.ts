@@ -58,7 +58,7 @@ async function ownEngine(count: number): Promise<Engine> {
         ? await openWal({ folder: join(root, id), clusterId: cluster, nodeId: id })
         : openMemoryStorage(new MemoryDisk());
       const server = await openTransportServer({
-        identity: { clusterId: cluster, nodeId: id, token: 'bench', version: 'bench', nonce: id },
+        identity: { clusterId: cluster, nodeId: id, token: 'bench', version: 'bench', level: 1, nonce: id },
         host: '127.0.0.1',
         port: 0,
         random: Math.random,
@@ -126,6 +126,7 @@ async function serve({ id, ...log }: { id: string; propose: ReplicatedLog<number
       nodeId: nodeId(id),
       token: 'bench',
       version: 'bench',
+      level: 1,
       nonce: `server ${id}`,
     },
     host: '127.0.0.1',
@@ -158,7 +159,14 @@ async function connect(members: readonly Member[], count: number): Promise<reado
   return Promise.all(
     Array.from({ length: count }, async (_, at): Promise<Send> => {
       const name = nodeId(`client-${at}`);
-      const identity = { clusterId: clusterId('bench'), nodeId: name, token: 'bench', version: 'bench', nonce: name };
+      const identity = {
+        clusterId: clusterId('bench'),
+        nodeId: name,
+        token: 'bench',
+        version: 'bench',
+        level: 1,
+        nonce: name,
+      };
       const link = await openClientLink({ url: urls[at % urls.length] ?? '', identity });
       return (entry, done) => link.request(1, entry, (status) => done(status === STATUS_OK));
     }),

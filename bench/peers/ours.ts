@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { clusterId, nodeId } from '#base/values/ids.ts';
 import { openClientLink } from '#consensus/transport/client-link.ts';
+import { RELEASE } from '#swarm/client/release.ts';
 import { startBenchChild } from '../children.ts';
 import { Service } from '../soak/service.ts';
 import type { Peer } from './peer.ts';
@@ -40,6 +41,7 @@ export const log: Peer = {
         nodeId: nodeId('bench-client'),
         token: 'bench',
         version: 'bench',
+        ...RELEASE,
         nonce: randomUUID(),
       },
     });

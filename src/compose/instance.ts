@@ -5,7 +5,6 @@ import { isReplacedFile, watchDirectory } from '#base/shell/file-identity.ts';
 import { stateAround } from '#base/state/user-folder.ts';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
 import { openTransportServer } from '#consensus/transport/server.ts';
@@ -19,6 +18,7 @@ import { createPerformanceBenchmarker } from '#siblings/performance-benchmarker/
 import { createQuorumManager, refuseQuorumRequests } from '#siblings/quorum-manager/plugin.ts';
 import { monitorPeers } from '#siblings/security-manager/peer-monitor.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
+import { RELEASE } from '#swarm/client/release.ts';
 import { AttemptHistory } from '#swarm/data-dir/attempt-history.ts';
 import { BlobStore } from '#swarm/data-dir/blob-store.ts';
 import { registryIn } from '#swarm/data-dir/endpoints.ts';
@@ -228,18 +228,17 @@ interface ServerParts extends Awaited<ReturnType<typeof openState>> {
 /** Listens for connections from other members and from clients. */
 async function openServer(
   { onTrouble, version }: ComposeOptions,
-  { addresses, instance, life, machine, member, memberId, metrics, onClient, roster, security }: ServerParts,
+  { addresses, instance, life, member, memberId, metrics, onClient, roster, security }: ServerParts,
 ): ReturnType<typeof openTransportServer> {
   const clusterId = roster.clusterId as ClusterId;
   const { credentials, links, token } = security;
   const server = await openTransportServer({
-    identity: { nodeId: memberId, clusterId, version, token, level: LATEST_LEVEL, nonce: life },
+    identity: { ...RELEASE, nodeId: memberId, clusterId, version, token, nonce: life },
     ...listenerSettings(roster, member),
     security: links,
     credentials,
     resolve: async (peer) => addresses.find(peer),
     onPeerUrl: (peer, url) => addresses.onPeerUrl(peer, url),
-    minLevel: () => machine.level,
     random: Math.random,
     metrics: () => metrics.read(),
     onClient,

@@ -16,9 +16,9 @@ import { searchSnapshots } from '#consensus/storage/snapshot-folder.ts';
 import { SnapshotFiles } from '#consensus/storage/snapshot-store.ts';
 import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
 import { withoutRemedy } from '#consensus/storage/wal-damage.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { Transport } from '#consensus/transport/port.ts';
+import { RELEASE } from '#swarm/client/release.ts';
 import { loadRetention } from '#swarm/data-dir/etcd-retention.ts';
 import { readIfThere, writeWhole } from '#swarm/data-dir/files.ts';
 import { confirmIdentity } from '#swarm/data-dir/identity.ts';
@@ -99,13 +99,14 @@ async function openLogInEtcd({
       bootstrap: bootstrapConfiguration(roster),
       clusterId,
       machine,
+      member: { ...RELEASE, id: memberId },
       origin: readIfThere(folder.origin(name))?.trim(),
       isFounder: roster.seeds === undefined,
       initialState: () => readCopy(copies),
     });
     writeWhole(folder.origin(name), `${opened.origin}\n`, 0o600);
     const { rank, standing } = member;
-    const settings = { ...opened, id: memberId, clusterId, machine, rank, standing, copies, level: LATEST_LEVEL };
+    const settings = { ...opened, ...RELEASE, id: memberId, clusterId, machine, rank, standing, copies };
     const close = async (): Promise<void> => {
       await copies.close();
       unlock();

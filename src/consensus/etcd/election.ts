@@ -1,6 +1,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
-import { bootTimeOf, pause } from '#base/time/clock.ts';
+import { bootTimeOf, pause, systemClock } from '#base/time/clock.ts';
 import type { Millis, NodeId, Term } from '#base/values/ids.ts';
 import { type EtcdGateway, REASON, unless } from './gateway.ts';
 import { type EtcdStore, fromBase64, type KeyValue, toBase64 } from './store.ts';
@@ -14,7 +14,7 @@ const RETRY_MS: Millis = 250;
 export interface Presence {
   /** Unique per start of the process. */
   readonly life: string;
-  /** The command level that it understands. */
+  /** The latest log level of its release. */
   readonly level: number;
   /** How long it waits before it stands for election; null: it does not stand. */
   readonly waitMs: Millis | null;
@@ -42,6 +42,36 @@ interface ElectionOptions {
 
 interface Present extends Presence {
   readonly lease: string;
+}
+
+/**
+ * Refuses to start beside a member of another release. Members in etcd exchange no hellos, so their presences are compared.
+ * That of a killed process ends with its lease, for which this waits.
+ *
+ * @throws SwarmError WRONG_PROTOCOL
+ */
+export async function refuseOtherReleases(
+  store: EtcdStore,
+  { id, level }: { readonly id: NodeId; readonly level: number },
+): Promise<void> {
+  const deadline = systemClock.now() + (LEASE_SECONDS + 2) * 1_000;
+  for (;;) {
+    const { found } = await store.list('control/members/');
+    const other = found
+      .map((kv) => ({ name: store.nameOf(kv).split('/')[2], level: presenceIn(kv).level }))
+      .find((member) => member.name !== id && member.level !== level);
+    if (other === undefined) return;
+    if (systemClock.now() > deadline) {
+      const [older, newer] = other.level < level ? [other.name, id] : [id, other.name];
+      const message = `upgrade and restart raft-manager on the machine of ${older}: it runs an older release than ${newer}`;
+      throw new SwarmError('WRONG_PROTOCOL', message);
+    }
+    await pause(systemClock, RETRY_MS);
+  }
+}
+
+function presenceIn({ value }: KeyValue): Presence {
+  return JSON.parse(fromBase64(value).toString()) as Presence;
 }
 
 /**
@@ -87,10 +117,6 @@ export class Election {
   /** Time since the last renewal; undefined before the first one. */
   get contactMs(): Millis | undefined {
     return this.#beatAt === undefined ? undefined : bootTimeOf(this.#options.clock) - this.#beatAt;
-  }
-
-  presenceOf(id: NodeId): Presence | undefined {
-    return this.#members.get(id);
   }
 
   /** How long a member has been silent; 0 for those that are present. */
@@ -181,7 +207,7 @@ export class Election {
       return;
     }
     const member = name as NodeId;
-    const present = JSON.parse(value) as Presence;
+    const present = presenceIn(kv);
     this.#members.set(member, { ...present, lease });
     this.#goneAt.delete(member);
     if (member === id && present.life !== presence().life && this.#lease !== undefined) onReplaced(present.life);
@@ -200,8 +226,8 @@ export class Election {
     const { clock, gateway, id, onReplaced, presence, random, store } = this.#options;
     const key = store.key(`control/members/${id}`);
     const { kvs = [] } = await gateway.ask<{ readonly kvs?: readonly KeyValue[] }>('kv/range', { key });
-    for (const { lease, value } of kvs) {
-      const { life } = JSON.parse(fromBase64(value).toString()) as Presence;
+    for (const kv of kvs) {
+      const [{ life }, { lease }] = [presenceIn(kv), kv];
       // It took the place of this process while that had no lease.
       if (this.#hasEntered && life !== presence().life) return onReplaced(life);
       if (lease !== undefined) await gateway.ask('lease/revoke', { ID: lease }).catch(unless(REASON.noLease));

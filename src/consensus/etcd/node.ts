@@ -42,7 +42,7 @@ export interface EtcdNodeOptions<Result> {
   readonly listener: NodeListener<Result>;
   /** Unique per start of the process. */
   readonly life: string;
-  /** The command level that this release understands. */
+  /** The latest log level of this release. */
   readonly level: number;
   /** When it stands for election, as for a Raft node. */
   readonly rank: number;

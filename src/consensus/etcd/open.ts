@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Configuration, SnapshotMeta } from '#base/protocol/state.ts';
-import { type ClusterId, INDEX_ZERO, TERM_ZERO } from '#base/values/ids.ts';
+import { type ClusterId, INDEX_ZERO, type NodeId, TERM_ZERO } from '#base/values/ids.ts';
 import type { StateMachine } from '../node/port.ts';
 import type { SnapshotStore } from '../storage/port.ts';
+import { refuseOtherReleases } from './election.ts';
 import type { EtcdAccess } from './engine.ts';
 import { EtcdGateway, REASON, unless } from './gateway.ts';
 import { EtcdStore, type LogState } from './store.ts';
@@ -15,6 +16,8 @@ export interface OpenOptions {
   readonly bootstrap: Configuration;
   /** Restored from the latest snapshot, if there is one. */
   readonly machine: StateMachine;
+  /** The member that will follow the log, with the latest log level of its release. Absent for a mere reader. */
+  readonly member?: { readonly id: NodeId; readonly level: number };
   /** The id of the log that this member has followed before; undefined for a new member. */
   readonly origin: string | undefined;
   /** It may begin the log. Others join one that exists. */
@@ -35,7 +38,8 @@ export interface OpenedLog {
 /**
  * Connects to etcd, makes the log if it is new, and restores the state machine.
  *
- * @throws SwarmError as `EtcdGateway` does; DATA_FOREIGN if etcd holds no log of this swarm, or another one than before
+ * @throws SwarmError as `EtcdGateway` does; DATA_FOREIGN if etcd holds no log of this swarm, or another one than
+ *   before; WRONG_PROTOCOL if a member of another release is running
  */
 export async function openEtcdLog(options: OpenOptions): Promise<OpenedLog> {
   const { access, clusterId, random } = options;
@@ -43,6 +47,7 @@ export async function openEtcdLog(options: OpenOptions): Promise<OpenedLog> {
   try {
     const store = new EtcdStore(gateway, clusterId);
     const origin = await findLog(store, gateway, options);
+    if (options.member !== undefined) await refuseOtherReleases(store, options.member);
     let state: LogState | undefined;
     // Anyone may compact the revision that is being read. The next try reads a later one.
     while (state === undefined) state = await restore(store, options).catch(unless(REASON.compacted));

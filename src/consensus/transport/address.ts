@@ -112,6 +112,11 @@ export function isLoopback(address: RemoteAddress): boolean {
   return address === LOOPBACK_ADDRESS;
 }
 
+/** A host name or address, unless it means this machine. */
+export function otherMachine(host: string | undefined): string | undefined {
+  return host === 'localhost' || host === '[::1]' || isLoopback(remoteAddressOf(host)) ? undefined : host;
+}
+
 /** The first four groups of an IPv6 address, with `::` expanded. */
 function prefixOf(address: string): string {
   const [head = '', tail] = (address.split('%')[0] ?? '').split('::');

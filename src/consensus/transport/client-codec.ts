@@ -32,7 +32,7 @@ export const STATUS_LINK_CLOSED = 2;
 const RECORD_HEADER_BYTES = 4 + 1 + 4;
 
 /** Encodes all requests of one loop turn into one frame. */
-export function encodeRequests(requests: readonly ClientRequest[], number?: number): Buffer {
+export function encodeRequests(requests: readonly ClientRequest[], number: number): Buffer {
   const writer = frameOf(requests, number);
   for (const { requestId, kind, body } of requests) {
     invariant(requestId !== PUSH_ID, 'request id 0 is reserved for push messages');
@@ -44,7 +44,7 @@ export function encodeRequests(requests: readonly ClientRequest[], number?: numb
 }
 
 /** Encodes all answers and pushes of one loop turn for one client into one frame. */
-export function encodeResponses(responses: readonly ClientResponse[], number?: number): Buffer {
+export function encodeResponses(responses: readonly ClientResponse[], number: number): Buffer {
   const writer = frameOf(responses, number);
   for (const { requestId, status, body } of responses) {
     writer.u32(requestId);
@@ -55,21 +55,17 @@ export function encodeResponses(responses: readonly ClientResponse[], number?: n
 }
 
 /** Bodies are views of `bytes`. Errors: `MALFORMED`; `OUT_OF_SEQUENCE` unless the frame has number `expected`. */
-export function decodeRequests(bytes: Uint8Array, expected?: number): Outcome<readonly ClientRequest[]> {
+export function decodeRequests(bytes: Uint8Array, expected: number): Outcome<readonly ClientRequest[]> {
   return readAll(bytes, (reader) => readRecords(reader, readRequest, expected));
 }
 
 /** Bodies are views of `bytes`. Errors: `MALFORMED`; `OUT_OF_SEQUENCE` unless the frame has number `expected`. */
-export function decodeResponses(bytes: Uint8Array, expected?: number): Outcome<readonly ClientResponse[]> {
+export function decodeResponses(bytes: Uint8Array, expected: number): Outcome<readonly ClientResponse[]> {
   return readAll(bytes, (reader) => readRecords(reader, readResponse, expected));
 }
 
-function readRecords<T>(
-  reader: ByteReader,
-  readRecord: (reader: ByteReader) => T,
-  expected: number | undefined,
-): readonly T[] {
-  if (expected !== undefined) reader.sequenceNumber(expected);
+function readRecords<T>(reader: ByteReader, readRecord: (reader: ByteReader) => T, expected: number): readonly T[] {
+  reader.sequenceNumber(expected);
   const records: T[] = [];
   while (reader.remaining > 0) records.push(readRecord(reader));
   return records;
@@ -88,10 +84,10 @@ function readResponse(reader: ByteReader): ClientResponse {
   return { requestId, status, body: reader.block() };
 }
 
-/** An empty frame of the right size, with its sequence number where the link uses them. */
-function frameOf(records: readonly { readonly body: Uint8Array }[], number: number | undefined): ByteWriter {
-  const writer = new ByteWriter(framedSize(records) + (number === undefined ? 0 : SEQUENCE_BYTES));
-  if (number !== undefined) writer.u64(number);
+/** An empty frame of the right size, with its sequence number. */
+function frameOf(records: readonly { readonly body: Uint8Array }[], number: number): ByteWriter {
+  const writer = new ByteWriter(framedSize(records) + SEQUENCE_BYTES);
+  writer.u64(number);
   return writer;
 }
 

@@ -58,7 +58,7 @@ export function serveClient(options: ClientConnectionOptions): void {
   const { socket, hello, sequences } = link;
   const outbox = createFrameBuffer({
     socket,
-    encode: (responses: readonly ClientResponse[]) => encodeResponses(responses, takeNumber(sequences?.outgoing)),
+    encode: (responses: readonly ClientResponse[]) => encodeResponses(responses, takeNumber(sequences.outgoing)),
     maxBufferedBytes,
     onOverflow() {
       const message = `client ${hello.nodeId} is reading too slowly; closing its connection`;
@@ -78,7 +78,7 @@ export function serveClient(options: ClientConnectionOptions): void {
     },
   });
   const onMessage = (data: RawData): void => {
-    const requests = decodeRequests(asBytes(data), takeNumber(sequences?.incoming));
+    const requests = decodeRequests(asBytes(data), takeNumber(sequences.incoming));
     if (requests.ok) return handlers.onRequests(requests.value);
     onTrouble(requests.error);
     onFault(misconductOf(requests.error), requests.error);

@@ -83,7 +83,7 @@ function clientLink(
   let failure: SwarmError | undefined;
   const outbox = createFrameBuffer({
     socket,
-    encode: (requests: readonly ClientRequest[]) => encodeRequests(requests, takeNumber(sequences?.outgoing)),
+    encode: (requests: readonly ClientRequest[]) => encodeRequests(requests, takeNumber(sequences.outgoing)),
     maxBufferedBytes: MAX_LINK_BUFFERED_BYTES,
     onOverflow() {
       failure = new SwarmError('LIMIT_EXCEEDED', `${hello.nodeId} is not reading requests`);
@@ -97,7 +97,7 @@ function clientLink(
     return lastId;
   };
   const onMessage = (data: RawData): void => {
-    const responses = decodeResponses(asBytes(data), takeNumber(sequences?.incoming));
+    const responses = decodeResponses(asBytes(data), takeNumber(sequences.incoming));
     if (!responses.ok) return cutFor(responses.error);
     for (const { requestId, status, body } of responses.value) {
       if (requestId !== PUSH_ID) {

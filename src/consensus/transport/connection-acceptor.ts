@@ -5,7 +5,7 @@ import { type ErrorCode, type Outcome, SwarmError } from '#base/errors/errors.ts
 import { MAX_CLIENT_LINKS, MAX_HELLO_BYTES } from '#base/limits/connections.ts';
 import type { Misconduct } from '#base/protocol/message.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { remoteAddressOf } from './address.ts';
+import { otherMachine, remoteAddressOf } from './address.ts';
 import { type ClientConnectionOptions, serveClient } from './client-connection.ts';
 import { closeWith } from './closing.ts';
 import type { AddressLimits, PendingConnections } from './connection-limits.ts';
@@ -22,8 +22,6 @@ interface ConnectionAcceptorOptions extends Omit<ClientConnectionOptions, 'link'
   readonly guard: Guard;
   readonly network: PeerNetwork;
   readonly security: LinkSecurity;
-  /** The log's level: peers whose release supports less cannot follow the log. */
-  readonly minLevel: () => number;
   readonly pending: PendingConnections;
   readonly limits: Pick<AddressLimits, 'countRefusedHello'>;
   /** Why a request on this connection is refused; undefined: it is accepted. */
@@ -87,7 +85,7 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
       role = verdict.value;
       return undefined;
     };
-    const expected = { ...expectations[kind], authenticate };
+    const expected = { ...expectations[kind], authenticate, host: otherMachine(remoteAddress) };
     acceptHandshake(socket, { ours: identity, expected }, (outcome) => {
       release();
       handshaking.delete(socket);
@@ -178,7 +176,6 @@ function createClientPool(options: ConnectionAcceptorOptions) {
 function expectationsOf({
   identity: { nodeId },
   network,
-  minLevel,
 }: ConnectionAcceptorOptions): Readonly<Record<LinkKind, Expected>> {
   const objection = (id: NodeId): string | undefined => {
     if (!network.isUp) return `${nodeId} is starting or stopping`;
@@ -186,7 +183,7 @@ function expectationsOf({
     return `${nodeId} does not recognize member ${id}: it was removed or has not joined yet`;
   };
   return {
-    peer: { kind: 'peer', objection, minLevel },
+    peer: { kind: 'peer', objection },
     client: { kind: 'client', objection: () => undefined },
   };
 }

@@ -5,7 +5,7 @@ import { isCode, type Outcome, SwarmError } from '#base/errors/errors.ts';
 import { HELLO_DEADLINE_MS, KEEP_ALIVE_INTERVAL_MS } from '#base/limits/connections.ts';
 import { MAX_FRAME_BYTES } from '#base/limits/log.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { fallbackUrl, sourceFor } from './address.ts';
+import { fallbackUrl, otherMachine, sourceFor } from './address.ts';
 import { asBytes } from './bytes.ts';
 import { closeWith, errorOfClose } from './closing.ts';
 import {
@@ -18,7 +18,7 @@ import {
   refusalOf,
 } from './hello.ts';
 import { certifiedIdentity, type LinkCredentials } from './port.ts';
-import { NUMBERED_SINCE, SEQUENCE_BYTES, type Sequences, sequencesOf } from './sequence.ts';
+import { SEQUENCE_BYTES, type Sequences, sequencesOf } from './sequence.ts';
 import { dialOptions, errorOfTls, identityMismatch, type PeerCredentials, peerCredentialsOf } from './tls.ts';
 
 /** Our own sender uses one fragment, proxies may split it; more would let an unknown sender occupy memory slowly. */
@@ -37,8 +37,7 @@ export const LINK_PATHS = { peer: '/raft', client: '/client' } as const;
 export interface EstablishedLink {
   readonly socket: WebSocket;
   readonly hello: Hello;
-  /** Undefined when the other end's release does not number its frames. */
-  readonly sequences: Sequences | undefined;
+  readonly sequences: Sequences;
 }
 
 /** An established link that this process dialled. */
@@ -114,7 +113,8 @@ function dialOnce(
     socket.terminate();
   });
   socket.on('open', () => socket.send(encodeHello(ours, expected.kind, link)));
-  awaitHello(socket, { ours, expected: withCertificateCheck(expected, tls, () => presented) }, (outcome) => {
+  const checks = withCertificateCheck({ ...expected, host: otherMachine(target.hostname) }, tls, () => presented);
+  awaitHello(socket, { ours, expected: checks }, (outcome) => {
     if (!outcome.ok) {
       const isCertain = tls !== undefined && hasMemberCertificate(presented?.certificate, { ours, expected, tls });
       return done({
@@ -124,7 +124,7 @@ function dialOnce(
     }
     keepAlive(socket);
     const hello = outcome.value;
-    const sequences = sequencesFor(hello, link, 'dialler');
+    const sequences = sequencesOf({ dialler: link, listener: hello.link }, 'dialler');
     const { certificate, cipher } = presented ?? {};
     done({ ok: true, value: { socket, hello, sequences, certificate, cipher } });
   });
@@ -174,19 +174,9 @@ export function acceptHandshake(
     // Repeats the dialler's token: one that was accepted with its own token must not learn the swarm's.
     socket.send(encodeHello({ ...ours, token: hello.token }, expected.kind, link));
     keepAlive(socket);
-    done({ ok: true, value: { socket, hello, sequences: sequencesFor(hello, link, 'listener') } });
+    const sequences = sequencesOf({ dialler: hello.link, listener: link }, 'listener');
+    done({ ok: true, value: { socket, hello, sequences } });
   });
-}
-
-/** `ours`: the nonce in our hello. */
-function sequencesFor(
-  { protocol, link: theirs }: Hello,
-  ours: string,
-  end: 'dialler' | 'listener',
-): Sequences | undefined {
-  if (protocol < NUMBERED_SINCE || theirs === undefined) return undefined;
-  const nonces = end === 'dialler' ? { dialler: ours, listener: theirs } : { dialler: theirs, listener: ours };
-  return sequencesOf(nonces, end);
 }
 
 /**
@@ -208,7 +198,7 @@ function awaitHello(
     finish({ ok: false, error });
   };
   const onMessage = (data: RawData): void => {
-    const outcome = decodeHello(asBytes(data), ours.protocols);
+    const outcome = decodeHello(asBytes(data));
     const refusal = outcome.ok ? refusalOf(outcome.value, ours, expected) : outcome.error;
     if (refusal !== undefined) refuse(refusal);
     else finish(outcome);
@@ -255,7 +245,7 @@ function errorOfStatus(status: number, url: string): SwarmError {
     });
   if (status === 503)
     return new SwarmError('BUSY', `${url} is not accepting more connections at the moment`, { status });
-  return new SwarmError('WRONG_PROTOCOL', `${url} is not a swarm node (HTTP ${status})`, { status });
+  return new SwarmError('NOT_RUNNING', `${url} is not a swarm node (HTTP ${status})`, { status });
 }
 
 /**

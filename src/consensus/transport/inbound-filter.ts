@@ -34,7 +34,7 @@ export function createInboundFilter(options: InboundFilterOptions) {
   };
   return {
     /** The messages of one frame, or the error to close the link with; its sender is then banned for a while. */
-    read(from: NodeId, frame: Uint8Array, incoming: Sequence | undefined): Outcome<readonly Message[]> {
+    read(from: NodeId, frame: Uint8Array, incoming: Sequence): Outcome<readonly Message[]> {
       const decoded = decodeMessages(frame, { from, to: self }, takeNumber(incoming));
       if (!decoded.ok) return reject(from, misconductOf(decoded.error), decoded.error);
       const why = monitor.observe(from, decoded.value);

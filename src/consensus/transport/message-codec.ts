@@ -6,16 +6,10 @@ import { type LogIndex, logIndex, type NodeId, type Term, term } from '#base/val
 import { type ByteReader, ByteWriter, readAll } from './bytes.ts';
 import { SEQUENCE_BYTES } from './sequence.ts';
 
-/**
- * Numbers of the peer protocol; `docs/internals/wire.md` describes the frames. A number never gets another meaning: what an
- * older node cannot read gets a new number and raises `PROTOCOLS` (`hello.ts`).
- */
+// `docs/internals/wire.md` describes the frames. A change to them needs a new log level, by which releases refuse each other.
 
 /** First byte of every frame between peers. */
-const FRAME_FORMAT = 1;
-
-/** First byte of a frame with a sequence number. */
-const NUMBERED_FRAME_FORMAT = 2;
+const FRAME_FORMAT = 2;
 
 /** First bytes of appends and their answers, which are the only messages with parts of their own. */
 const APPEND_REQUEST = 1;
@@ -126,12 +120,11 @@ interface LinkEnds {
  * Never throws and never allocates more than a small multiple of `bytes`. Entry data and commands are views of
  * `bytes`, which the caller must not reuse.
  */
-export function decodeMessages(bytes: Uint8Array, ends: LinkEnds, expected?: number): Outcome<readonly Message[]> {
+export function decodeMessages(bytes: Uint8Array, ends: LinkEnds, expected: number): Outcome<readonly Message[]> {
   return readAll(bytes, (reader) => {
     const format = reader.u8();
-    const right = expected === undefined ? FRAME_FORMAT : NUMBERED_FRAME_FORMAT;
-    if (format !== right) throw reader.malformed(`expected frame format ${right}, got ${format}`);
-    if (expected !== undefined) reader.sequenceNumber(expected);
+    if (format !== FRAME_FORMAT) throw reader.malformed(`expected frame format ${FRAME_FORMAT}, got ${format}`);
+    reader.sequenceNumber(expected);
     const messages: Message[] = [];
     while (reader.remaining > 0) messages.push(readMessage(reader, ends));
     return messages;
@@ -206,15 +199,14 @@ const MAX_FIELD_BYTES = 4 * 8 + 4 + BLOCK_HEADER_BYTES;
 
 /**
  * Encodes all of `messages` into one frame with one allocation. Sender and receiver are not part of it: the link
- * implies them, so a peer cannot send in another's name. `number`: the frame's sequence number, where the link uses
- * them.
+ * implies them, so a peer cannot send in another's name. `number`: the frame's sequence number.
  */
-export function encodeMessages(messages: readonly Message[], number?: number): Buffer {
+export function encodeMessages(messages: readonly Message[], number: number): Buffer {
   let size = FRAME_HEADER_BYTES + SEQUENCE_BYTES;
   for (const message of messages) size += roomFor(message);
   const writer = new ByteWriter(size);
-  writer.u8(number === undefined ? FRAME_FORMAT : NUMBERED_FRAME_FORMAT);
-  if (number !== undefined) writer.u64(number);
+  writer.u8(FRAME_FORMAT);
+  writer.u64(number);
   for (const message of messages) writeMessage(writer, message);
   return writer.finish();
 }

@@ -5,10 +5,10 @@ import type { Message } from '#base/protocol/message.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { closeWith } from './closing.ts';
 import { type DialledLink, type DialOptions, dial } from './handshake.ts';
-import { type Expected, type Hello, type Identity, isSupportedAt } from './hello.ts';
+import type { Expected, Identity } from './hello.ts';
 import { encodeMessages } from './message-codec.ts';
 import type { LinkCredentials } from './port.ts';
-import { type Sequence, takeNumber } from './sequence.ts';
+import { takeNumber } from './sequence.ts';
 
 export interface PeerLinkOptions {
   readonly peer: NodeId;
@@ -17,8 +17,6 @@ export interface PeerLinkOptions {
   readonly host: string;
   /** Asked before each attempt, since a restarted peer has another port. `undefined`: not known yet. */
   readonly resolve: (peer: NodeId) => Promise<string | undefined>;
-  /** The log's level: peers whose release supports less cannot follow the log. */
-  readonly minLevel: () => number;
   /** Asked before each attempt. Undefined: no TLS. */
   readonly credentials?: () => LinkCredentials | undefined;
   /** Returns a random number in [0, 1), which spreads the reconnects of many nodes. */
@@ -61,8 +59,6 @@ type LinkState =
 interface UpState {
   readonly kind: 'up';
   readonly socket: WebSocket;
-  readonly hello: Hello;
-  readonly outgoing: Sequence | undefined;
   readonly link: DialledLink;
   readonly since: number;
   /** `waiting`: the last snapshot chunk has not been written to the socket yet. */
@@ -127,8 +123,7 @@ export class PeerLink {
    */
   send(messages: readonly Message[]): void {
     if (this.state.kind !== 'up') return;
-    const { urgent, bulk, unsupported } = partitionIntoFrames(messages, this.state.hello.protocol);
-    if (unsupported.length > 0) this.report(unsupportedMessages(unsupported, this.state.hello));
+    const { urgent, bulk } = partitionIntoFrames(messages);
     if (urgent.length > 0) this.sendFrame(urgent);
     for (const piece of bulk) this.sendPiece(piece);
   }
@@ -139,7 +134,7 @@ export class PeerLink {
    */
   reconnectNow(nonce: string): void {
     this.attempts = 0;
-    if (this.state.kind === 'up' && this.state.hello.nonce !== nonce) this.abandon(this.state.socket);
+    if (this.state.kind === 'up' && this.state.link.hello.nonce !== nonce) this.abandon(this.state.socket);
     if (this.state.kind !== 'waiting') return;
     clearTimeout(this.state.timer);
     this.connect();
@@ -166,8 +161,9 @@ export class PeerLink {
   /** `onSent`: the frame was handed to the kernel, or the link is closed. */
   private sendFrame(messages: readonly Message[], onSent?: () => void): void {
     if (this.state.kind !== 'up') return;
-    const { socket, outgoing } = this.state;
-    const frame = encodeMessages(messages, outgoing?.next);
+    const { socket, sequences } = this.state.link;
+    const { outgoing } = sequences;
+    const frame = encodeMessages(messages, outgoing.next);
     if (frame.length > MAX_FRAME_BYTES) return this.sendHalves(messages, frame.length);
     if (socket.bufferedAmount + frame.length > this.options.maxBufferedBytes) return this.dropSlow(socket);
     takeNumber(outgoing);
@@ -208,17 +204,16 @@ export class PeerLink {
   }
 
   private dialOptions(url: string): DialOptions {
-    const { host, peer, ours, minLevel, credentials } = this.options;
+    const { host, peer, ours, credentials } = this.options;
     const objection = (id: NodeId): string | undefined =>
       id === peer ? undefined : `expected node ${peer} at this address, found ${id}`;
-    const expected: Expected = { kind: 'peer', objection, minLevel };
+    const expected: Expected = { kind: 'peer', objection };
     return { url, ours, expected, from: host, credentials: credentials?.() };
   }
 
   private adopt(link: DialledLink): void {
-    const { socket, hello, sequences } = link;
-    const outgoing = sequences?.outgoing;
-    this.state = { kind: 'up', socket, hello, outgoing, link, since: performance.now(), bulk: 'sent' };
+    const { socket } = link;
+    this.state = { kind: 'up', socket, link, since: performance.now(), bulk: 'sent' };
     // Each link is one-way: the peer sends on the link that it dialled itself.
     socket.once('message', () =>
       closeWith(socket, new SwarmError('MALFORMED', 'unexpected message on a one-way connection')),
@@ -259,12 +254,6 @@ export class PeerLink {
   }
 }
 
-function unsupportedMessages(messages: readonly Message[], { version, protocol }: Hello): SwarmError {
-  const types = [...new Set(messages.map(({ type }) => type))].join(', ');
-  const message = `the peer runs release ${version}, which does not support ${types}; upgrade that node`;
-  return new SwarmError('WRONG_PROTOCOL', message, { protocol });
-}
-
 function frameTooLarge(length: number): SwarmError {
   return new SwarmError('LIMIT_EXCEEDED', `dropped a message of ${length} bytes: the limit is ${MAX_FRAME_BYTES}`, {
     length,
@@ -274,30 +263,14 @@ function frameTooLarge(length: number): SwarmError {
 
 const NONE: readonly Message[] = [];
 
-/** Releases that do not know them lose nothing. */
-const OPTIONAL: ReadonlySet<Message['type']> = new Set(['patience']);
-
 /**
  * Keeps snapshot chunks (`bulk`, each in a frame of its own after the others) out of the first frame. A heartbeat in one
  * frame with a chunk would be read only after the whole chunk has arrived; on a slow line that costs an election.
- * `unsupported` messages are not sent: the peer's release cannot read them. It does without optional ones.
  */
-export function partitionIntoFrames(messages: readonly Message[], protocol: number) {
+export function partitionIntoFrames(messages: readonly Message[]) {
   // The common case, without an allocation.
-  if (messages.every((message) => isUrgent(message, protocol))) {
-    return { urgent: messages, bulk: NONE, unsupported: NONE };
-  }
-  const unsupported = messages.filter(({ type }) => !isSupportedAt(protocol, type) && !OPTIONAL.has(type));
-  const readable = messages.filter(({ type }) => isSupportedAt(protocol, type));
-  return {
-    urgent: readable.filter((message) => !isBulk(message)),
-    bulk: readable.filter(isBulk),
-    unsupported,
-  };
-}
-
-function isUrgent(message: Message, protocol: number): boolean {
-  return isSupportedAt(protocol, message.type) && !isBulk(message);
+  if (!messages.some(isBulk)) return { urgent: messages, bulk: NONE };
+  return { urgent: messages.filter((message) => !isBulk(message)), bulk: messages.filter(isBulk) };
 }
 
 function isBulk(message: Message): boolean {

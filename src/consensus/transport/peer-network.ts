@@ -22,7 +22,6 @@ interface Pair {
   inbound: WebSocket | undefined;
   /** The previous inbound link. The peer closes it once everything sent on it has arrived. */
   retiring: WebSocket | undefined;
-  level: number | undefined;
   /** `onLinkOpened` was called, and `onLinkClosed` not yet. */
   announced: boolean;
 }
@@ -52,15 +51,14 @@ export function createPeerNetwork(options: PeerNetworkOptions) {
   const addPair = (peer: NodeId): void => {
     const events = { onUp: () => opened(peer, pair), onDown: () => closed(peer, pair) };
     const outbound = new PeerLink({ ...options, ...events, peer });
-    const none = { inbound: undefined, retiring: undefined, level: undefined };
-    const pair: Pair = { outbound, ...none, announced: false };
+    const pair: Pair = { outbound, inbound: undefined, retiring: undefined, announced: false };
     pairs.set(peer, pair);
   };
   const receive = (from: NodeId, { socket, sequences }: EstablishedLink, data: Uint8Array): void => {
     // A replaced or closed link may still deliver what was in its buffer.
     const pair = pairs.get(from);
     if (pair === undefined || (pair.inbound !== socket && pair.retiring !== socket)) return;
-    const read = filter.read(from, data, sequences?.incoming);
+    const read = filter.read(from, data, sequences.incoming);
     if (read.ok) return listener?.onMessages(from, read.value);
     closeWith(socket, read.error);
     inboundGone(from, socket);
@@ -70,7 +68,6 @@ export function createPeerNetwork(options: PeerNetworkOptions) {
     if (pair?.retiring === socket) pair.retiring = undefined;
     if (pair?.inbound !== socket) return;
     pair.inbound = undefined;
-    pair.level = undefined;
     closed(peer, pair);
   };
 
@@ -137,7 +134,6 @@ async function closePair({ outbound, inbound, retiring }: Pair, reason: SwarmErr
 function replaceInbound(pair: Pair, { socket, hello }: Pick<EstablishedLink, 'socket' | 'hello'>): boolean {
   const old = pair.inbound;
   pair.inbound = socket;
-  pair.level = hello.level;
   if (old === undefined) return false;
   if (hello.renewal === true) pair.retiring = old;
   else closeWith(old, REPLACED);
@@ -146,8 +142,6 @@ function replaceInbound(pair: Pair, { socket, hello }: Pick<EstablishedLink, 'so
 
 function linksOf(pairs: ReadonlyMap<NodeId, Pair>) {
   return {
-    /** The log level from the peer's hello; undefined while it has no link to this node. */
-    levelOf: (peer: NodeId) => pairs.get(peer)?.level,
     /** Trust has changed: closes links whose certificates are refused now. */
     recheck(): void {
       for (const { outbound } of pairs.values()) outbound.recheck();

@@ -1,8 +1,5 @@
 import { createHash } from 'node:crypto';
 
-/** The first protocol version in which frames are numbered. */
-export const NUMBERED_SINCE = 4;
-
 /** Size of a frame's number. */
 export const SEQUENCE_BYTES = 8;
 
@@ -41,9 +38,8 @@ function startOf({ dialler, listener }: LinkNonces, to: string): Sequence {
   return { next: digest.readUIntLE(0, 6) };
 }
 
-/** The number of the next frame; undefined on a link without numbers. */
-export function takeNumber(sequence: Sequence | undefined): number | undefined {
-  if (sequence === undefined) return undefined;
+/** The number of the next frame. */
+export function takeNumber(sequence: Sequence): number {
   sequence.next += 1;
   return sequence.next - 1;
 }

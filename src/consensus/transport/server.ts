@@ -40,8 +40,6 @@ export interface TransportServerOptions {
   readonly resolve: (peer: NodeId) => Promise<string | undefined>;
   /** An authenticated peer has connected, and named its own URL. Called before that peer is dialled back. */
   readonly onPeerUrl?: (peer: NodeId, url: string) => void;
-  /** The log's current level; peers whose release supports less are refused. Default: 1. */
-  readonly minLevel?: () => number;
   /** Returns a random number in [0, 1), which spreads reconnects. */
   readonly random: () => number;
   /** Called once per accepted client, before its first request is read. */
@@ -84,7 +82,7 @@ const HTTP_OPTIONS = {
  */
 export async function openTransportServer(options: TransportServerOptions) {
   const { identity, host, advertised = [], maxBufferedBytes = MAX_LINK_BUFFERED_BYTES } = options;
-  const { minLevel = () => 1, onBallot = () => undefined, onMisconduct = () => undefined } = options;
+  const { onBallot = () => undefined, onMisconduct = () => undefined } = options;
   const onTrouble = throttleErrors(options.onTrouble, () => performance.now());
   const addresses = addressesOf(host, advertised);
   const { security = sharedSecret(identity) } = options;
@@ -100,7 +98,7 @@ export async function openTransportServer(options: TransportServerOptions) {
   const limits = createAddressLimits({ now: () => performance.now(), onFlood });
   const pending = createPendingConnections((address) => onFlood(address, 'too many connections from one address'));
   const gate = createConnectionGate({ limits, pending, isSecured: security.tls !== undefined });
-  const callbacks = { minLevel, maxBufferedBytes, onBallot, onMisconduct, onTrouble };
+  const callbacks = { maxBufferedBytes, onBallot, onMisconduct, onTrouble };
   const network = createPeerNetwork({ ...options, ...callbacks, ours: { ...identity, url } });
   const admission = { guard, network, pending, limits, checkRequest: gate.checkRequest };
   const acceptor = createConnectionAcceptor({ ...options, ...callbacks, ...admission, security });
@@ -120,7 +118,6 @@ export async function openTransportServer(options: TransportServerOptions) {
     url,
     /** Closing it leaves the clients connected; closing the server closes it too. */
     transport: network.transport,
-    levelOf: network.levelOf,
     /** The certificate or the trusted identities have changed: closes links that would be refused now. */
     recheck(): void {
       updateCertificate(http, security);

@@ -138,8 +138,6 @@ const RETRY_SLOWLY_MS: Millis = 900;
  */
 const PAUSE_PER_MEMBER_MS: Millis = 20;
 const LONGEST_PAUSE_MS: Millis = 1_000;
-/** The peer does not know the request: it runs an older release. */
-const RETRY_OLDER_RELEASE_MS: Millis = 30_000;
 
 /** The peer answered, but has a problem of its own. */
 const OF_ITS_OWN: ReadonlySet<ErrorCode> = new Set(['DISK_FAILED', 'DISK_FULL', 'LIMIT_EXCEEDED']);
@@ -211,7 +209,7 @@ export class Peers {
       timeoutMs: isShort ? SHORT_MS : LONG_MS,
       done: (outcome) => {
         if (outcome.ok || OF_ITS_OWN.has(outcome.error.code)) this.#retryAt.delete(id);
-        else this.#markUnreachable(id, outcome.error.code);
+        else this.#markUnreachable(id);
         done(outcome);
       },
     });
@@ -221,11 +219,9 @@ export class Peers {
     for (const id of [...this.#retryAt.keys()]) if (!members.includes(id)) this.#retryAt.delete(id);
   }
 
-  #markUnreachable(id: NodeId, code: ErrorCode): void {
+  #markUnreachable(id: NodeId): void {
     // The first failure of several parallel requests schedules the retry, while the others may still succeed.
-    const known = this.#retryAt.get(id);
-    if (code === 'MALFORMED') this.#retryAt.set(id, this.#after(RETRY_OLDER_RELEASE_MS));
-    else if (known === undefined) this.#retryAt.set(id, this.#after(this.#pauseFor(id)));
+    if (!this.#retryAt.has(id)) this.#retryAt.set(id, this.#after(this.#pauseFor(id)));
     this.#options.onRetryChange();
   }
 

@@ -1,11 +1,11 @@
-import { randomUUID } from 'node:crypto';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { ClusterId, NodeId } from '#base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { STATUS_ERROR, STATUS_OK } from '#consensus/transport/client-codec.ts';
 import { pinnedAuthority } from '#consensus/transport/client-http.ts';
 import { openClientLink } from '#consensus/transport/client-link.ts';
 import type { LinkCredentials } from '#consensus/transport/port.ts';
+import { clientIdentity } from '#swarm/client/release.ts';
 import { pack, REQUEST, unpack, unpackError } from '#swarm/client/wire.ts';
 import { adoptIdentity, isRemoved, memberIdOf, noteRemoval, standingOf } from '#swarm/data-dir/identity.ts';
 import { certificatesIn, whyDistrusted } from '#swarm/data-dir/link-credentials.ts';
@@ -135,17 +135,9 @@ async function sendEnrol(
 ): Promise<Enrolled> {
   const trust = { authorities: certificatesIn(ca), revoked: new Set<string>() };
   const credentials: LinkCredentials = { ca, objection: (shown) => whyDistrusted(shown, trust, Date.now()) };
-  const link = await openClientLink({
-    url,
-    credentials,
-    identity: {
-      clusterId: join.clusterId as ClusterId,
-      nodeId: name,
-      token: formatLinkToken({ kind: 'join', name: join.name, secret: join.secret }),
-      version: 'join',
-      nonce: randomUUID(),
-    },
-  });
+  const token = formatLinkToken({ kind: 'join', name: join.name, secret: join.secret });
+  const identity = clientIdentity({ clusterId: join.clusterId, name, token, version: 'join' });
+  const link = await openClientLink({ url, credentials, identity });
   try {
     return await new Promise<Enrolled>((resolve, reject) => {
       const late = setTimeout(

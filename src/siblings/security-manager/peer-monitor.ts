@@ -106,7 +106,7 @@ class PeerMonitor implements InstancePlugin {
 
   async #fetchBallots(member: NodeId): Promise<void> {
     const request = { kind: REQUEST.ballots, body: EMPTY_BODY, timeoutMs: REQUEST_TIMEOUT_MS };
-    // A member that does not respond is down or runs an older release; the others still report its votes.
+    // A member that does not respond is down; the others still report its votes.
     const ballots = await tolerate(async () => decodeBallots(await askMember(this.#host, member, request)));
     for (const ballot of ballots ?? []) this.#checkBallot(ballot, member);
   }

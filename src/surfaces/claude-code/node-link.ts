@@ -1,14 +1,14 @@
-import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { isRetriable, retry } from '#base/time/request-retry.ts';
-import type { ClusterId, Millis, NodeId } from '#base/values/ids.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { ResultValues, TaskResult } from '#consensus/tasks/commands/result.ts';
 import { STATUS_ERROR, STATUS_OK } from '#consensus/transport/client-codec.ts';
 import { type ClientLink, openClientLink } from '#consensus/transport/client-link.ts';
+import { clientIdentity } from '#swarm/client/release.ts';
 import { pack, REQUEST, unpack, unpackError } from '#swarm/client/wire.ts';
 import { hasLiveProcess, outlineOf, outlineOfEndpoint } from '#swarm/data-dir/discovery.ts';
 import { credentialsFor } from '#swarm/data-dir/link-credentials.ts';
@@ -106,13 +106,7 @@ async function withNodeAt<T>(place: Place, work: (node: NodeLink) => Promise<T>)
   const link = await openClientLink({
     url,
     credentials: credentialsFor(folder, url),
-    identity: {
-      clusterId: clusterId as ClusterId,
-      token,
-      version: 'hook',
-      nodeId: `hook-${process.pid}` as NodeId,
-      nonce: randomUUID(),
-    },
+    identity: clientIdentity({ clusterId, token, version: 'hook', name: `hook-${process.pid}` }),
   });
   return work({
     swarm: name,

@@ -1,11 +1,10 @@
-import { randomUUID } from 'node:crypto';
-import { type ErrorCode, hasCode, ifSwarmError, reworded, SwarmError } from '#base/errors/errors.ts';
+import { type ErrorCode, hasCode, reworded, SwarmError } from '#base/errors/errors.ts';
 import type { Configuration } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { pause, systemClock } from '#base/time/clock.ts';
 import { isRefusedForNow, type RetryOptions, retry } from '#base/time/request-retry.ts';
-import type { ClusterId, Millis, NodeId } from '#base/values/ids.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import type { MembershipChange } from '#consensus/raft/membership.ts';
 import type { BlobName, TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { ResultValues, TaskResult } from '#consensus/tasks/commands/result.ts';
@@ -19,7 +18,8 @@ import { loadRoster, loadToken } from '../data-dir/roster.ts';
 import { isSecured } from '../data-dir/security-folder.ts';
 import type { Answers, ExecuteOptions, Notice, Query, Swarm } from '../port.ts';
 import { isLarge, submitLarge } from './large-submission.ts';
-import { explainMissingLeader, isUnanswered } from './lost-quorum.ts';
+import { explainUnanswered, isUnanswered } from './lost-quorum.ts';
+import { clientIdentity } from './release.ts';
 import { clientOfRun, noticeOfRun, type TaskClient } from './run-view.ts';
 import { CommandSession } from './session.ts';
 import {
@@ -113,11 +113,37 @@ function folderDialler({ except, folder, name, only, version }: ClientOptions): 
     },
     // Nodes of the folder listen on `host`, from which this process dials, too.
     open: async (how) => {
-      const identity = { clusterId: clusterId as ClusterId, token, version, nodeId: name as NodeId };
+      const identity = clientIdentity({ clusterId, name, token, version });
       const credentials = credentialsFor(folder, how.url);
-      return openClientLink({ ...how, from: host, credentials, identity: { ...identity, nonce: randomUUID() } });
+      return openClientLink({ ...how, from: host, credentials, identity }).catch((error: unknown) => {
+        throw withLocalRemedy(error, { folder, url: how.url });
+      });
     },
   };
+}
+
+/** If this machine's own node runs an older release, the new one is installed already, and only the restart is missing. */
+function withLocalRemedy(
+  error: unknown,
+  { folder, url }: { readonly folder: SwarmFolder; readonly url: string },
+): unknown {
+  if (!hasCode(error, 'WRONG_PROTOCOL') || error.details.isTheirsOlder !== true) return error;
+  if (![...localEndpoints(folder), ...joinedSwarmEndpoints(folder)].some((own) => own.url === url)) return error;
+  const remedy =
+    'Run "raft-manager stop --all", which keeps all work, and then "raft-manager runs resume" or "raft-manager up"';
+  return reworded(error, `${error.message}. ${remedy}`);
+}
+
+function isOtherRelease({ code }: SwarmError): boolean {
+  return code === 'WRONG_PROTOCOL';
+}
+
+function notRunning({ root }: SwarmFolder, last: SwarmError | undefined): SwarmError {
+  const why = last === undefined ? '' : ` (${last.message})`;
+  return new SwarmError(
+    'NOT_RUNNING',
+    `cannot connect to any node of the swarm in ${root}${why}; start it with "raft-manager up"`,
+  );
 }
 
 type Where = Pick<ClientLinkOptions, 'url' | 'timeoutMs'>;
@@ -212,12 +238,11 @@ export class ClusterClient implements Swarm {
     if ((dialler ?? only ?? there) !== undefined) return request;
     return request.catch(async (error: unknown) => {
       if (!isUnanswered(error) || this.#closed || !isSecured(folder)) throw error;
-      const url = localEndpoints(folder)[0]?.url;
-      if (url === undefined) throw error;
-      const status = await withClient({ folder, name, version, url, dials: 'once' }, (client) =>
-        client.query({ kind: 'status' }, { timeoutMs: UNSEEN_TIMEOUT_MS }),
-      ).catch(ifSwarmError);
-      const cause = status && explainMissingLeader(folder, status);
+      const cause = await explainUnanswered(folder, (url) =>
+        withClient({ folder, name, version, url, dials: 'once' }, (client) =>
+          client.query({ kind: 'status' }, { timeoutMs: UNSEEN_TIMEOUT_MS }),
+        ),
+      );
       throw cause === undefined ? error : reworded(error, cause);
     });
   }
@@ -377,19 +402,20 @@ export class ClusterClient implements Swarm {
 
   async #dial(deadline: number): Promise<ClientLink> {
     const { dialler = folderDialler(this.#options), dials, folder, url: there } = this.#options;
-    let lastError = '';
+    let failures: SwarmError[];
     do {
+      failures = [];
       for (const url of there === undefined ? this.#reliableFirst(dialler.addresses()) : [there]) {
         const timeoutMs = Math.min(NO_ANSWER_MS, Math.max(MIN_ATTEMPT_MS, deadline - this.#clock.now()));
         const outcome = await this.#connect(dialler, { url, timeoutMs });
-        if (typeof outcome !== 'string') return outcome;
-        lastError = ` (${outcome})`;
+        if (!(outcome instanceof SwarmError)) return outcome;
+        failures.push(outcome);
       }
-      if (dials === 'once') break;
+      // While some node has not refused this release, it may be starting.
+      if (dials === 'once' || (failures.length > 0 && failures.every(isOtherRelease))) break;
       await pause(this.#clock, REDIAL_PAUSE_MS);
     } while (this.#clock.now() < deadline && !this.#closed);
-    const message = `cannot connect to any node of the swarm in ${folder.root}${lastError}; start it with "raft-manager up"`;
-    throw new SwarmError('NOT_RUNNING', message);
+    throw failures.find(isOtherRelease) ?? notRunning(folder, failures.at(-1));
   }
 
   #reliableFirst(urls: readonly string[]): readonly string[] {
@@ -398,12 +424,12 @@ export class ClusterClient implements Swarm {
   }
 
   /** A link to the node at `url`, or why there is none. */
-  async #connect(dialler: Dialler, where: Where): Promise<ClientLink | string> {
+  async #connect(dialler: Dialler, where: Where): Promise<ClientLink | SwarmError> {
     try {
       return await this.#open(dialler, where);
     } catch (error) {
       if (!(error instanceof SwarmError) || REFUSED_FOR_GOOD.has(error.code)) throw error;
-      return error.message;
+      return error;
     }
   }
 
@@ -450,6 +476,8 @@ export class ClusterClient implements Swarm {
     this.#linked(this.#timeoutMs).catch((error: unknown) => {
       if (this.#closed) return;
       if (!(error instanceof SwarmError)) throw error;
+      // That will not change by itself. The watcher reads the state again, and so gets the refusal.
+      if (error.code === 'WRONG_PROTOCOL') return this.#options.onRelinked?.();
       // A missing folder fails at once. Without the pause this would keep the event loop busy.
       this.#reconnectAfter(REDIAL_PAUSE_MS);
     });

@@ -1,3 +1,4 @@
+import type { SwarmError } from '#base/errors/errors.ts';
 import { type Configuration, members } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { tolerate } from '#base/time/request-retry.ts';
@@ -15,9 +16,15 @@ interface Asker {
   readonly folder: SwarmFolder;
   readonly version: string;
   readonly timeoutMs: number;
+  /** Collects the refusals of nodes that run another release, by URL. */
+  readonly refusals?: Map<string, SwarmError>;
 }
 
-/** Asks every node for its status, so that the result also shows nodes that are down or cut off. */
+/**
+ * Asks every node for its status, so that the result also shows nodes that are down, cut off or of another release.
+ *
+ * @throws SwarmError WRONG_PROTOCOL if the nodes of this folder run another release.
+ */
 export async function fetchClusterStatus(
   folder: SwarmFolder,
   version: string,
@@ -26,15 +33,19 @@ export async function fetchClusterStatus(
   const roster = loadRoster(folder);
   // Without the token no node would answer, and all would seem to be down.
   loadToken(folder);
-  const asker = { folder, version, timeoutMs };
+  const refusals = new Map<string, SwarmError>();
+  const asker = { folder, version, timeoutMs, refusals };
   const here =
     roster.nodes.length === 0
       ? await lookAtSeeds(roster, asker)
       : await Promise.all(placesHere(folder, roster).map((place) => lookAt(place, asker)));
+  const [refusal] = refusals.values();
+  if (refusal !== undefined && here.every(({ status }) => status === undefined)) throw refusal;
   const leader = currentLeader(here);
   const configuration = leader?.configuration ?? latestConfiguration(here) ?? bootstrapConfiguration(roster);
   const others = await lookElsewhere(here, { folder, roster, configuration, asker });
-  const byId = new Map([...here, ...others].map((seen) => [seen.id, seen]));
+  const refusalOf = ({ id, url = knownAddressOf(folder, id) ?? '' }: Seen) => refusals.get(url)?.message;
+  const byId = new Map([...here, ...others].map((seen) => [seen.id, { ...seen, refusal: refusalOf(seen) }]));
   return summary([...byId.values()], { roster, configuration });
 }
 
@@ -122,9 +133,12 @@ function latestConfiguration(seen: readonly Seen[]): Configuration | undefined {
 }
 
 /** The answer of one node; undefined when there is none in time. */
-function ask(url: string, query: WireQuery, { folder, version, timeoutMs }: Asker): Promise<unknown> {
+function ask(url: string, query: WireQuery, { folder, refusals, version, timeoutMs }: Asker): Promise<unknown> {
   const options = { folder, name: `status-${process.pid}`, version, url, dials: 'once' } as const;
-  return tolerate(() =>
-    withClient(options, async (client) => unpack(await client.ask(REQUEST.query, pack(query), timeoutMs))),
+  return tolerate(
+    () => withClient(options, async (client) => unpack(await client.ask(REQUEST.query, pack(query), timeoutMs))),
+    (error) => {
+      if (error.code === 'WRONG_PROTOCOL') refusals?.set(url, error);
+    },
   );
 }

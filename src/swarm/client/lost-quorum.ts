@@ -1,5 +1,5 @@
 /** Names the other machines whose voters a swarm lacks, so that a failed request does not blame this one. */
-import { hasCode, type SwarmError } from '#base/errors/errors.ts';
+import { hasCode, ifSwarmError, type SwarmError } from '#base/errors/errors.ts';
 import { majority } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
@@ -19,11 +19,26 @@ export function ifUnanswered(error: unknown): undefined {
   if (!isUnanswered(error)) throw error;
 }
 
+/** Why the nodes in `folder` do not answer, if voters on other machines are the cause. Those may run another release. */
+export async function explainUnanswered(
+  folder: SwarmFolder,
+  statusAt: (url: string) => Promise<NodeStatus>,
+): Promise<string | undefined> {
+  const own = localEndpoints(folder)[0]?.url;
+  const status = own === undefined ? undefined : await statusAt(own).catch(ifSwarmError);
+  const cause = status && explainMissingLeader(folder, status);
+  if (status === undefined || cause === undefined) return undefined;
+  const urls = status.configuration.voters.flatMap((id) => knownAddressOf(folder, id) ?? []);
+  const answers = await Promise.all(urls.map((url) => statusAt(url).catch((error: unknown) => error)));
+  const refusal = answers.find((answer) => hasCode(answer, 'WRONG_PROTOCOL'));
+  return refusal === undefined ? cause : `no quorum; ${refusal.message}`;
+}
+
 /**
  * Explains which voters on other machines are missing, given the status of a node in `folder`. Undefined if the node
  * has a leader, or the voters of this machine are a majority.
  */
-export function explainMissingLeader(folder: SwarmFolder, status: NodeStatus): string | undefined {
+function explainMissingLeader(folder: SwarmFolder, status: NodeStatus): string | undefined {
   const {
     configuration: { voters },
     leaderContactMs = SILENT_LEADER_MS,

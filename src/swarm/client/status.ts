@@ -17,6 +17,8 @@ export interface NodeJson {
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner' | 'down';
   /** Why an instance of this machine is in quarantine; null when it is not. */
   readonly quarantined: string | null;
+  /** Set if it seems `down` because it runs another release; says which machine to upgrade. */
+  readonly refusal?: string;
   /** Votes in the present configuration, in either half of a joint one. */
   readonly voter: boolean;
   /** False for an instance of this machine that was removed or has not joined yet. */
@@ -67,6 +69,7 @@ export interface Place {
 /** What a node has answered; undefined if it has not. */
 export interface Seen extends Place {
   readonly status: NodeStatus | undefined;
+  readonly refusal?: string | undefined;
 }
 
 /** Two nodes may claim to lead for a moment. The later term counts. §5.1 */
@@ -105,7 +108,7 @@ interface View {
   readonly configuration: Configuration;
 }
 
-function nodeJson({ id, agent, url, endpoint, quarantined, status }: Seen, view: View): NodeJson {
+function nodeJson({ id, agent, url, endpoint, quarantined, refusal, status }: Seen, view: View): NodeJson {
   const { leader, commit, configuration } = view;
   const peer = leader?.peers.find((one) => one.id === id);
   return {
@@ -116,6 +119,7 @@ function nodeJson({ id, agent, url, endpoint, quarantined, status }: Seen, view:
     host: endpoint?.host ?? null,
     role: status?.role ?? 'down',
     quarantined,
+    ...(refusal !== undefined && { refusal }),
     voter: isVoter(configuration, id),
     member: members(configuration).includes(id),
     term: status?.term ?? 0,

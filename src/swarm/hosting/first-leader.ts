@@ -86,8 +86,14 @@ function noCoordinator(folder: SwarmFolder, status: ClusterStatus): SwarmError {
   if (!needsOtherMachines) {
     return new SwarmError('NO_QUORUM', `${problem}; see the node.log files in ${folder.root}/nodes`);
   }
-  const message = `${problem}; the instances keep running, and connect when the other machines are up`;
+  const message = `${problem}; the instances keep running, and connect when the other machines are up${refusalNote(status)}`;
   return new SwarmError('NO_QUORUM', message, { needsOtherMachines });
+}
+
+/** Says which machine to upgrade, if a node runs another release. */
+function refusalNote({ nodes }: ClusterStatus): string {
+  const refusal = nodes.find((node) => node.refusal !== undefined)?.refusal;
+  return refusal === undefined ? '' : `; ${refusal}`;
 }
 
 /** A slow start is reported without the learners that are still missing. */
@@ -113,7 +119,7 @@ function describeDelay(status: ClusterStatus, folder: SwarmFolder, loadPerCpu: n
     return `waiting for a coordinator: ${cause}; this machine is busy (${load}), so the start is given more time`;
   }
   const remedy = awaitsOtherMachines(folder, status)
-    ? 'run "raft-manager up" on the other machines too'
+    ? `run "raft-manager up" on the other machines too${refusalNote(status)}`
     : `see the node.log files in ${folder.root}/nodes`;
   return `waiting for a coordinator: ${cause}; ${remedy}`;
 }

@@ -27,15 +27,15 @@ interface ResolvedIdentity {
   readonly admission: PendingAdmission | undefined;
 }
 
-/** Long, as a swarm that is just starting has no leader yet and may not have raised its level. */
+/** Long, as a swarm that is just starting has no leader yet. */
 const LIMITS = { timeoutMs: 60_000 } as const;
 
 /**
  * Determines the member id of an instance. One that was never a member, or has lost its data and with it its votes,
  * gets a new id from the swarm.
  *
- * @throws SwarmError NO_QUORUM, NOT_RUNNING when the swarm that must give the id cannot be reached; LEVEL_TOO_LOW,
- *   MALFORMED when some member runs a release that does not know the request.
+ * @throws SwarmError NO_QUORUM, NOT_RUNNING when the swarm that must give the id cannot be reached; WRONG_PROTOCOL
+ *   when it runs another release.
  */
 export async function resolveIdentity(
   instance: LocalInstance,
@@ -231,12 +231,11 @@ function retryStep<T>(
 }
 
 /**
- * Errors after which a step of a membership change is repeated. They include more than for other requests: a member of
- * an older release that is about to be replaced, a session that expired while the machine slept, a file that could not
- * be written for lack of space or handles.
+ * Errors after which a step of a membership change is repeated. They include more than for other requests: a session
+ * that expired while the machine slept, a file that could not be written for lack of space or handles.
  */
 export function isTemporary(error: unknown): boolean {
-  return isRetriable(error) || hasCode(error, 'MALFORMED', 'SESSION_EXPIRED') || isSystemError(error);
+  return isRetriable(error) || hasCode(error, 'SESSION_EXPIRED') || isSystemError(error);
 }
 
 type Asker = LocalInstance & { readonly signal?: AbortSignal };

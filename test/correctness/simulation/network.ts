@@ -167,7 +167,7 @@ export class SimulatedNetwork {
     if (receiver === undefined || !link.isOpenAt(member.id)) return;
     const { forge, encoding, chance } = this.#options;
     const forged = forge === undefined ? messages : messages.map(forge);
-    const content = encoding === 'wire' ? encodeMessages(forged) : forged;
+    const content = encoding === 'wire' ? encodeMessages(forged, 0) : forged;
     const frame = { from: member.id, to, epoch: link.epoch, receiver, content };
     if (!this.isPassable(member.id, to) || chance.happens(this.conditions.drop)) return;
     this.#dispatch(frame);
@@ -262,7 +262,7 @@ function carriesCommands(message: Message): boolean {
 }
 
 function decode(bytes: Uint8Array, from: NodeId, to: NodeId): readonly Message[] {
-  const decoded = decodeMessages(bytes, { from, to });
+  const decoded = decodeMessages(bytes, { from, to }, 0);
   if (!decoded.ok) throw decoded.error;
   return decoded.value;
 }

@@ -22,7 +22,6 @@ function openServer() {
   const guard = createGuard({ addresses: [], port: 7100 });
   const watched = {
     maxBufferedBytes: 1024,
-    minLevel: () => 1,
     onTrouble: nothing,
     onMisconduct: nothing,
     onBallot: nothing,
@@ -70,8 +69,8 @@ function seeds(): readonly Buffer[] {
   const host = 'Host: 127.0.0.1:7100\r\n';
   const upgrade =
     'Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n';
-  const hello = Buffer.from(encodeHello(identityOf('someone'), 'client'));
-  const request = encodeRequests([{ requestId: 1, kind: 2, body: Buffer.from('x') }]);
+  const hello = Buffer.from(encodeHello(identityOf('someone'), 'client', 'link'));
+  const request = encodeRequests([{ requestId: 1, kind: 2, body: Buffer.from('x') }], 0);
   return [
     Buffer.from(`GET /health HTTP/1.1\r\n${host}\r\n`),
     Buffer.from(`POST / HTTP/1.1\r\n${host}Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n`),

@@ -22,7 +22,7 @@ async function statusOf(project: Project): Promise<Status> {
 const HELLOS = [
   '{"protocol":1,"kind":"peer"}',
   'no hello at all',
-  JSON.stringify({ protocol: 99 }),
+  JSON.stringify({ kind: 'admin' }),
   JSON.stringify({
     protocol: 1,
     kind: 'client',
@@ -31,6 +31,7 @@ const HELLOS = [
     token: 'guess',
     version: '',
     nonce: 'x',
+    link: 'x',
   }),
   'x'.repeat(64 * 1024),
 ];

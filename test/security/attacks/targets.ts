@@ -66,11 +66,13 @@ export function refusing(work: () => unknown): void {
 
 const frames = await fc.sample(fc.array(anyMessage, { minLength: 1, maxLength: 4 }), { numRuns: 60, seed: 1 });
 const body = pack({ kind: 'records', namespace: 'audit' });
-const requests = encodeRequests([
-  { requestId: 1, kind: 2, body },
-  { requestId: 2, kind: 1, body: envelope({ kind: 'pause', reason: 'x' }) },
-]);
-const numbered = encodeRequests([{ requestId: 1, kind: 2, body }], 77);
+const requests = encodeRequests(
+  [
+    { requestId: 1, kind: 2, body },
+    { requestId: 2, kind: 1, body: envelope({ kind: 'pause', reason: 'x' }) },
+  ],
+  77,
+);
 
 function envelope(command: unknown): Uint8Array {
   return encodeEnvelope({ at: 1, body: command as never });
@@ -141,7 +143,7 @@ const filesIn = (folder: string, ends: string): readonly Uint8Array[] =>
     .map((name) => readFileSync(join(ROOT, folder, name)));
 
 const guard = createGuard({ addresses: [], port: 7100 });
-const identity = { clusterId: CLUSTER, nodeId: nodeId('n1'), token: 'secret', version: '1', nonce: 'a' };
+const identity = { clusterId: CLUSTER, nodeId: nodeId('n1'), token: 'secret', version: '1', level: 1, nonce: 'a' };
 
 /** All parsers of untrusted bytes. */
 export function createTargets(): readonly Target[] {
@@ -149,17 +151,16 @@ export function createTargets(): readonly Target[] {
     {
       name: 'frames of peers',
       share: 25,
-      seeds: frames.flatMap((messages) => [encodeMessages(messages), encodeMessages(messages, 77)]),
-      feed: (bytes) => void decodeMessages(bytes, ENDS, bytes[0] === 2 ? 77 : undefined),
+      seeds: frames.map((messages) => encodeMessages(messages, 77)),
+      feed: (bytes) => void decodeMessages(bytes, ENDS, 77),
     },
     {
       name: 'frames of clients and nodes',
       share: 15,
-      seeds: [requests, numbered],
+      seeds: [requests],
       feed(bytes) {
-        decodeRequests(bytes);
         decodeRequests(bytes, 77);
-        decodeResponses(bytes);
+        decodeResponses(bytes, 77);
       },
     },
     {

@@ -27,35 +27,31 @@ export async function dialAs(
   return stranger;
 }
 
-/** Connects with a valid hello and waits for the answer. */
+/** The nonce of every link of a stranger. */
+const LINK = 'drawn-by-the-stranger';
+
+export function helloOf(identity: Identity, kind: LinkKind): string {
+  return encodeHello(identity, kind, LINK);
+}
+
+/** The first frame numbers at the stranger's `end` of a link on which it has received a hello. */
+export function sequencesAt({ frames }: Pick<Stranger, 'frames'>, end: 'dialler' | 'listener'): Sequences {
+  const hello = decodeHello(frames.items[0] ?? Buffer.of());
+  if (!hello.ok) throw hello.error;
+  const { link } = hello.value;
+  return sequencesOf(end === 'dialler' ? { dialler: LINK, listener: link } : { dialler: link, listener: LINK }, end);
+}
+
+/** Connects with a valid hello and waits for the answer; `sequences` are those of the test's end. */
 export async function greetAs(
   url: string,
   kind: LinkKind,
   identity: Identity,
   options: ClientOptions = {},
-): Promise<Stranger> {
-  const path = kind === 'peer' ? '/raft' : '/client';
-  const stranger = await dialAs(url, path, encodeHello(identity, kind), options);
-  await stranger.frames.until((frames) => frames.length > 0);
-  return stranger;
-}
-
-/** As `greetAs`, with frame numbers; `sequences` are those of the test's end. */
-export async function greetNumbered(
-  url: string,
-  kind: LinkKind,
-  identity: Identity,
-  options: ClientOptions = {},
 ): Promise<Stranger & { readonly sequences: Sequences }> {
-  const path = kind === 'peer' ? '/raft' : '/client';
-  const said = encodeHello(identity, kind, 'drawn-by-the-dialler');
-  const stranger = await dialAs(url, path, said, options);
+  const stranger = await dialAs(url, kind === 'peer' ? '/raft' : '/client', helloOf(identity, kind), options);
   await stranger.frames.until((frames) => frames.length > 0);
-  const [answer] = stranger.frames.items;
-  const hello = decodeHello(answer ?? Buffer.of());
-  if (!hello.ok) throw hello.error;
-  const nonces = { dialler: 'drawn-by-the-dialler', listener: hello.value.link ?? '' };
-  return { ...stranger, sequences: sequencesOf(nonces, 'dialler') };
+  return { ...stranger, sequences: sequencesAt(stranger, 'dialler') };
 }
 
 export interface StrangeServer {

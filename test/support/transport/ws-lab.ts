@@ -6,6 +6,7 @@ import type { ClientConnection, ClientHandlers } from '#consensus/transport/clie
 import type { Identity } from '#consensus/transport/hello.ts';
 import type { LinkCredentials, LinkSecurity } from '#consensus/transport/port.ts';
 import { openTransportServer, type TransportServer, type TransportServerOptions } from '#consensus/transport/server.ts';
+import { RELEASE } from '#swarm/client/release.ts';
 import { SEED } from '../seed.ts';
 import type { LabNode, TransportLab } from './contract.ts';
 import { Recorder } from './recorder.ts';
@@ -23,7 +24,6 @@ export interface JoinOptions {
   readonly host?: string;
   readonly port?: number;
   readonly advertised?: readonly string[];
-  readonly minLevel?: () => number;
   readonly maxBufferedBytes?: number;
   readonly security?: LinkSecurity;
   readonly onRevoked?: (error: SwarmError) => void;
@@ -43,7 +43,7 @@ let lives = 0;
 
 export function identityOf(id: string, changed: Partial<Identity> = {}): Identity {
   lives += 1;
-  const words = { clusterId: clusterId('test'), token: 'secret', version: '0.0.0' };
+  const words = { ...RELEASE, clusterId: clusterId('test'), token: 'secret', version: '0.0.0' };
   return { ...words, nodeId: nodeId(id), nonce: `life-${lives}`, ...changed };
 }
 

@@ -79,6 +79,7 @@ export function statusLines(
     ...(isJoint(configuration) ? [`joint: from ${votersOutgoing.join(', ')} to ${voters.join(', ')}`] : []),
     ...(overview?.paused == null ? [] : [`paused: ${plain(overview.paused)}`]),
     ...nodes.flatMap(quarantineLine),
+    ...nodes.flatMap(({ id, refusal }) => (refusal === undefined ? [] : `${id} is refused; ${plain(refusal)}`)),
     ...holdLines(overview?.holds, now),
     ...(overview?.outage === undefined ? [] : [plain(overview.outage)]),
     ...budgetLines(overview),

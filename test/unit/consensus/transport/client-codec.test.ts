@@ -21,11 +21,15 @@ const anyResponses = fc.array(
   fc.record({ requestId: fc.integer({ min: 0, max: 2 ** 32 - 1 }), status: fc.nat(1), body: anyBody }),
 );
 
+const NUMBER = 77;
+/** The number as the first bytes of a frame. */
+const HEAD = [NUMBER, 0, 0, 0, 0, 0, 0, 0];
+
 describe('client frames', () => {
   test('requests are decoded as they were encoded', async () => {
     await fc.assert(
       fc.property(anyRequests, (requests) => {
-        expect(plain(decodeRequests(encodeRequests(requests)))).toEqual(requests);
+        expect(plain(decodeRequests(encodeRequests(requests, NUMBER), NUMBER))).toEqual(requests);
       }),
     );
   });
@@ -33,14 +37,14 @@ describe('client frames', () => {
   test('responses and pushes are decoded as they were encoded', async () => {
     await fc.assert(
       fc.property(anyResponses, (responses) => {
-        expect(plain(decodeResponses(encodeResponses(responses)))).toEqual(responses);
+        expect(plain(decodeResponses(encodeResponses(responses, NUMBER), NUMBER))).toEqual(responses);
       }),
     );
   });
 
   test('frames have the layout of docs/internals/wire.md', () => {
-    const bytes = encodeRequests([{ requestId: 258, kind: 3, body: Buffer.of(9, 8) }]);
-    expect([...bytes]).toEqual([2, 1, 0, 0, 3, 2, 0, 0, 0, 9, 8]);
+    const bytes = encodeRequests([{ requestId: 258, kind: 3, body: Buffer.of(9, 8) }], NUMBER);
+    expect([...bytes]).toEqual([...HEAD, 2, 1, 0, 0, 3, 2, 0, 0, 0, 9, 8]);
   });
 
   test.each([
@@ -58,14 +62,17 @@ describe('client frames', () => {
     { why: 'an unknown status', decode: decodeResponses, bytes: [1, 0, 0, 0, 2, 0, 0, 0, 0] },
     { why: 'a truncated body', decode: decodeResponses, bytes: [1, 0, 0, 0, 0, 2, 0, 0, 0, 1] },
   ])('a malformed frame is refused: $why', ({ decode, bytes }) => {
-    expect(decode(Uint8Array.from(bytes))).toMatchObject({ ok: false, error: { code: 'MALFORMED' } });
+    expect(decode(Uint8Array.from([...HEAD, ...bytes]), NUMBER)).toMatchObject({
+      ok: false,
+      error: { code: 'MALFORMED' },
+    });
   });
 
   test('any bytes decode to records or to a clean error', async () => {
     await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         for (const decode of [decodeRequests, decodeResponses]) {
-          expect(['ok', 'MALFORMED']).toContain(verdict(decode(bytes)));
+          expect(['ok', 'MALFORMED']).toContain(verdict(decode(Uint8Array.from([...HEAD, ...bytes]), NUMBER)));
         }
       }),
       { numRuns: 5_000 },
@@ -75,17 +82,19 @@ describe('client frames', () => {
   test('a damaged frame decodes to records or to a clean error', async () => {
     await fc.assert(
       fc.property(anyResponses, fc.nat(), fc.nat(255), (responses, at, value) => {
-        const bytes = Uint8Array.from(encodeResponses(responses));
+        const bytes = Uint8Array.from(encodeResponses(responses, NUMBER));
         if (bytes.length > 0) bytes[at % bytes.length] = value;
-        const outcome = decodeResponses(bytes);
-        expect(['ok', 'MALFORMED']).toContain(verdict(outcome));
-        if (outcome.ok) sameBytes(encodeResponses(outcome.value), bytes);
+        const outcome = decodeResponses(bytes, NUMBER);
+        expect(['ok', 'MALFORMED', 'OUT_OF_SEQUENCE']).toContain(verdict(outcome));
+        if (outcome.ok) sameBytes(encodeResponses(outcome.value, NUMBER), bytes);
       }),
       { numRuns: 2_000 },
     );
   });
 
   test('a request cannot be encoded with the id of a push', () => {
-    expect(() => encodeRequests([{ requestId: 0, kind: 1, body: Buffer.of() }])).toThrow('reserved for push messages');
+    expect(() => encodeRequests([{ requestId: 0, kind: 1, body: Buffer.of() }], NUMBER)).toThrow(
+      'reserved for push messages',
+    );
   });
 });

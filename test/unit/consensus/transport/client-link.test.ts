@@ -12,9 +12,9 @@ import {
 } from '#consensus/transport/client-codec.ts';
 import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
 import { type ClientLink, openClientLink } from '#consensus/transport/client-link.ts';
-import { encodeHello } from '#consensus/transport/hello.ts';
+import { SEQUENCE_BYTES, takeNumber } from '#consensus/transport/sequence.ts';
 import { Recorder } from '../../../support/transport/recorder.ts';
-import { dialAs, greetAs, type StrangeServer, serveAs } from '../../../support/transport/stranger.ts';
+import { dialAs, greetAs, helloOf, type StrangeServer, serveAs } from '../../../support/transport/stranger.ts';
 import { createWsLab, identityOf, type WsLab } from '../../../support/transport/ws-lab.ts';
 
 const A = nodeId('a');
@@ -125,9 +125,11 @@ describe('a client link', () => {
     const node = await lab.join(A, { onClient: new TestHandler(echo).onClient });
     const stranger = await greetAs(node.server.url, 'client', identityOf('raw'));
     const requests = [1, 2, 3].map((requestId) => ({ requestId, kind: 0, body: Buffer.from('x') }));
-    stranger.socket.send(encodeRequests(requests));
+    stranger.socket.send(encodeRequests(requests, stranger.sequences.outgoing.next));
     await stranger.frames.until((frames) => frames.length === 2);
-    expect(decodeResponses(stranger.frames.items[1] ?? Buffer.of())).toMatchObject({ value: { length: 3 } });
+    expect(decodeResponses(stranger.frames.items[1] ?? Buffer.of(), stranger.sequences.incoming.next)).toMatchObject({
+      value: { length: 3 },
+    });
   });
 
   test('delivers pushes in order with the answers', async () => {
@@ -225,7 +227,7 @@ describe('a client link', () => {
   test('is closed when the node sends malformed frames', async () => {
     server = await serveAs(({ socket }) => {
       socket.once('message', () => {
-        socket.send(encodeHello(identityOf('a'), 'client'));
+        socket.send(helloOf(identityOf('a'), 'client'));
         socket.send(Buffer.of(1, 2, 3));
       });
     });
@@ -261,8 +263,10 @@ describe('a node with clients', () => {
     const handler = new TestHandler(echo);
     const node = await lab.join(A, { onClient: handler.onClient });
     const stranger = await greetAs(node.server.url, 'client', identityOf('raw'));
-    stranger.socket.send(Buffer.of(0, 0, 0, 0, 1, 0, 0, 0, 0));
-    stranger.socket.send(encodeRequests([{ requestId: 1, kind: 0, body: Buffer.of() }]));
+    const frame = () =>
+      encodeRequests([{ requestId: 1, kind: 0, body: Buffer.of() }], takeNumber(stranger.sequences.outgoing));
+    stranger.socket.send(frame().fill(0, SEQUENCE_BYTES));
+    stranger.socket.send(frame());
     expect(await stranger.closed).toMatchObject({
       code: 4005,
       reason: expect.stringContaining('request id 0'),
@@ -272,7 +276,7 @@ describe('a node with clients', () => {
 
   test('refuses a peer on the client path', async () => {
     const node = await lab.join(A, { onClient: new TestHandler(echo).onClient });
-    const stranger = await dialAs(node.server.url, '/client', encodeHello(identityOf('b'), 'peer'));
+    const stranger = await dialAs(node.server.url, '/client', helloOf(identityOf('b'), 'peer'));
     expect((await stranger.closed).code).toBe(4005);
   });
 

@@ -1,7 +1,8 @@
+import { hostname } from 'node:os';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { clusterId, nodeId } from '#base/values/ids.ts';
-import { decodeHello, encodeHello, type Identity, PROTOCOLS, refusalOf } from '#consensus/transport/hello.ts';
+import { decodeHello, encodeHello, type Identity, refusalOf } from '#consensus/transport/hello.ts';
 import { verdict } from '../../../support/transport/messages.ts';
 
 const OURS: Identity = {
@@ -15,14 +16,14 @@ const OURS: Identity = {
 const THEIRS: Identity = { ...OURS, nodeId: nodeId('n2'), nonce: 'b2' };
 
 const encode = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
-const wellFormed = { protocol: PROTOCOLS.min, kind: 'peer', ...THEIRS };
+const wellFormed = { kind: 'peer', link: 'link-1', ...THEIRS } as const;
 
 describe('a hello', () => {
   test('is decoded as it was encoded', () => {
     const bytes = Buffer.from(encodeHello(THEIRS, 'peer', 'link-1'));
     expect(decodeHello(bytes)).toStrictEqual({
       ok: true,
-      value: { ...THEIRS, kind: 'peer', level: 3, protocol: PROTOCOLS.max, link: 'link-1' },
+      value: { ...THEIRS, kind: 'peer', link: 'link-1' },
     });
   });
 
@@ -44,63 +45,15 @@ describe('a hello', () => {
     expect(decodeHello(encode({ ...wellFormed, region: 'north' }))).toMatchObject({ ok: true });
   });
 
-  test('is readable for the first release, which knows a single version number', () => {
-    expect(JSON.parse(encodeHello({ ...THEIRS, protocols: { min: 1, max: 7 } }, 'peer', 'link-1'))).toMatchObject({
-      protocol: 1,
-      protocolMax: 7,
-    });
-  });
-
-  test('without a nonce speaks the last protocol without frame numbers', () => {
-    const { protocolMax, link } = JSON.parse(encodeHello(THEIRS, 'peer'));
-    expect({ protocolMax, link }).toEqual({ protocolMax: 3, link: undefined });
-  });
-
-  const only = (protocol: number): object => ({ protocol });
-  const range = (protocol: number, protocolMax: number): object => ({ protocol, protocolMax });
-  test.each([
-    { why: 'the same release', theirs: range(2, 3), protocol: 3 },
-    { why: 'the next release', theirs: range(3, 4), protocol: 3 },
-    { why: 'the previous release', theirs: range(1, 2), protocol: 2 },
-    { why: 'a release that speaks all versions', theirs: range(1, 9), protocol: 3 },
-    { why: 'a release with one common version', theirs: range(2, 2), protocol: 2 },
-    { why: 'the first release, which sends a single number', theirs: only(2), protocol: 2 },
-  ])('from $why: the highest common version is used', ({ theirs, protocol }) => {
-    const outcome = decodeHello(encode({ ...wellFormed, ...theirs }), { min: 2, max: 3 });
-    expect(outcome).toMatchObject({ ok: true, value: { protocol } });
-  });
-
-  test.each([
-    { why: 'two releases behind', theirs: only(1), says: 'unsupported protocol version 1, expected 2 to 3' },
-    { why: 'two releases ahead', theirs: range(4, 5), says: 'unsupported protocol version 4 to 5, expected 2 to 3' },
-  ])('from a node $why: the error names both ranges and the remedy', ({ theirs, says }) => {
-    const outcome = decodeHello(encode({ ...theirs, me: 'looks different' }), { min: 2, max: 3 });
-    if (outcome.ok) throw new Error('no common version');
-    expect(outcome.error.code).toBe('WRONG_PROTOCOL');
-    expect(outcome.error.message).toContain(says);
-    expect(outcome.error.message).toContain('upgrade the older node');
-    // The message fits into the reason of a WebSocket close.
-    expect(Buffer.byteLength(outcome.error.message)).toBeLessThan(123);
+  test('has a protocol that 0.11.0 accepts, so that it answers with its own release', () => {
+    expect(JSON.parse(encodeHello(THEIRS, 'peer', 'link-1'))).toMatchObject({ protocol: 5 });
   });
 
   test.each([
     { why: 'nothing', bytes: Buffer.of(), code: 'MALFORMED' },
     { why: 'not JSON', bytes: Buffer.from('hello'), code: 'MALFORMED' },
-    {
-      why: 'a version range, but no nonce',
-      bytes: encode({ ...wellFormed, protocolMax: 4 }),
-      code: 'MALFORMED',
-    },
+    { why: 'no nonce for the link', bytes: encode({ ...wellFormed, link: undefined }), code: 'MALFORMED' },
     { why: 'JSON, but not an object', bytes: encode([1]), code: 'MALFORMED' },
-    { why: 'another protocol', bytes: encode({ ...wellFormed, protocol: 99 }), code: 'WRONG_PROTOCOL' },
-    {
-      why: 'another protocol with other fields',
-      bytes: encode({ protocol: 98, me: 'n2' }),
-      code: 'WRONG_PROTOCOL',
-    },
-    { why: 'a reversed range', bytes: encode({ ...wellFormed, protocolMax: 0 }), code: 'MALFORMED' },
-    { why: 'a range of text', bytes: encode({ ...wellFormed, protocolMax: '2' }), code: 'MALFORMED' },
-    { why: 'protocol 0', bytes: encode({ ...wellFormed, protocol: 0 }), code: 'MALFORMED' },
     { why: 'no token', bytes: encode({ ...wellFormed, token: undefined }), code: 'MALFORMED' },
     { why: 'an id with a slash', bytes: encode({ ...wellFormed, nodeId: '../n2' }), code: 'MALFORMED' },
     { why: 'an unknown kind', bytes: encode({ ...wellFormed, kind: 'admin' }), code: 'MALFORMED' },
@@ -118,7 +71,7 @@ describe('a hello', () => {
         ),
         (bytes) => {
           const outcome = decodeHello(bytes);
-          expect(['ok', 'MALFORMED', 'WRONG_PROTOCOL']).toContain(verdict(outcome));
+          expect(['ok', 'MALFORMED']).toContain(verdict(outcome));
         },
       ),
       { numRuns: 2_000 },
@@ -142,7 +95,7 @@ describe('a hello', () => {
 
 describe('checking the sender of a hello', () => {
   const objection = (id: string): string | undefined => (id === 'n2' ? undefined : `who is ${id}?`);
-  const hello = { ...THEIRS, kind: 'peer', level: 3, protocol: 2 } as const;
+  const hello = wellFormed;
 
   test.each([
     { why: 'a valid peer', hello, code: undefined },
@@ -157,6 +110,11 @@ describe('checking the sender of a hello', () => {
       code: 'MALFORMED',
     },
     {
+      why: 'another release with a wrong token, which is not told ours',
+      hello: { ...hello, level: 2, token: 'guess' },
+      code: 'UNAUTHORIZED',
+    },
+    {
       why: 'an unknown node with a wrong token, which is told only of the token',
       hello: { ...hello, nodeId: nodeId('n9'), token: 'guess' },
       code: 'UNAUTHORIZED',
@@ -165,5 +123,17 @@ describe('checking the sender of a hello', () => {
     const refusal = refusalOf(given, OURS, { kind: 'peer', objection });
     expect(refusal?.code).toBe(code);
     expect(refusal?.message ?? '').not.toContain(OURS.token);
+  });
+
+  test.each([
+    { why: 'an older one', level: 2, version: '1.1.0', says: '192.0.2.7: n9 runs 1.1.0, but n1 runs 1.2.3' },
+    { why: 'a newer one', level: 4, version: '2.0.0', says: `${hostname()}: n1 runs 1.2.3, but n9 runs 2.0.0` },
+    { why: 'an older hook', level: 1, version: 'hook', says: '192.0.2.7: n9 runs an older release, but n1 runs 1.2.3' },
+  ])('another release, even of an unknown node, is told which machine to upgrade: $why', ({ level, says, version }) => {
+    const theirs = { ...hello, nodeId: nodeId('n9'), level, version };
+    expect(refusalOf(theirs, OURS, { kind: 'peer', objection, host: '192.0.2.7' })).toMatchObject({
+      code: 'WRONG_PROTOCOL',
+      message: `upgrade and restart raft-manager on ${says}`,
+    });
   });
 });

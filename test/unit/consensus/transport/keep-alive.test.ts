@@ -4,8 +4,8 @@ import { KEEP_ALIVE_INTERVAL_MS } from '#base/limits/connections.ts';
 import { nodeId } from '#base/values/ids.ts';
 import { encodeRequests } from '#consensus/transport/client-codec.ts';
 import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
-import { encodeHello } from '#consensus/transport/hello.ts';
-import { dialAs, greetAs } from '../../../support/transport/stranger.ts';
+import { takeNumber } from '#consensus/transport/sequence.ts';
+import { dialAs, greetAs, helloOf } from '../../../support/transport/stranger.ts';
 import { createWsLab, identityOf, type WsLab } from '../../../support/transport/ws-lab.ts';
 
 let lab: WsLab;
@@ -29,7 +29,7 @@ function onClient(connection: ClientConnection): ClientHandlers {
 
 test('a link without pongs is closed', async () => {
   const { server } = await lab.join(nodeId('a'), { onClient });
-  const hello = encodeHello(identityOf('frozen'), 'client');
+  const hello = helloOf(identityOf('frozen'), 'client');
   const frozen = await dialAs(server.url, '/client', hello, { autoPong: false });
   await frozen.frames.until((frames) => frames.length === 1);
   await vi.advanceTimersByTimeAsync(4 * KEEP_ALIVE_INTERVAL_MS);
@@ -44,7 +44,9 @@ test('a quiet link with pongs stays open', async () => {
     await vi.advanceTimersByTimeAsync(KEEP_ALIVE_INTERVAL_MS);
     await pinged;
     // The answer to this request arrives after the pong.
-    quiet.socket.send(encodeRequests([{ requestId: round, kind: 0, body: Buffer.of() }]));
+    quiet.socket.send(
+      encodeRequests([{ requestId: round, kind: 0, body: Buffer.of() }], takeNumber(quiet.sequences.outgoing)),
+    );
     await quiet.frames.until((frames) => frames.length === round + 1);
   }
   expect(quiet.socket.readyState).toBe(quiet.socket.OPEN);
@@ -62,7 +64,9 @@ test('one end pings for both', async () => {
     other.socket.ping();
     await answered;
     await vi.advanceTimersByTimeAsync(KEEP_ALIVE_INTERVAL_MS);
-    other.socket.send(encodeRequests([{ requestId: round, kind: 0, body: Buffer.of() }]));
+    other.socket.send(
+      encodeRequests([{ requestId: round, kind: 0, body: Buffer.of() }], takeNumber(other.sequences.outgoing)),
+    );
     await other.frames.until((frames) => frames.length === round + 1);
   }
   expect(pings).toBe(0);

@@ -7,9 +7,12 @@ import { decodeMessages, encodeMessages } from '#consensus/transport/message-cod
 import { anyMessage, append, FROM, heartbeat, TO, verdict } from '../../../support/transport/messages.ts';
 
 const ENDS = { from: FROM, to: TO };
+const NUMBER = 77;
+
+const encode = (messages: readonly Message[]): Buffer => encodeMessages(messages, NUMBER);
 
 function decoded(bytes: Uint8Array): readonly Message[] {
-  const outcome = decodeMessages(bytes, ENDS);
+  const outcome = decodeMessages(bytes, ENDS, NUMBER);
   if (!outcome.ok) throw outcome.error;
   return outcome.value;
 }
@@ -32,32 +35,22 @@ function u64(value: bigint): Buffer {
 }
 
 const MAX = 2n ** 53n - 1n;
-const FORMAT = 1;
+/** The format and the number of a frame. */
+const HEAD = frame(2, u64(BigInt(NUMBER)));
 const APPEND = 1;
 const HEARTBEAT = 8;
 const SNAPSHOT_CHUNK = 16;
 const SNAPSHOT_ANSWER = 17;
 const chunk = (totalBytes: bigint, offset: bigint, data: Uint8Array): Uint8Array =>
-  frame(
-    FORMAT,
-    SNAPSHOT_CHUNK,
-    u64(5n),
-    u64(9n),
-    u64(4n),
-    u64(totalBytes),
-    u64(offset),
-    u32(7),
-    u32(data.length),
-    data,
-  );
+  frame(HEAD, SNAPSHOT_CHUNK, u64(5n), u64(9n), u64(4n), u64(totalBytes), u64(offset), u32(7), u32(data.length), data);
 const appendHead = (prevLogIndex: bigint): Uint8Array =>
-  frame(FORMAT, APPEND, u64(5n), u64(prevLogIndex), u64(4n), u64(0n));
+  frame(HEAD, APPEND, u64(5n), u64(prevLogIndex), u64(4n), u64(0n));
 
 describe('peer frames', () => {
   test('are decoded as they were encoded', async () => {
     await fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 8 }), (messages) => {
-        expect(decoded(encodeMessages(messages))).toEqual(messages);
+        expect(decoded(encode(messages))).toEqual(messages);
       }),
       { numRuns: 1_000 },
     );
@@ -71,16 +64,16 @@ describe('peer frames', () => {
       commitIndex: logIndex(7),
       round: 9,
     };
-    expect(encodeMessages([message])).toEqual(frame(FORMAT, HEARTBEAT, u64(3n), u64(7n), u64(9n)));
+    expect(encode([message])).toEqual(frame(HEAD, HEARTBEAT, u64(3n), u64(7n), u64(9n)));
     const entry = frame(u64(1n), 1, u32(2), 0, 0);
-    const head = frame(FORMAT, APPEND, u64(1n), u64(0n), u64(0n), u64(0n), u32(1));
-    expect(encodeMessages([append([2])])).toEqual(frame(head, entry));
+    const head = frame(HEAD, APPEND, u64(1n), u64(0n), u64(0n), u64(0n), u32(1));
+    expect(encode([append([2])])).toEqual(frame(head, entry));
     const snapshot = { ...ENDS, term: term(5), index: logIndex(9) };
     const data = Uint8Array.of(1, 2, 3);
     const piece = { snapshotTerm: term(4), totalBytes: 10, offset: 6, crc: 7, data };
-    expect(encodeMessages([{ type: 'snapshot-chunk', ...snapshot, ...piece }])).toEqual(chunk(10n, 6n, data));
-    expect(encodeMessages([{ type: 'snapshot-answer', ...snapshot, status: 'installed', heldBytes: 10 }])).toEqual(
-      frame(FORMAT, SNAPSHOT_ANSWER, u64(5n), u64(9n), u64(10n), 1),
+    expect(encode([{ type: 'snapshot-chunk', ...snapshot, ...piece }])).toEqual(chunk(10n, 6n, data));
+    expect(encode([{ type: 'snapshot-answer', ...snapshot, status: 'installed', heldBytes: 10 }])).toEqual(
+      frame(HEAD, SNAPSHOT_ANSWER, u64(5n), u64(9n), u64(10n), 1),
     );
   });
 
@@ -93,12 +86,12 @@ describe('peer frames', () => {
   });
 
   test('take sender and receiver from the link, not from the message', () => {
-    const [message] = decoded(encodeMessages([heartbeat(1, { from: nodeId('liar'), to: nodeId('x') })]));
+    const [message] = decoded(encode([heartbeat(1, { from: nodeId('liar'), to: nodeId('x') })]));
     expect(message).toMatchObject({ from: FROM, to: TO });
   });
 
   test('are decoded without copying: entry data are views of the frame', () => {
-    const bytes = encodeMessages([append([300])]);
+    const bytes = encode([append([300])]);
     const [message] = decoded(bytes);
     if (message?.type !== 'append-request') throw new Error('an append was sent');
     expect(message.entries[0]?.data.buffer).toBe(bytes.buffer);
@@ -106,13 +99,13 @@ describe('peer frames', () => {
 
   test.each([
     { why: 'an empty frame', bytes: frame() },
-    { why: 'an unknown format version', bytes: frame(2) },
-    { why: 'an unknown message type', bytes: frame(FORMAT, 200, u64(1n)) },
-    { why: 'a truncated header', bytes: frame(FORMAT, HEARTBEAT, 1, 2, 3) },
-    { why: 'truncated fields', bytes: frame(FORMAT, HEARTBEAT, u64(1n), u64(1n)) },
-    { why: 'a term over 2^53-1', bytes: frame(FORMAT, HEARTBEAT, u64(MAX + 1n), u64(1n), u64(1n)) },
-    { why: 'a flag that is neither 0 nor 1', bytes: frame(FORMAT, 6, u64(1n), 2) },
-    { why: 'an unknown standing', bytes: frame(FORMAT, 9, u64(1n), u64(1n), 3) },
+    { why: 'an unknown format version', bytes: frame(1) },
+    { why: 'an unknown message type', bytes: frame(HEAD, 200, u64(1n)) },
+    { why: 'a truncated header', bytes: frame(HEAD, HEARTBEAT, 1, 2, 3) },
+    { why: 'truncated fields', bytes: frame(HEAD, HEARTBEAT, u64(1n), u64(1n)) },
+    { why: 'a term over 2^53-1', bytes: frame(HEAD, HEARTBEAT, u64(MAX + 1n), u64(1n), u64(1n)) },
+    { why: 'a flag that is neither 0 nor 1', bytes: frame(HEAD, 6, u64(1n), 2) },
+    { why: 'an unknown standing', bytes: frame(HEAD, 9, u64(1n), u64(1n), 3) },
     { why: 'an unknown entry kind', bytes: frame(appendHead(1n), u32(1), u64(1n), 9, u32(0)) },
     { why: 'an entry longer than the frame', bytes: frame(appendHead(1n), u32(1), u64(1n), 1, u32(9), 1) },
     {
@@ -121,7 +114,7 @@ describe('peer frames', () => {
     },
     {
       why: 'a command count of four billion',
-      bytes: frame(FORMAT, 13, u64(1n), u64(1n), u32(2 ** 32 - 1), u32(0)),
+      bytes: frame(HEAD, 13, u64(1n), u64(1n), u32(2 ** 32 - 1), u32(0)),
     },
     { why: 'an index that would exceed 2^53-1', bytes: frame(appendHead(MAX), u32(1), u64(1n), 1, u32(0)) },
     { why: 'a chunk beyond the end of its snapshot', bytes: chunk(10n, 9n, Uint8Array.of(1, 2)) },
@@ -132,25 +125,25 @@ describe('peer frames', () => {
     { why: 'a chunk too large', bytes: chunk(MAX, 0n, new Uint8Array(MAX_SNAPSHOT_CHUNK_BYTES + 1)) },
     {
       why: 'an unknown snapshot status',
-      bytes: frame(FORMAT, SNAPSHOT_ANSWER, u64(5n), u64(9n), u64(1n), 3),
+      bytes: frame(HEAD, SNAPSHOT_ANSWER, u64(5n), u64(9n), u64(1n), 3),
     },
-    { why: 'an extra byte at the end', bytes: frame(encodeMessages([heartbeat(1)]), 0) },
+    { why: 'an extra byte at the end', bytes: frame(encode([heartbeat(1)]), 0) },
   ])('malformed frames are refused: $why', ({ bytes }) => {
-    expect(decodeMessages(bytes, ENDS)).toMatchObject({ ok: false, error: { code: 'MALFORMED' } });
+    expect(decodeMessages(bytes, ENDS, NUMBER)).toMatchObject({ ok: false, error: { code: 'MALFORMED' } });
   });
 
   test.each([
     { why: 'entries', bytes: frame(appendHead(1n), u32(2), u64(1n), 1, u32(0)) },
-    { why: 'commands', bytes: frame(FORMAT, 13, u64(1n), u64(1n), u32(2), u32(0)) },
+    { why: 'commands', bytes: frame(HEAD, 13, u64(1n), u64(1n), u32(2), u32(0)) },
   ])('a count of $why that exceeds the frame is refused before the first is read', ({ bytes }) => {
     const refusal = { message: expect.stringContaining('2 items do not fit') };
-    expect(decodeMessages(bytes, ENDS)).toMatchObject({ ok: false, error: refusal });
+    expect(decodeMessages(bytes, ENDS, NUMBER)).toMatchObject({ ok: false, error: refusal });
   });
 
   test('any bytes decode to messages or to a clean error', async () => {
     await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (noise) => {
-        for (const bytes of [noise, frame(FORMAT, noise)]) isMessagesOrMalformed(bytes);
+        for (const bytes of [noise, frame(HEAD, noise)]) isMessagesOrMalformed(bytes);
       }),
       { numRuns: 5_000 },
     );
@@ -160,7 +153,7 @@ describe('peer frames', () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
     await fc.assert(
       fc.property(fc.array(anyMessage, { minLength: 1, maxLength: 4 }), damage, fc.nat(), (messages, flips, cut) => {
-        const bytes = Uint8Array.from(encodeMessages(messages));
+        const bytes = Uint8Array.from(encode(messages));
         for (const [at, value] of flips) bytes[at % bytes.length] = value;
         isMessagesOrMalformed(bytes);
         isMessagesOrMalformed(bytes.subarray(0, cut % bytes.length));
@@ -175,21 +168,21 @@ describe('peer frames', () => {
     { why: 'over 2^53-1', value: 2 ** 53 },
     { why: 'not a number', value: Number.NaN },
   ])('a number that cannot be encoded exactly throws: $why', ({ value }) => {
-    expect(() => encodeMessages([heartbeat(value)])).toThrow('integer from 0 to 2^53-1');
+    expect(() => encode([heartbeat(value)])).toThrow('integer from 0 to 2^53-1');
   });
 
   test('a gap between entries throws', () => {
     const message = append([1, 1]);
     if (message.type !== 'append-request') throw new Error('an append was built');
     const shifted = { ...message, prevLogIndex: logIndex(7) };
-    expect(() => encodeMessages([shifted])).toThrow('without a gap');
+    expect(() => encode([shifted])).toThrow('without a gap');
   });
 });
 
 /** Bytes that decode without an error must be the only encoding of their messages. */
 function isMessagesOrMalformed(bytes: Uint8Array): void {
-  const outcome = decodeMessages(bytes, ENDS);
-  expect(['ok', 'MALFORMED']).toContain(verdict(outcome));
-  const again = outcome.ok ? encodeMessages(outcome.value) : bytes;
+  const outcome = decodeMessages(bytes, ENDS, NUMBER);
+  expect(['ok', 'MALFORMED', 'OUT_OF_SEQUENCE']).toContain(verdict(outcome));
+  const again = outcome.ok ? encode(outcome.value) : bytes;
   expect(Buffer.compare(again, bytes)).toBe(0);
 }

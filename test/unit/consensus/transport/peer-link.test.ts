@@ -4,12 +4,12 @@ import { MAX_SNAPSHOT_CHUNK_BYTES } from '#base/limits/log.ts';
 import type { Message } from '#base/protocol/message.ts';
 import { logIndex, nodeId, term } from '#base/values/ids.ts';
 import { closeWith } from '#consensus/transport/closing.ts';
-import { encodeHello } from '#consensus/transport/hello.ts';
 import { decodeMessages } from '#consensus/transport/message-codec.ts';
 import { PeerLink, type PeerLinkOptions, partitionIntoFrames } from '#consensus/transport/peer-link.ts';
+import { takeNumber } from '#consensus/transport/sequence.ts';
 import { append, heartbeat } from '../../../support/transport/messages.ts';
 import { Recorder, TransportRecorder } from '../../../support/transport/recorder.ts';
-import { type StrangeServer, serveAs } from '../../../support/transport/stranger.ts';
+import { helloOf, type StrangeServer, sequencesAt, serveAs } from '../../../support/transport/stranger.ts';
 import { createWsLab, identityOf, type WsLab } from '../../../support/transport/ws-lab.ts';
 
 const STOPPED = new SwarmError('STOPPED', 'the test is over');
@@ -20,7 +20,6 @@ function linkToB(options: Pick<PeerLinkOptions, 'resolve'> & Partial<PeerLinkOpt
     host: '127.0.0.1',
     ours: identityOf('a'),
     random: () => 0,
-    minLevel: () => 1,
     maxBufferedBytes: 1,
     onUp: () => undefined,
     onDown: () => undefined,
@@ -141,20 +140,13 @@ describe('the messages of one turn', () => {
     },
     { why: 'a query about a snapshot is urgent', messages: [q, h], urgent: [q, h] },
     { why: 'chunks alone', messages: [p, p], urgent: [], bulk: [p, p] },
-    {
-      why: 'a peer that does not support snapshots',
-      protocol: 1,
-      messages: [p, h, q],
-      urgent: [h],
-      unsupported: [p, q],
-    },
-  ])('are sent in order: $why', ({ messages, protocol = 2, urgent, bulk = [], unsupported = [] }) => {
-    expect(partitionIntoFrames(messages, protocol)).toEqual({ urgent, bulk, unsupported });
+  ])('are sent in order: $why', ({ messages, urgent, bulk = [] }) => {
+    expect(partitionIntoFrames(messages)).toEqual({ urgent, bulk });
   });
 
   test('are not copied when nothing needs reordering', () => {
     const messages = [h, e];
-    expect(partitionIntoFrames(messages, 2).urgent).toBe(messages);
+    expect(partitionIntoFrames(messages).urgent).toBe(messages);
   });
 });
 
@@ -166,7 +158,7 @@ describe('a snapshot for a peer that reads slowly', () => {
     lab = createWsLab();
     server = await serveAs(({ socket }) => {
       socket.once('message', () => {
-        socket.send(encodeHello(identityOf('b'), 'peer'));
+        socket.send(helloOf(identityOf('b'), 'peer'));
         socket.pause();
       });
     });
@@ -187,10 +179,13 @@ describe('a snapshot for a peer that reads slowly', () => {
   };
   /** All frames that B received after its hello, as the types of their messages. */
   const framesOfB = (): readonly (readonly Message[])[] =>
-    (server.links.items[0]?.frames.items ?? []).slice(1).map((bytes) => {
-      const decoded = decodeMessages(bytes, ENDS);
-      if (!decoded.ok) throw decoded.error;
-      return decoded.value;
+    server.links.items.slice(0, 1).flatMap((link) => {
+      const { incoming } = sequencesAt(link, 'listener');
+      return link.frames.items.slice(1).map((bytes) => {
+        const decoded = decodeMessages(bytes, ENDS, takeNumber(incoming));
+        if (!decoded.ok) throw decoded.error;
+        return decoded.value;
+      });
     });
   const isBeat = (message: Message): boolean => message.type === 'heartbeat';
 

@@ -3,7 +3,6 @@ import type { ClientOptions } from 'ws';
 import { nodeId } from '#base/values/ids.ts';
 import { encodeRequests } from '#consensus/transport/client-codec.ts';
 import type { ClientHandlers } from '#consensus/transport/client-connection.ts';
-import { encodeHello, type Identity } from '#consensus/transport/hello.ts';
 import { encodeMessages } from '#consensus/transport/message-codec.ts';
 import { type Sequences, sequencesOf, takeNumber } from '#consensus/transport/sequence.ts';
 import type { Authority } from '#siblings/security-manager/authority.ts';
@@ -13,7 +12,7 @@ import { freezeClock } from '../../../support/freeze-clock.ts';
 import { authority, certify, trustIn } from '../../../support/siblings/security-manager/pki.ts';
 import { heartbeat } from '../../../support/transport/messages.ts';
 import { Recorder, TransportRecorder } from '../../../support/transport/recorder.ts';
-import { dialAs, greetAs, greetNumbered } from '../../../support/transport/stranger.ts';
+import { dialAs, greetAs, helloOf } from '../../../support/transport/stranger.ts';
 import { createWsLab, identityOf, type JoinOptions, type WsLab } from '../../../support/transport/ws-lab.ts';
 
 const A = nodeId('a');
@@ -77,25 +76,20 @@ describe('frame numbers', () => {
 
   test('do not run out during the life of a link', () => {
     const sequence = { next: 2 ** 48 - 1 };
-    expect([takeNumber(sequence), takeNumber(sequence), takeNumber(undefined)]).toEqual([
-      2 ** 48 - 1,
-      2 ** 48,
-      undefined,
-    ]);
+    expect([takeNumber(sequence), takeNumber(sequence)]).toEqual([2 ** 48 - 1, 2 ** 48]);
   });
 });
 
 /** The frames that the test sends; `made(0)` has the expected number, `made(1)` the next one. */
 type Sent = (sequences: Sequences) => readonly Buffer[];
-const peerFrame = (number: number | undefined): Buffer => encodeMessages([heartbeat(7, { from: B, to: A })], number);
-const clientFrame = (number: number | undefined): Buffer =>
-  encodeRequests([{ requestId: 1, kind: 0, body: Buffer.of() }], number);
+const peerFrame = (number: number): Buffer => encodeMessages([heartbeat(7, { from: B, to: A })], number);
+const clientFrame = (number: number): Buffer => encodeRequests([{ requestId: 1, kind: 0, body: Buffer.of() }], number);
 
 const inOrder =
   (frame: (number: number) => Buffer): Sent =>
   ({ outgoing }) => [frame(outgoing.next), frame(outgoing.next + 1), frame(outgoing.next + 2)];
 
-const rows = (frame: (number: number | undefined) => Buffer) => [
+const rows = (frame: (number: number) => Buffer) => [
   {
     why: 'a frame twice',
     sent: (({ outgoing }) => [frame(outgoing.next), frame(outgoing.next)]) as Sent,
@@ -130,22 +124,21 @@ describe.each(WIRES)('a peer $wire', ({ speak }) => {
     node.transport.start(heard);
     node.transport.setPeers([B]);
     const { url } = node.server;
-    const greeted = (changed: Partial<Identity> = {}) => greetAs(url, 'peer', identityOf('b', changed), wire.stranger);
-    const numbered = () => greetNumbered(url, 'peer', identityOf('b'), wire.stranger);
-    const dialled = () => dialAs(url, '/raft', encodeHello(identityOf('b'), 'peer'), wire.stranger);
-    return { ...node, heard, greeted, numbered, dialled };
+    const greeted = () => greetAs(url, 'peer', identityOf('b'), wire.stranger);
+    const dialled = () => dialAs(url, '/raft', helloOf(identityOf('b'), 'peer'), wire.stranger);
+    return { ...node, heard, greeted, dialled };
   }
 
   test('that sends frames in order is accepted', async () => {
-    const { heard, numbered } = await listening();
-    const { socket, sequences } = await numbered();
+    const { heard, greeted } = await listening();
+    const { socket, sequences } = await greeted();
     for (const frame of inOrder(peerFrame)(sequences)) socket.send(frame);
     await heard.until(() => heard.frames(B).length === 3);
   });
 
   test.each(rows(peerFrame))('that sends $why is disconnected and reported', async (row) => {
-    const { heard, misconduct, numbered } = await listening();
-    const stranger = await numbered();
+    const { heard, misconduct, greeted } = await listening();
+    const stranger = await greeted();
     for (const frame of row.sent(stranger.sequences)) stranger.socket.send(frame);
     const closed = await stranger.closed;
     expect(closed).toEqual({ code: 4010, reason: expect.stringContaining(row.says) });
@@ -165,23 +158,6 @@ describe.each(WIRES)('a peer $wire', ({ speak }) => {
     const back = await dialled();
     expect(await back.closed).toEqual({ code: 4003, reason: expect.stringContaining('banned for 1 s') });
   });
-
-  test('that omits the frame numbers it announced is disconnected', async () => {
-    const { numbered } = await listening();
-    const stranger = await numbered();
-    stranger.socket.send(peerFrame(undefined));
-    expect(await stranger.closed).toMatchObject({
-      code: 4005,
-      reason: expect.stringContaining('expected frame format 2'),
-    });
-  });
-
-  test('of a release without frame numbers is accepted', async () => {
-    const { greeted, heard } = await listening();
-    const former = await greeted({ protocols: { min: 1, max: 3 } });
-    former.socket.send(peerFrame(undefined));
-    await heard.until(() => heard.frames(B).length === 1);
-  });
 });
 
 describe.each(WIRES)('a client $wire', ({ speak }) => {
@@ -193,7 +169,7 @@ describe.each(WIRES)('a client $wire', ({ speak }) => {
     });
     const wire = await speak();
     const { server, misconduct } = await lab.join(A, { ...wire.node, onClient });
-    const stranger = await greetNumbered(server.url, 'client', identityOf('someone'), wire.stranger);
+    const stranger = await greetAs(server.url, 'client', identityOf('someone'), wire.stranger);
     for (const frame of sent(stranger.sequences)) stranger.socket.send(frame);
     expect(await stranger.closed).toEqual({ code: 4010, reason: expect.stringContaining(says) });
     expect(requests.items).toHaveLength(heard);

@@ -1,15 +1,23 @@
+import { hostname } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { SwarmError } from '#base/errors/errors.ts';
 import { HELLO_DEADLINE_MS, MAX_PENDING_CONNECTIONS } from '#base/limits/connections.ts';
 import { clusterId, type NodeId, nodeId } from '#base/values/ids.ts';
 import { closeWith } from '#consensus/transport/closing.ts';
-import { encodeHello } from '#consensus/transport/hello.ts';
 import { encodeMessages } from '#consensus/transport/message-codec.ts';
+import { type Sequences, takeNumber } from '#consensus/transport/sequence.ts';
 import { transportContract } from '../../../support/transport/contract.ts';
 import { append, heartbeat } from '../../../support/transport/messages.ts';
 import { TransportRecorder } from '../../../support/transport/recorder.ts';
-import { dialAs, greetAs, type Stranger, type StrangeServer, serveAs } from '../../../support/transport/stranger.ts';
+import {
+  dialAs,
+  greetAs,
+  helloOf,
+  type Stranger,
+  type StrangeServer,
+  serveAs,
+} from '../../../support/transport/stranger.ts';
 import {
   createWsLab,
   identityOf,
@@ -20,7 +28,9 @@ import {
 
 const A = nodeId('a');
 const B = nodeId('b');
-const FRAME = encodeMessages([heartbeat(7, { from: B, to: A })]);
+const frameOf = (number: number): Buffer => encodeMessages([heartbeat(7, { from: B, to: A })], number);
+const FRAME = frameOf(0);
+const nextFrame = ({ sequences }: { readonly sequences: Sequences }): Buffer => frameOf(takeNumber(sequences.outgoing));
 
 let lab: WsLab;
 let servers: StrangeServer[] = [];
@@ -49,7 +59,7 @@ async function serveB(afterHello: (link: number) => 'read' | 'stall', nonce = 'b
   const server: StrangeServer = await serveAs(({ socket }) => {
     const link = server.links.items.length;
     socket.once('message', () => {
-      socket.send(encodeHello(identity, 'peer'));
+      socket.send(helloOf(identity, 'peer'));
       if (afterHello(link) === 'stall') socket.pause();
     });
   });
@@ -62,6 +72,7 @@ describe('a link between two nodes', () => {
   test.each([
     { why: 'different clusters', b: { clusterId: clusterId('other') }, code: 'WRONG_CLUSTER' },
     { why: 'different tokens', b: { token: 'guess' }, code: 'UNAUTHORIZED' },
+    { why: 'different releases', b: { level: 14 }, code: 'WRONG_PROTOCOL' },
   ])('$why: both logs say $code', async ({ b: changed, code }) => {
     const a = await start(A, [B]);
     const b = await start(B, [A], { identity: changed });
@@ -89,7 +100,7 @@ describe('a link between two nodes', () => {
     await a.trouble.untilHas((error) => error.code === 'UNKNOWN_NODE' && error.message === `connection to b: ${why}`);
     // As many attempts as a node makes in minutes.
     for (let attempt = 0; attempt < 10; attempt++) {
-      const stranger = await dialAs(b.server.url, '/raft', encodeHello(identityOf('a'), 'peer'));
+      const stranger = await dialAs(b.server.url, '/raft', helloOf(identityOf('a'), 'peer'));
       expect(await stranger.closed).toMatchObject({ code: 4003, reason: why });
     }
     expect(a.trouble.items.map(({ code }) => code)).toEqual(['UNKNOWN_NODE']);
@@ -99,7 +110,7 @@ describe('a link between two nodes', () => {
   test('a stopping node refuses peers without calling them unknown', async () => {
     const b = await start(B, [A]);
     await b.transport.close();
-    const stranger = await dialAs(b.server.url, '/raft', encodeHello(identityOf('a'), 'peer'));
+    const stranger = await dialAs(b.server.url, '/raft', helloOf(identityOf('a'), 'peer'));
     expect(await stranger.closed).toMatchObject({ reason: 'b is starting or stopping' });
     expect(b.trouble.items).toEqual([]);
   });
@@ -173,18 +184,20 @@ describe('an outbound link', () => {
 
   test('reports why it is refused', async () => {
     const server = await serveAs(({ socket }) => {
-      closeWith(socket, new SwarmError('WRONG_PROTOCOL', 'protocol 1 where 2 is spoken'));
+      closeWith(socket, new SwarmError('WRONG_PROTOCOL', 'b is newer'));
     });
     servers.push(server);
     lab.announce(B, server.url);
     const a = await start(A, [B]);
-    await a.trouble.untilHas((error) => error.code === 'WRONG_PROTOCOL' && error.message.includes('2 is spoken'));
+    await a.trouble.untilHas((error) => error.code === 'WRONG_PROTOCOL' && error.message.includes('b is newer'));
   });
 
-  test('refuses a peer whose release does not support the level of the log', async () => {
-    await serveB(() => 'read');
-    const a = await start(A, [B], { minLevel: () => 2 });
-    await a.trouble.untilHas(({ message }) => message.includes('the log is at level 2'));
+  test('is refused to an older peer that accepts it, as 0.11.0 does, and the peer learns why', async () => {
+    const server = await serveB(() => 'read');
+    const a = await start(A, [B], { identity: { level: 99, version: '9.0.0' } });
+    const reason = `upgrade and restart raft-manager on ${hostname()}: b runs 0.0.0, but a runs 9.0.0`;
+    await a.trouble.untilHas(({ message }) => message === `connection to b: ${reason}`);
+    expect(await server.links.items[0]?.closed).toEqual({ code: 4001, reason: reason.slice(0, 123) });
     expect(a.heard.count('opened', B)).toBe(0);
   });
 
@@ -213,16 +226,17 @@ describe('an outbound link', () => {
 describe('an inbound link', () => {
   test.each([
     { why: 'a frame before the hello', hello: FRAME, code: 4005 },
-    { why: 'another protocol', hello: '{"protocol": 99}', code: 4001 },
+    { why: 'an older release', hello: helloOf(identityOf('b', { level: 14 }), 'peer'), code: 4001 },
+    { why: 'a newer release', hello: helloOf(identityOf('b', { level: 99 }), 'peer'), code: 4001 },
     {
       why: 'another cluster',
-      hello: encodeHello(identityOf('b', { clusterId: clusterId('x') }), 'peer'),
+      hello: helloOf(identityOf('b', { clusterId: clusterId('x') }), 'peer'),
       code: 4002,
     },
-    { why: 'an unknown node', hello: encodeHello(identityOf('z'), 'peer'), code: 4003 },
-    { why: 'our own id', hello: encodeHello(identityOf('a'), 'peer'), code: 4003 },
-    { why: 'a wrong token', hello: encodeHello(identityOf('b', { token: 'guess' }), 'peer'), code: 4004 },
-    { why: 'a client on the peer path', hello: encodeHello(identityOf('b'), 'client'), code: 4005 },
+    { why: 'an unknown node', hello: helloOf(identityOf('z'), 'peer'), code: 4003 },
+    { why: 'our own id', hello: helloOf(identityOf('a'), 'peer'), code: 4003 },
+    { why: 'a wrong token', hello: helloOf(identityOf('b', { token: 'guess' }), 'peer'), code: 4004 },
+    { why: 'a client on the peer path', hello: helloOf(identityOf('b'), 'client'), code: 4005 },
   ])('is refused with a reason: $why', async ({ hello, code }) => {
     const a = await start(A, [B]);
     const stranger = await dialAs(a.server.url, '/raft', hello);
@@ -280,14 +294,14 @@ describe('an inbound link', () => {
   test('is closed after a malformed frame, and later frames are ignored', async () => {
     const a = await start(A, [B]);
     const bad = await greetAs(a.server.url, 'peer', identityOf('b'));
-    bad.socket.send(FRAME);
+    bad.socket.send(nextFrame(bad));
     bad.socket.send(Buffer.of(1, 99));
-    bad.socket.send(FRAME);
+    bad.socket.send(nextFrame(bad));
     expect((await bad.closed).code).toBe(4005);
     expect(a.heard.frames(B)).toHaveLength(1);
     await a.trouble.untilHas((error) => error.code === 'MALFORMED');
     const good = await greetAs(a.server.url, 'peer', identityOf('b'));
-    good.socket.send(FRAME);
+    good.socket.send(nextFrame(good));
     await a.heard.untilFrames(B, 2);
   });
 
@@ -296,7 +310,7 @@ describe('an inbound link', () => {
     const old = await greetAs(a.server.url, 'peer', identityOf('b'));
     const young = await greetAs(a.server.url, 'peer', identityOf('b'));
     expect((await old.closed).code).toBe(4009);
-    young.socket.send(FRAME);
+    young.socket.send(nextFrame(young));
     await a.heard.untilFrames(B, 1);
   });
 

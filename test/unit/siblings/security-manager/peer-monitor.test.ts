@@ -9,10 +9,11 @@ import {
   verifyChain,
 } from '#siblings/security-manager/audit-log.ts';
 import { EventAggregator } from '#siblings/security-manager/peer-monitor.ts';
+import { RELEASE } from '#swarm/client/release.ts';
 import { QUARANTINE_POLICY, quarantineOf } from '#swarm/data-dir/identity.ts';
 import { loadRoster, loadToken } from '#swarm/data-dir/roster.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
-import { dialAs, greetNumbered } from '../../../support/transport/stranger.ts';
+import { dialAs, greetAs } from '../../../support/transport/stranger.ts';
 
 const seen = (subject: string, detail = 'x') => ({ subject, kind: 'flood', detail });
 
@@ -89,7 +90,7 @@ describe('the audit log of a swarm', () => {
     const action = { by: 'cli-1', subject: 'token 7f3a', kind: 'token-issued', detail: 'for one hour' };
     await recordOperatorAction(swarm.client, action);
     const { nodeId: _, ...words } = credentials(swarm);
-    const impostor = await greetNumbered(urlOf(swarm, FIRST), 'client', {
+    const impostor = await greetAs(urlOf(swarm, FIRST), 'client', {
       ...words,
       nodeId: nodeId('someone'),
     });
@@ -107,7 +108,7 @@ describe('the audit log of a swarm', () => {
 
 function credentials({ folder }: Standing) {
   const token = loadToken(folder);
-  const words = { clusterId: clusterId(loadRoster(folder).clusterId), token, version: 'test', level: 9 };
+  const words = { clusterId: clusterId(loadRoster(folder).clusterId), token, version: 'test', ...RELEASE };
   return { ...words, nodeId: THIRD, nonce: 'another-life' };
 }
 

@@ -9,7 +9,7 @@ import { authority, certify, credentials, HOUR_MS } from '../../../support/sibli
 import { transportContract } from '../../../support/transport/contract.ts';
 import { heartbeat } from '../../../support/transport/messages.ts';
 import { TransportRecorder } from '../../../support/transport/recorder.ts';
-import { dialAs } from '../../../support/transport/stranger.ts';
+import { dialAs, helloOf } from '../../../support/transport/stranger.ts';
 import {
   createWsLab,
   identityOf,
@@ -140,15 +140,10 @@ describe('members under TLS', () => {
 
   test('refuse a peer that has only the secret of the swarm', async () => {
     const a = await start(A, await tlsConfig(ca, 'a'));
-    const stranger = await dialAs(
-      a.server.url,
-      '/raft',
-      JSON.stringify({ protocol: 1, kind: 'peer', ...identityOf('b') }),
-      {
-        ca: ca.certificate,
-        checkServerIdentity: () => false,
-      },
-    );
+    const stranger = await dialAs(a.server.url, '/raft', helloOf(identityOf('b'), 'peer'), {
+      ca: ca.certificate,
+      checkServerIdentity: () => false,
+    });
     expect(await stranger.closed).toMatchObject({
       code: 4004,
       reason: expect.stringMatching(/members must present a certificate/),

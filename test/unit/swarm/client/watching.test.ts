@@ -4,14 +4,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
 import { clusterId } from '#base/values/ids.ts';
 import { encodeResponses, PUSH_ID, STATUS_OK } from '#consensus/transport/client-codec.ts';
-import { encodeHello } from '#consensus/transport/hello.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
 import { pack } from '#swarm/client/wire.ts';
 import { loadRoster, loadToken, updateRoster, updateToken } from '#swarm/data-dir/roster.ts';
 import type { Notice } from '#swarm/port.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';
 import { Recorder } from '../../../support/transport/recorder.ts';
-import { serveAs } from '../../../support/transport/stranger.ts';
+import { helloOf, sequencesAt, serveAs } from '../../../support/transport/stranger.ts';
 import { identityOf } from '../../../support/transport/ws-lab.ts';
 
 test.each([
@@ -28,8 +27,9 @@ test.each([
     void frames
       .until(({ length }) => length > 0)
       .then(() => {
-        socket.send(encodeHello(identityOf('liar', words), 'client'));
-        socket.send(encodeResponses([{ requestId: PUSH_ID, status: STATUS_OK, body }]));
+        socket.send(helloOf(identityOf('liar', words), 'client'));
+        const { outgoing } = sequencesAt({ frames }, 'listener');
+        socket.send(encodeResponses([{ requestId: PUSH_ID, status: STATUS_OK, body }], outgoing.next));
       });
   });
   onTestFinished(() => nonsense.close());
