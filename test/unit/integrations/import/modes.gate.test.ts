@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, realpathSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -171,4 +171,12 @@ test('reading stops at the size limit, for a file, a device and an endless strea
   const chunk = Buffer.alloc(2 ** 20);
   const input: Readable = new Readable({ read: () => input.push(chunk) });
   await expect(beadsSource({ cwd, file: '-', input }).read(() => [])).rejects.toThrow('exceeds the limit of 64 MiB');
+});
+
+test('a task file in UTF-16 keeps its encoding when an import adds to it', async () => {
+  enterFolder();
+  writeFileSync('a.md', '- [ ] Café\n');
+  writeFileSync('plan.yaml', '\uFEFFtasks:\n  - id: a\n    run: make\n', 'utf16le');
+  expect(await outcomeOf(() => importMarkdown('a.md', { to: 'plan.yaml', timeout: 1_000 }))).toBe('0 ');
+  expect(readFileSync('plan.yaml', 'utf16le')).toMatch(/^\uFEFFtasks:.*make.*Café/s);
 });
