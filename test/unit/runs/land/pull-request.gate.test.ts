@@ -1,6 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { systemClock } from '#base/time/clock.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { reviewBase } from '#runs/result/landing-base.ts';
 import { GH_SCRIPT } from '../../../support/github.ts';
@@ -102,4 +103,26 @@ test.each([
   run.onQuery = () => undefined;
   await run.land();
   expect(isCreated()).toBe(true);
+});
+
+test.each([
+  { why: 'was fetched before', isFetched: true },
+  { why: 'was never fetched', isFetched: false },
+])('`land --pr` reports an outage as such, if the target $why, and succeeds after it', async ({ isFetched }) => {
+  const run = await endedRun({ before: (repository) => void addRemote(repository) });
+  install(run.repository, 'gh', GH_SCRIPT);
+  run.git('config', 'http.proxy', '');
+  run.git('remote', 'set-url', 'origin', 'http://127.0.0.1:1/a.git');
+  if (!isFetched) run.git('update-ref', '-d', 'refs/remotes/origin/main');
+  const now = performance.now.bind(performance);
+  let skippedMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + skippedMs);
+  onTestFinished(() => clock.mockRestore());
+  // Skips the two minutes for which `land` waits. The clock would take a single step for a sleep, which does not count.
+  const onEvent = (): void => {
+    for (; skippedMs <= 120_000; skippedMs += 1_000) systemClock.now();
+  };
+  await expect(run.land({ pr: true, onEvent })).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+  run.git('remote', 'set-url', 'origin', join(run.repository.folder, 'remote.git'));
+  expect((await run.land({ pr: true })).pullRequest).toBeDefined();
 });

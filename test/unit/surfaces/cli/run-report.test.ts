@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { markParked } from '#consensus/tasks/task/attempt-outcome.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { reportJson } from '#runs/host/report.ts';
@@ -77,7 +78,7 @@ test('the record of a task that was tried again has every attempt', () => {
 
 test('an attempt that waits for a decision is shown and counted as parked', () => {
   const attempt = { fence: 1, agent: 'n1', outcome: 'failed', startedAt: 0, endedAt: 1_000, usage: null } as const;
-  const history = ['QUESTION', 'NEEDS_APPROVAL', 'OVERLOADED'].map((code) => ({ ...attempt, code }));
+  const history = ['QUESTION', 'NEEDS_APPROVAL', 'OVERLOADED'].map((code) => markParked({ ...attempt, code }));
   const limits = { timeoutMs: null, model: null, maxTurns: null, maxTokens: null, maxCostUsd: null, worktree: null };
   const task = { ...TASK, ...limits, prompt: 'Pack.', run: null, attempts: 3, history };
   expect(recordLines(task).filter((line) => /^attempts |^ {2}n1/.test(line))).toEqual([

@@ -46,6 +46,15 @@ describe('status and runs show', () => {
     ]);
   });
 
+  test('name no holder once the run has stopped, although the log has one', () => {
+    const log = new ShownQueue('a', 'b');
+    log.enqueue('a', 'b');
+    log.verify('a');
+    log.ok({ kind: 'stop-run', runId: 'plan', fence: log.run('plan').fence });
+    expect(log.run('plan').queue).toMatchObject({ holder: null, verifying: [], waiting: ['a', 'b'] });
+    expect(shownQueues(log)).toContain('merge queue plan: 2 waiting, no worker runs it');
+  });
+
   test('omit a queue that is idle', () => {
     const log = new ShownQueue('a');
     log.vacate();

@@ -33,6 +33,16 @@ function busyLog({ level }: { readonly level: number }): Log {
 }
 
 describe('the history of a task', () => {
+  test('keeps an attempt that asked a question as parked, also after a retry', () => {
+    const log = new Log();
+    log.ok({ kind: 'raise-level', level: 5 });
+    log.submit('a');
+    log.ok({ kind: 'fail', taskId: 'a', fence: log.claim('a', 'w1'), reason: 'Why?', code: 'QUESTION', next: 'park' });
+    log.ok({ kind: 'retry', taskId: 'a' });
+    log.claim('a', 'w2');
+    expect(toJson(log.task('a')).history?.map(({ outcome }) => outcome)).toEqual(['parked', null]);
+  });
+
   test('has every attempt with its worker, times, outcome and usage', () => {
     const log = busyLog({ level: 5 });
     const begun = 1_000_000;
