@@ -255,7 +255,7 @@ Examples:
   raft-manager demo               try it on a sample project, without an API key
   raft-manager init               use it from Claude Code
 
-Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no swarm.`,
+Exit codes: 0 success, 1 failure, 2 invalid input, 3 swarm or remote unreachable.`,
     );
   // Suggestions and the scripts that ask for them need every command.
   const completes = ['complete', 'completion'].includes(args?.[0] ?? '');

@@ -156,7 +156,7 @@ export class TaskReviewer implements Reviewer {
       // This wait follows `start-review`, so that the agent's work is not redone if the lease ends during it.
       await this.#options.capacity.acquire('checks');
       missing = await this.#call({ order, task, spent, error: missing?.error }, diff).catch((error: unknown) => {
-        if (signal.aborted || !hasCode(error, 'BAD_INPUT')) throw error;
+        if (signal.aborted || !hasCode(error, 'BAD_INPUT', 'UNAVAILABLE')) throw error;
         return { error: error.message, isFinal: isGitRefusal(error) };
       });
       if (missing === undefined) return undefined;
