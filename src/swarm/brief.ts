@@ -27,8 +27,8 @@ export interface Brief {
   readonly role: string;
   readonly paused: string | null;
   readonly counts: StateCounts;
-  /** The merge queues, as in the overview. Absent before level 6. */
-  readonly queues?: readonly QueueJson[];
+  /** The merge queues, as in the overview. */
+  readonly queues: readonly QueueJson[];
   readonly appliedIndex: number;
   /** Tasks on which one of the holders has a lease. */
   readonly held: readonly HeldTask[];

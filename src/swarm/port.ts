@@ -43,10 +43,10 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
       /** The name of its machine. Absent below log level 7. */
       readonly machine?: string;
     })[];
-  /** The part of `usage` that counts against `budget`. Absent before level 6, where it is all of `usage`. */
-  readonly usageWithoutRuns?: Usage;
-  /** The part of `usage` of tasks without a run. Absent before level 6, where it is all of `usage`. */
-  readonly defaultRunUsage?: Usage;
+  /** The part of `usage` that counts against `budget`. */
+  readonly usageWithoutRuns: Usage;
+  /** The part of `usage` of tasks without a run. */
+  readonly defaultRunUsage: Usage;
   readonly budget: {
     readonly maxTokens: number | null;
     readonly maxCostUsd: number | null;
@@ -55,10 +55,10 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
     /** Describes the limit that is reached; no new work starts then. */
     readonly exhausted: string | null;
   };
-  /** Accounts of executors that cannot work now: a usage limit, or a login. Absent in older releases. */
-  readonly holds?: readonly (AccountHold & { readonly account: string })[];
-  /** The merge queues that have a holder, a request or a failing base. Absent before level 6. */
-  readonly queues?: readonly QueueJson[];
+  /** Accounts of executors that cannot work now: a usage limit, or a login. */
+  readonly holds: readonly (AccountHold & { readonly account: string })[];
+  /** The merge queues that have a holder, a request or a failing base. */
+  readonly queues: readonly QueueJson[];
   /** The reason of an attempt that waits out an outage, if there is one. */
   readonly outage?: string;
   /** The level of the log. */
@@ -114,8 +114,8 @@ export interface Answers<Id extends TaskId = TaskId> {
   readonly log: {
     readonly lines: readonly LogLine[];
     readonly commitIndex: number;
-    /** Where to go on: behind the entries that were looked at. Absent in answers of the first release. */
-    readonly next?: number;
+    /** Where to go on: behind the entries that were looked at. */
+    readonly next: number;
   };
 }
 

@@ -166,7 +166,7 @@ async function enrol(options: JoinOptions, keys: ProjectKeys, context: RunContex
   const machine = await withClient({ ...context.identity, folder: first }, (swarm) =>
     nameInSwarm(swarm, { ...address, memberId, wanted }),
   );
-  const { engine: _ofEnvironment, level: _ofFounders, ...settings } = planned;
+  const { engine: _ofEnvironment, ...settings } = planned;
   const { clusterId, engine, name, seeds } = loadRoster(first);
   const roster: Roster = { ...settings, clusterId, name, nodes, ...present({ engine, seeds }) };
   await withStartLock(project, async () => {

@@ -83,10 +83,7 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Cl
     tasks: (runId) => client.query({ kind: 'tasks', ...present({ runId }) }, options),
     task: (id) => client.query({ kind: 'task', id }, options),
     spec: (id) => client.query({ kind: 'spec', id }, options),
-    async defaultRunUsage() {
-      const { usage, defaultRunUsage = usage } = await client.query({ kind: 'overview' }, options);
-      return defaultRunUsage;
-    },
+    defaultRunUsage: async () => (await client.query({ kind: 'overview' }, options)).defaultRunUsage,
     queue: async (name) => (await client.query({ kind: 'queue', name }, options)) ?? undefined,
     startQueue: (runId, head) => execute({ kind: 'start-queue', queue: runId, head }),
     hold: (runId, use) =>

@@ -277,11 +277,10 @@ export class Board {
     this.#setFoot({ coordinator, members, isConnected });
     if (!isConnected) return;
     const overview = await live.query({ kind: 'overview' });
-    const { holds = [] } = overview;
     // The overview of the default run has the queues of all runs.
     const others = new Set(this.#foot.runs.map(({ id }) => id).filter((id) => id !== this.#options.runId));
-    const queues = (overview.queues ?? []).filter(({ name }) => !others.has(name)).map(footQueueOf);
-    this.#setFoot({ ...footFieldsOf(overview), holds, queues });
+    const queues = overview.queues.filter(({ name }) => !others.has(name)).map(footQueueOf);
+    this.#setFoot({ ...footFieldsOf(overview), holds: overview.holds, queues });
   }
 
   #setFoot(changes: Partial<Foot>): void {
@@ -382,7 +381,7 @@ function footQueueOf(queue: QueueJson): MergeQueue {
 }
 
 function footFieldsOf(overview: Pick<Overview, 'budget' | 'paused' | 'usage' | 'usageWithoutRuns'>): Partial<Foot> {
-  const { budget, paused, usage, usageWithoutRuns = usage } = overview;
+  const { budget, paused, usageWithoutRuns, usage } = overview;
   const { costIsPartial, costUsd } = costOf(usage);
   return {
     costIsPartial,

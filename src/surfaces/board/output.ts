@@ -108,7 +108,7 @@ async function readBlock(
   for (let from = start; from <= end;) {
     const limit = end - from + 1;
     const page = await swarm.query({ kind: 'log', from, limit, task: id });
-    const next = page.next ?? (page.lines.at(-1)?.index ?? from - 1) + 1;
+    const { next } = page;
     // A node whose log is compacted past `from` starts at its first entry instead.
     isFirst ||= next > from + limit;
     lines.push(...page.lines.filter(({ command, index }) => index <= end && taskOf(command) === id));

@@ -29,7 +29,7 @@ export async function statusOf(session: Session): Promise<Status> {
   const head = { swarm, me: session.name ?? null, coordinator, term, quorum, nodes: state };
   if (brief === undefined)
     return { ...head, text: `no quorum: ${nodesText(clusterStatus)}; no changes can be committed` };
-  const { counts, held, paused, queues = [], ready, reservations } = brief;
+  const { counts, held, paused, queues, ready, reservations } = brief;
   return {
     ...head,
     paused,

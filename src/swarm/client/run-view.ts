@@ -132,11 +132,10 @@ function convert<T>(conversions: object, kind: string, response: T, shown: Short
 export function overviewOfRun(overview: Overview, run: RunJson): Overview {
   const { budget, counts, id, paused, queue, usage } = run;
   const instances = overview.instances.filter((instance) => worksFor(instance, run));
-  const queues = queue != null && overview.queues?.some(({ name }) => name === id) === true ? [queue] : [];
-  const holds = overview.holds && { holds: overview.holds.filter(({ runId = id }) => runId === id) };
+  const queues = queue != null && overview.queues.some(({ name }) => name === id) ? [queue] : [];
   return {
     ...overview,
-    ...holds,
+    holds: overview.holds.filter(({ runId = id }) => runId === id),
     budget,
     counts,
     instances,

@@ -5,7 +5,6 @@ import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_PLAN_FILE, type SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import { noTasks } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { type Agenda, readAgenda } from '#runs/inspect/agenda.ts';
 import { Project } from '#runs/project/project.ts';
 import { publicRun } from '#runs/read/public-run.ts';
@@ -67,9 +66,6 @@ const OTHER_MACHINES_TIMEOUT_MS = 3_000;
 const HOME = '\u001B[H';
 const CLEAR_LINE_END = '\u001B[K';
 const CLEAR_BELOW = '\u001B[J';
-
-/** Defaults for the fields that the overview from a node of an older release lacks. */
-const UNTOLD = { usage: NO_USAGE, budget: { maxTokens: null, maxCostUsd: null, exhausted: null } };
 
 /** The blackboard needs no quorum, and `status` should not wait long for a silent node. */
 const BLACKBOARD_TIMEOUT_MS = 1_000;
@@ -172,7 +168,7 @@ function askOne(
       quorum ? run.query({ kind: 'overview' }).catch(ifSwarmError) : undefined,
       crdt(client).blackboard({ timeoutMs: BLACKBOARD_TIMEOUT_MS }).catch(ifSwarmError),
     ]);
-    return { overview: overview && { ...UNTOLD, ...overview }, blackboard, runId: run.id ?? undefined };
+    return { overview, blackboard, runId: run.id ?? undefined };
   });
 }
 

@@ -173,10 +173,13 @@ test('after the death of its host a run is interrupted; its next workers wait fo
 
     project.writePlan({ tasks: [{ id: 'a', prompt: 'Edited.' }] });
     const planned = await planResume({}, {}, context);
-    // The new worker is announced by its admission, and by itself just after it would have registered.
+    // A command through the new worker's node enters the log after the registration that the worker would have sent.
     project.afterLaunch = async () => {
       const entries = async () => JSON.stringify(await client.query({ kind: 'log', from: stale.fence, limit: 100 }));
-      await until(async () => (await entries()).split('"announce"').length > 2);
+      await until(async () => (await entries()).includes('"announce"'));
+      const { id: memberId, url } = (await client.query({ kind: 'members' })).at(-1);
+      const toWorker = { ...context.identity, folder: standingSwarm(context.project), url };
+      await withClient(toWorker, (worker) => worker.execute({ kind: 'announce', memberId, url }));
       expect(await entries()).not.toContain('"register"');
     };
     const held = project.hold('a');
