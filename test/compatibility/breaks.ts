@@ -39,6 +39,11 @@ const BREAKS: readonly Break[] = [
   ),
   { name: 'check.severities is gone', in: ['exports', 'busy-swarm'], reason: 'Each finding has its severity.' },
   { name: 'check.confirmedConcerns is gone', in: ['exports'], reason: 'Each finding has its state.' },
+  {
+    name: '.workCounts is gone',
+    in: ['exports', 'busy-swarm', 'etcd-swarm', 'unattended-runs', 'backlog-runs', 'unfinished-runs'],
+    reason: 'The `counts` of a run are now those of its work.',
+  },
   { name: '"remove" any more', in: ['exports'], reason: 'No plan of the quorum manager has ever removed a member.' },
 ];
 

@@ -3,7 +3,9 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { present } from '#base/values/present.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { markParked } from '#consensus/tasks/task/attempt-outcome.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'recordings');
@@ -38,6 +40,11 @@ export function releasesWith(subject: string, releases = RELEASES): readonly str
 /** The release `first` and all later ones. */
 export function releasesSince(first: string): readonly string[] {
   return RELEASES.slice(RELEASES.indexOf(first));
+}
+
+/** Whether the level of a release is below the latest, so that opening its data ends their claims. */
+export function needsRaise(release: string): boolean {
+  return readFacts<{ overview: { level: number } }>(release, 'busy-swarm').overview.level < LATEST_LEVEL;
 }
 
 /** Original path of the recorded folders. */
@@ -82,7 +89,12 @@ export function unpack<Facts>(release: string, subject: string, folder: string):
 }
 
 export function readFacts<Facts>(release: string, subject: string): Facts {
-  return JSON.parse(readFileSync(join(RECORDINGS, release, `${subject}.json`), 'utf8'), withoutCheckLists) as Facts;
+  return JSON.parse(readFileSync(join(RECORDINGS, release, `${subject}.json`), 'utf8'), asShownToday) as Facts;
+}
+
+/** Applies the intended changes of JSON to a field of the recorded facts. Releases up to 0.11.0 showed a parked attempt as failed. */
+function asShownToday(key: string, value: GoalJson['check']): unknown {
+  return key === 'history' && Array.isArray(value) ? value.map(markParked) : withoutCheckLists(key, value);
 }
 
 /** Reads `goal.check` of a run as it is shown today. Its former lists remain in the results of the testers. */

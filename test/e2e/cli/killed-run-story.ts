@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { git } from '../../compatibility/git-repository.ts';
 import type { KilledRunFacts } from '../../compatibility/killed-run.ts';
-import { releasesSince, releasesWith, unpack } from '../../compatibility/recording.ts';
+import { needsRaise, releasesSince, releasesWith, unpack } from '../../compatibility/recording.ts';
 import { eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 
 /** The first release with a merge queue. Earlier ones had no record of submitted work, and gave a claimant no worktree. */
@@ -22,7 +22,9 @@ type Prepare = (folder: string) => Promise<void>;
 /** Defines the stories on a recording of `killed-run.ts`. */
 export function testKilledRuns(subject: string, releases: readonly string[], prepare?: Prepare): void {
   const moments = ['before', 'after'] as const;
-  const runs = releasesWith(subject, releases).flatMap((release) => moments.map((moment) => ({ release, moment })));
+  const runs = releasesWith(subject, releases.filter(needsRaise)).flatMap((release) =>
+    moments.map((moment) => ({ release, moment })),
+  );
   test.each(runs)('a run of $release that was killed $moment a merge lands with all its work', async (run) => {
     const project = openProject({ RAFT_MANAGER_DIR: undefined });
     project.env.HOME = project.folder;

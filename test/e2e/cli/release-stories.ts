@@ -12,7 +12,14 @@ import { holdBacklogSession, unpackBacklogRuns } from '../../compatibility/backl
 import type { BusySwarmFacts } from '../../compatibility/busy-swarm.ts';
 import { git } from '../../compatibility/git-repository.ts';
 import type { ProjectRunsFacts } from '../../compatibility/project-runs.ts';
-import { asStored, LATEST_RELEASE, readFacts, releasesWith, unpack } from '../../compatibility/recording.ts';
+import {
+  asStored,
+  LATEST_RELEASE,
+  needsRaise,
+  readFacts,
+  releasesWith,
+  unpack,
+} from '../../compatibility/recording.ts';
 import { detailsIn, replay } from '../../compatibility/replay.ts';
 import { finishRun, type InterruptedRunFacts } from '../../compatibility/resumed-run.ts';
 import { holdRunsSession } from '../../compatibility/runs-session.ts';
@@ -64,9 +71,12 @@ const SESSION_MS = 600_000;
 /** The lines of the session that start or stop a swarm, or run until they are stopped. */
 const NEEDS_PROCESS = /^(up|down|run|agent|board|(task|crdt) watch|.* --follow)\b/;
 
-/** What an instance worked on when it stopped is queued again. All else is as it was. */
-function tasksIn({ tasks }: BusySwarmFacts): readonly object[] {
-  return tasks.flatMap((task) => (task?.id === 'long' ? { id: 'long', state: 'queued' } : (task ?? [])));
+/** What an instance worked on when it stopped is queued again, and after a raise also what was claimed. All else is as it was. */
+function tasksIn(release: string, facts: BusySwarmFacts): readonly object[] {
+  const returned = needsRaise(release) ? ['long', 'held'] : ['long'];
+  return facts.tasks
+    .filter((task) => task !== null)
+    .map((task) => (returned.includes(task.id) ? { id: task.id, state: 'queued', failures: 0 } : task));
 }
 
 /** Certificates end, and are replaced when the instances start: which there are stays, not what is in them. */
@@ -85,13 +95,15 @@ async function recordsOf(swarm: Swarm, namespaces: readonly string[]): Promise<B
   return Object.fromEntries(await Promise.all(all));
 }
 
-async function expectAll(swarm: Swarm, facts: BusySwarmFacts): Promise<void> {
+async function expectAll(swarm: Swarm, release: string, facts: BusySwarmFacts): Promise<void> {
   const ids = facts.tasks.map((task) => task?.id ?? '');
   const tasks = await Promise.all(ids.map((id) => swarm.query({ kind: 'task', id })));
-  expect(tasks).toMatchObject(tasksIn(facts));
+  expect(tasks).toMatchObject(tasksIn(release, facts));
   const { paused, usage, budget } = facts.overview;
   expect(await swarm.query({ kind: 'overview' })).toMatchObject({ paused, usage, budget });
-  expect(await swarm.query({ kind: 'reservations' })).toMatchObject(facts.reservations);
+  // `poem` was reserved under the claim on `held`.
+  const reservations = facts.reservations.filter(({ id }) => id !== 'poem' || !needsRaise(release));
+  expect(await swarm.query({ kind: 'reservations' })).toMatchObject(reservations);
   const members = facts.members.map(({ id, name }) => ({ id, name }));
   expect(await swarm.query({ kind: 'members' })).toMatchObject(members);
   const records = await recordsOf(swarm, Object.keys(facts.records));
@@ -132,7 +144,7 @@ async function openBusySwarm(release: string): Promise<void> {
     },
     third: facts.voters.find((id) => id.startsWith('builder-3.')) ?? '',
     async whenUp() {
-      await whileConnected(project.state, (swarm) => expectAll(swarm, facts));
+      await whileConnected(project.state, (swarm) => expectAll(swarm, release, facts));
       for (const { id } of loadRoster(folder).nodes)
         expect(readdirSync(folder.blobs(id as NodeId))).toEqual(facts.blobs);
     },

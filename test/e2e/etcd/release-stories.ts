@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { swarmIn } from '../../compatibility/killed-run.ts';
 import { moveToEtcd, stateInEtcd, unpackEtcdSwarm } from '../../compatibility/recorded-etcd.ts';
-import { releasesWith } from '../../compatibility/recording.ts';
+import { needsRaise, releasesWith } from '../../compatibility/recording.ts';
 import { answerTo, wrongAnswers } from '../../compatibility/session.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { eventually, json, ok, openProject } from '../../support/process/harness.ts';
@@ -37,16 +37,20 @@ function testRelease(release: string): void {
     expect(await stateInEtcd(project.folder, last.index)).toMatchObject({ last, tasks });
   });
 
-  test('start a swarm that has all tasks, returns a claimed one to the queue, and continues the work', async () => {
+  test('start a swarm that has all tasks, completes a claimed one, and continues the work', async () => {
     const { answers, project, tasks } = await restore(release);
     await ok(project, ['up']);
     const listed = await json<readonly TaskJson[]>(project, ['task', 'list']);
-    const returned = tasks.map((task) => (task?.state === 'running' ? { ...task, state: 'queued' } : task));
+    const returned = tasks.map((task) =>
+      task?.id === 'held' && needsRaise(release) ? { ...task, state: 'queued' } : task,
+    );
     expect(returned).toMatchObject(listed.map(({ attempts, fence, id, state }) => ({ attempts, fence, id, state })));
     const now = await Promise.all(answers.map(({ line }) => answerTo(line, project.start)));
     expect(wrongAnswers('etcd-swarm', { release, recorded: answers, now })).toEqual([]);
-    const claim = await json<{ fence: number }>(project, ['task', 'claim', 'held', '--capabilities', 'writing']);
-    await ok(project, ['task', 'complete', 'held', '--fence', String(claim.fence)]);
+    const claim = needsRaise(release)
+      ? await json<{ fence: number }>(project, ['task', 'claim', 'held', '--capabilities', 'writing'])
+      : tasks.find((task) => task?.id === 'held');
+    await ok(project, ['task', 'complete', 'held', '--fence', String(claim?.fence)]);
     await ok(project, ['task', 'approve', 'gated']);
     const gated = await eventually('the end of the approved task', async () => {
       const task = await json<TaskJson>(project, ['task', 'show', 'gated']);
