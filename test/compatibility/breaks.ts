@@ -33,11 +33,15 @@ const BREAKS: readonly Break[] = [
   ...['uncovered', 'resolvedConcerns'].map(
     (list): Break => ({
       name: `.${list} `,
-      in: ['exports', 'busy-swarm', 'unattended-runs', 'backlog-runs', 'unfinished-runs'],
+      in: ['exports', 'busy-swarm', 'etcd-swarm', 'unattended-runs', 'backlog-runs', 'unfinished-runs'],
       reason: 'This list of a goal check was an older form of its findings.',
     }),
   ),
-  { name: 'check.severities is gone', in: ['exports', 'busy-swarm'], reason: 'Each finding has its severity.' },
+  {
+    name: 'check.severities is gone',
+    in: ['exports', 'busy-swarm', 'etcd-swarm'],
+    reason: 'Each finding has its severity.',
+  },
   { name: 'check.confirmedConcerns is gone', in: ['exports'], reason: 'Each finding has its state.' },
   {
     name: '.workCounts is gone',
