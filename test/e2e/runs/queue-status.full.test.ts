@@ -3,7 +3,7 @@ import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
 import { allGone, eventually, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 
-test('a failing base is reported during the run, and status, task list and why-slow show the queue', async () => {
+test('a failing base is reported during the run, and status, task list and why-slow show the queue until a kill', async () => {
   const repository = new TestRepository();
   repository.commit({ 'readme.txt': 'hello\n' });
   const project = openProject();
@@ -43,8 +43,13 @@ test('a failing base is reported during the run, and status, task list and why-s
     stderr: expect.stringContaining('UNKNOWN_TASK'),
   });
 
+  run.signal('SIGKILL');
+  await run.ended;
+  const stopped = { state: 'interrupted', queue: { holder: null, verifying: [], waiting: ['fix', 'docs'] } };
+  expect(JSON.parse(await text('runs', 'list', '--json'))).toMatchObject([stopped]);
+
   project.write('verify', '');
-  const { exitCode, stdout } = await run.ended;
+  const { exitCode, stdout } = await project.run(['run', plan, '--resume', '--json'], at);
   expect(exitCode).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ tasks: [{ state: 'completed' }, { state: 'completed' }] });
   expect(await text('runs', 'show', 'plan', '--json')).not.toContain('base fails');
