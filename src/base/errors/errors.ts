@@ -46,7 +46,6 @@ export const RETRY_SAFETY = {
   LIMIT_EXCEEDED: 'useless',
   PAUSED: 'useless',
   BUDGET_EXHAUSTED: 'useless',
-  LEVEL_TOO_LOW: 'safe',
   UNKNOWN_BLOB: 'useless',
   STALE_VERSION: 'useless',
   UNKNOWN_DOCUMENT: 'useless',

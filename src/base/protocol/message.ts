@@ -147,8 +147,8 @@ export interface ProposalReceipt extends Envelope {
 }
 
 /**
- * A lasting reason why a leader refuses forwarded commands. Sent before the receipt, which tells releases without
- * this message that nothing was appended.
+ * A lasting reason why a leader refuses forwarded commands. Sent before the receipt, which says that nothing
+ * was appended.
  */
 export interface ProposalRefusal extends Envelope {
   readonly type: 'proposal-refusal';

@@ -78,14 +78,13 @@ export async function startUnderShell(start: Start, shell: string): Promise<Star
     await parent.exited;
     return pipes;
   }
-  // The session is that of the shell. A supervisor of the first release ends only the group of each reported pid.
-  const reported = [spawned.pid, pid];
-  for (const leader of reported) reportSession(leader, 'begun', start.graceMs);
+  const session = spawned.pid;
+  reportSession(session, 'begun', start.graceMs);
   parent.proceed();
   const closed = Promise.all(
     [pipes.stdout, pipes.stderr].map((pipe) => new Promise((done) => pipe.once('close', done))),
   );
-  return { kind: 'started', pid, reported, ...pipes, exited: parent.exited.then(({ exit }) => exit), closed };
+  return { kind: 'started', pid, session, ...pipes, exited: parent.exited.then(({ exit }) => exit), closed };
 }
 
 /** Searches as `execvp` does. The shell would report a missing program like one that exits with 127. */

@@ -173,7 +173,7 @@ function readOutput({ exited, stdout, stderr }: Started, run: ProgramRun): Outpu
 }
 
 async function settle(run: ProgramRun, child: Started, reader: OutputReader): Promise<ProgramEnd> {
-  const { parent, pid, reported } = child;
+  const { parent, pid, session } = child;
   const { graceMs = KILL_GRACE_MS } = run;
   groups.add(pid);
   let stopped: { readonly kind: 'timed-out' | 'cancelled'; readonly at: Millis } | undefined;
@@ -198,7 +198,7 @@ async function settle(run: ProgramRun, child: Started, reader: OutputReader): Pr
   const isAlone = stopped === undefined && parent !== undefined && (await within(LEFTOVER_GRACE_MS, parent.isAlone));
   if (!isAlone) await killAfter(pid, killAt - performance.now());
   groups.delete(pid);
-  for (const leader of reported) reportSession(leader, 'ended');
+  if (session !== undefined) reportSession(session, 'ended');
   // A daemon may hold the input open without reading it.
   child.stdin?.destroy();
   await drain(child, reader);
@@ -274,5 +274,5 @@ async function startDirectly(start: Start): Promise<Started | NotStarted> {
       else done({ kind: 'signalled', signal: signal ?? 'unknown' });
     });
   });
-  return { kind: 'started', pid, reported: [pid], stdin: stdin ?? undefined, stdout, stderr, exited, closed };
+  return { kind: 'started', pid, session: pid, stdin: stdin ?? undefined, stdout, stderr, exited, closed };
 }

@@ -126,7 +126,7 @@ class Shell {
         return closed;
       },
     };
-    return { kind: 'started', pid, reported: [], stdin, stdout: out.part, stderr: err.part, exited, closed, parent };
+    return { kind: 'started', pid, stdin, stdout: out.part, stderr: err.part, exited, closed, parent };
   }
 
   #rest(): void {

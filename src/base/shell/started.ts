@@ -36,8 +36,8 @@ export interface Started {
   readonly kind: 'started';
   /** The pid of the leader of the process group. */
   readonly pid: number;
-  /** The pids that were passed to `reportSession`. The caller reports their end. */
-  readonly reported: readonly number[];
+  /** The pid that was passed to `reportSession`, whose end the caller reports. Absent for a reused shell. */
+  readonly session?: number;
   /** Undefined without input. */
   readonly stdin: Writable | undefined;
   readonly stdout: Readable;

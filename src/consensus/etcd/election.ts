@@ -44,6 +44,12 @@ interface Present extends Presence {
   readonly lease: string;
 }
 
+export interface StartingMember extends Pick<Presence, 'level'> {
+  readonly id: NodeId;
+  /** Default: that of the process. */
+  readonly clock?: Clock;
+}
+
 /**
  * Refuses to start beside a member of another release. Members in etcd exchange no hellos, so their presences are compared.
  * That of a killed process ends with its lease, for which this waits.
@@ -52,21 +58,21 @@ interface Present extends Presence {
  */
 export async function refuseOtherReleases(
   store: EtcdStore,
-  { id, level }: { readonly id: NodeId; readonly level: number },
+  { clock = systemClock, id, level }: StartingMember,
 ): Promise<void> {
-  const deadline = systemClock.now() + (LEASE_SECONDS + 2) * 1_000;
+  const deadline = clock.now() + (LEASE_SECONDS + 2) * 1_000;
   for (;;) {
     const { found } = await store.list('control/members/');
     const other = found
       .map((kv) => ({ name: store.nameOf(kv).split('/')[2], level: presenceIn(kv).level }))
       .find((member) => member.name !== id && member.level !== level);
     if (other === undefined) return;
-    if (systemClock.now() > deadline) {
+    if (clock.now() > deadline) {
       const [older, newer] = other.level < level ? [other.name, id] : [id, other.name];
       const message = `upgrade and restart raft-manager on the machine of ${older}: it runs an older release than ${newer}`;
       throw new SwarmError('WRONG_PROTOCOL', message);
     }
-    await pause(systemClock, RETRY_MS);
+    await pause(clock, RETRY_MS);
   }
 }
 

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Configuration, SnapshotMeta } from '#base/protocol/state.ts';
-import { type ClusterId, INDEX_ZERO, type NodeId, TERM_ZERO } from '#base/values/ids.ts';
+import { type ClusterId, INDEX_ZERO, TERM_ZERO } from '#base/values/ids.ts';
 import type { StateMachine } from '../node/port.ts';
 import type { SnapshotStore } from '../storage/port.ts';
-import { refuseOtherReleases } from './election.ts';
+import { refuseOtherReleases, type StartingMember } from './election.ts';
 import type { EtcdAccess } from './engine.ts';
 import { EtcdGateway, REASON, unless } from './gateway.ts';
 import { EtcdStore, type LogState } from './store.ts';
@@ -16,8 +16,8 @@ export interface OpenOptions {
   readonly bootstrap: Configuration;
   /** Restored from the latest snapshot, if there is one. */
   readonly machine: StateMachine;
-  /** The member that will follow the log, with the latest log level of its release. Absent for a mere reader. */
-  readonly member?: { readonly id: NodeId; readonly level: number };
+  /** The member that will follow the log. Absent for a mere reader. */
+  readonly member?: StartingMember;
   /** The id of the log that this member has followed before; undefined for a new member. */
   readonly origin: string | undefined;
   /** It may begin the log. Others join one that exists. */

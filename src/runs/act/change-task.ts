@@ -6,7 +6,7 @@ import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import { executeOnVersion, recordOf } from '#swarm/client/task-requests.ts';
+import { execute, recordOf } from '#swarm/client/task-requests.ts';
 import type { FoundTask } from '../project/project.ts';
 import type { AppliedChange, ResumePolicy } from '../project/run.ts';
 import { checkApproval } from '../record/own-work.ts';
@@ -26,7 +26,7 @@ export async function changeTask<C extends TaskCommand>(
   if (command.kind === 'approve') checkApproval(found.task, found.run.context.environment);
   const isDecision = command.kind === 'retry' || (command.kind === 'approve' && waitsForPerson(found.task, 'run'));
   const change = async (client: TaskClient): Promise<ResultValues[C['kind']]> => {
-    const result = await executeOnVersion(client, command);
+    const result = await execute(client, command);
     await onApplied?.(result, () => recordOf(client, found.task.id));
     return result;
   };

@@ -9,7 +9,7 @@ import { choicesOf, commandFor, type Decisions, waitsForPerson } from '#consensu
 import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { hardByDefault, limitsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import { executeOnVersion } from '#swarm/client/task-requests.ts';
+import { execute } from '#swarm/client/task-requests.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
@@ -147,7 +147,7 @@ export async function sendDecisions(
 ): Promise<void> {
   const rejections: string[] = [];
   for (const [id, decision] of decisions) {
-    await executeOnVersion(client, commandFor(id, decision, by), options).catch((error: unknown) => {
+    await execute(client, commandFor(id, decision, by), options).catch((error: unknown) => {
       if (!hasCode(error, 'STALE_VERSION')) throw error;
       rejections.push(error.message);
     });

@@ -30,7 +30,7 @@ export function isLarge(command: TaskCommand): command is SubmitCommand {
 }
 
 /**
- * Submits tasks that do not fit into one command, all or none, with commands that every member of level 5 knows:
+ * Submits tasks that do not fit into one command, all or none:
  *
  * 1. One submission of all tasks, the longest without their text. It is refused as a whole, or all ids are taken. Tasks
  *    that could begin have a gate.
@@ -89,7 +89,6 @@ function outlineOf(tasks: readonly TaskSpec[]): readonly TaskSpec[] {
     }
     if (bytes <= MAX_BYTES) break;
     const { files: _files, goal: _goal, prompt: _prompt, run: _run, ...rest } = task;
-    // `envFrom` has the same level as `revise`: a swarm that does not know that one refuses the submission.
     const short = { ...rest, title: OUTLINE_TITLE, env: {}, envFrom: [] };
     outline.set(task, short);
     bytes += bytesOf({ kind: 'revise', task: short }) - size;

@@ -16,8 +16,6 @@ export function execute<C extends TaskCommand>(
   return client.execute(parseCommand(command) as C, options);
 }
 
-export const executeOnVersion = execute;
-
 /** @throws SwarmError UNKNOWN_TASK */
 export async function recordOf(client: Pick<Swarm, 'query'>, id: string): Promise<TaskDetail> {
   const task = await client.query({ kind: 'task', id });

@@ -48,8 +48,8 @@ export interface SnapshotTaken {
 
 /** The result of verifying the state of one node. */
 export interface Inspection {
-  /** Release of the node; others may encode the same state differently. Absent in older releases. */
-  readonly release?: string;
+  /** Release of the node; others may encode the same state differently. */
+  readonly release: string;
   /** SHA-256 of the whole state, hexadecimal. */
   readonly digest: string;
   /** State hash of a machine restored from that state. A different one means that snapshots lose something. */
@@ -144,7 +144,6 @@ export function unpackError(bytes: Uint8Array): SwarmError {
   }
   const details = typeof retryAfterMs === 'number' ? { retryAfterMs } : {};
   if (code === 'STOPPED') return new SwarmError('NOT_RUNNING', message, details);
-  // Other releases send no kind, or one that this release does not know.
   const knownKind = ERROR_KINDS.find((known) => known === kind);
   return new SwarmError(code, message, details, knownKind);
 }

@@ -143,7 +143,7 @@ export function draftSwarm(
 /** Writes the roster. Settings that are not in the log may change between two starts. */
 export function updateRoster(folder: SwarmFolder, roster: Roster): void {
   const stored = toStored(folder, rosterSchema.parse(roster));
-  writeWhole(folder.roster, `${JSON.stringify({ ...stored, format: formatOf(roster) }, undefined, 2)}\n`, 0o600);
+  writeWhole(folder.roster, `${JSON.stringify({ ...stored, format: ROSTER_FORMAT }, undefined, 2)}\n`, 0o600);
 }
 
 /** The roster with its paths as they are stored for `folder`. */
@@ -154,21 +154,6 @@ export function toStored(folder: SwarmFolder, roster: Roster): Roster {
 /** The inverse of `toStored`. */
 export function fromStored(folder: SwarmFolder, stored: Roster): Roster {
   return changePaths(stored, presentPaths(folder));
-}
-
-/** Executors that releases with format 1 know. Those releases refuse unknown settings, too. */
-const FIRST_EXECUTORS: readonly string[] = ['command', 'claude', 'claude-code'];
-
-/** The earliest format that has all settings of the roster, so that as many releases as possible can read it. */
-function formatOf({ engine, executor, nodes, roleFiles, verifyJobs, worktrees }: Roster): number {
-  if (roleFiles !== undefined) return ROSTER_FORMAT;
-  const isFirst =
-    FIRST_EXECUTORS.includes(executor) &&
-    nodes.every((node) => node.executor === undefined && node.isAgentChosen === undefined) &&
-    engine === undefined &&
-    verifyJobs === undefined &&
-    worktrees === undefined;
-  return isFirst ? 1 : 2;
 }
 
 /** Corrects the absolute paths that the first release stored, after the project was moved from `from`. */

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { rmSync } from '#base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { ROSTER_FORMAT, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { hasLiveProcess } from '../data-dir/discovery.ts';
@@ -28,7 +28,7 @@ export function createCrew(swarm: SwarmFolder, name: string, { executor, nodes, 
   const published = localEndpoints(swarm).map(({ url }) => url);
   const { advertised } = addressBeside(swarm);
   const roster: Roster = {
-    format: 1,
+    format: ROSTER_FORMAT,
     name: swarmName,
     clusterId,
     createdAt: new Date().toISOString(),

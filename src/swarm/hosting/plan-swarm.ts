@@ -2,6 +2,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
 import { MAX_LEASE_MS, MIN_LEASE_MS } from '#base/limits/tasks.ts';
 import type { Standing } from '#base/protocol/state.ts';
+import { ROSTER_FORMAT } from '#base/state/state-layout.ts';
 import { type AgentDefinition, electionTraits } from '#definitions/agents/definition.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
@@ -79,7 +80,7 @@ export function planSwarm(plan: FoundingPlan): Roster {
     };
   });
   return {
-    format: 1,
+    format: ROSTER_FORMAT,
     name: plan.name,
     clusterId: newClusterId(),
     createdAt: new Date().toISOString(),

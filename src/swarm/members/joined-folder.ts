@@ -4,7 +4,7 @@ import { hasCode, ifCode, messageOf, orElse, SwarmError } from '#base/errors/err
 import { MAX_HELLO_BYTES } from '#base/limits/connections.ts';
 import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
 import { rmSync } from '#base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { ROSTER_FORMAT, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { getJson } from '#consensus/transport/client-http.ts';
@@ -97,7 +97,7 @@ async function foundJoinedFolder(root: string, options: JoinedFolderOptions): Pr
   const beside = besideOf(project, swarm.clusterId);
   const engine = beside === undefined ? await engineElsewhere(swarm, { ...options, seeds }) : loadRoster(beside).engine;
   const roster: Roster = {
-    format: 1,
+    format: ROSTER_FORMAT,
     name: swarm.name,
     clusterId: swarm.clusterId,
     createdAt: new Date().toISOString(),

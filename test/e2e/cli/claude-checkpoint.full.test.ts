@@ -5,7 +5,7 @@ import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { blocksOf } from '../../support/anthropic-api/request.ts';
 import { says, silence, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { eventually, kill, openProject } from '../../support/process/harness.ts';
+import { kill, openProject } from '../../support/process/harness.ts';
 import { standingFolder } from '../../support/process/swarm-view.ts';
 
 const AGENT = `---
@@ -25,10 +25,6 @@ test('an agent that is killed in its fourth turn is followed by one that begins 
   const file = project.write('gardener.md', AGENT);
   const up = ['up', '--agents', '3', '--agent-file', file, '--executor', 'claude', '--model', 'haiku'];
   expect(await project.run(up)).toMatchObject({ exitCode: 0 });
-  // A swarm keeps turns from the moment on that its coordinator has heard every member.
-  await eventually('a log that keeps turns', async () =>
-    (await project.run(['log', '--json'])).stdout.includes('raise-level'),
-  );
   const client = await SwarmClient.connect({ dir: project.state });
   onTestFinished(() => client.close());
   await client.submit([{ id: 'roses', prompt: 'Prune the roses.' }]);

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { MAIN, openProject } from '../../support/process/harness.ts';
@@ -26,8 +25,6 @@ test('instances with different executors do the work of one swarm', async () => 
 
   const folder = await runFolder(project);
   expect(loadRoster(folder).nodes.map(({ executor }) => `${executor}=1`)).toEqual(workers);
-  // A release that knows no such instances says that the file is newer, and not that it is damaged.
-  expect(JSON.parse(readFileSync(folder.roster, 'utf8'))).toMatchObject({ format: 2 });
 });
 
 test('a command in an agent file does no work before a person has allowed it', async () => {

@@ -1,4 +1,5 @@
 import { configuration, type SnapshotMeta } from '#base/protocol/state.ts';
+import type { Clock } from '#base/time/clock.ts';
 import { type ClusterId, clusterId, type NodeId } from '#base/values/ids.ts';
 import { EtcdNode } from '#consensus/etcd/node.ts';
 import { openEtcdLog } from '#consensus/etcd/open.ts';
@@ -6,6 +7,20 @@ import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import { BOOTSTRAP, FOUNDERS, type LogUnderTest, type MemberParts } from '../node/log-contract.ts';
 
 type NodeSettings = Partial<ConstructorParameters<typeof EtcdNode<string>>[0]>;
+
+/** A clock on which every wait ends at once. */
+function hastyClock(): Clock {
+  let now = 0;
+  return {
+    now: () => now,
+    defer: setImmediate,
+    setTimer(at, callback) {
+      now = at;
+      const timer = setImmediate(callback);
+      return () => clearImmediate(timer);
+    },
+  };
+}
 
 /** Members of one log in etcd. */
 export class EtcdSwarm implements LogUnderTest {
@@ -38,6 +53,7 @@ export class EtcdSwarm implements LogUnderTest {
       clusterId: this.#clusterId,
       machine,
       isFounder,
+      member: { id, level: this.#settings.level ?? 1, clock: hastyClock() },
       bootstrap: isFounder ? BOOTSTRAP : configuration([]),
       origin: this.#origins.get(id),
     });

@@ -1,6 +1,6 @@
 import { invariant } from '#base/errors/errors.ts';
 import type { Entry } from '#base/protocol/state.ts';
-import type { FullId, TaskId } from '#base/values/ids.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { decodeEnvelope } from '../commands/codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand } from '../commands/command.ts';
 import { isKnownAt } from '../commands/level.ts';
@@ -57,7 +57,7 @@ import { whyStale } from './preconditions.ts';
 import { raiseLevel } from './raise-level.ts';
 import { writeRecords } from './records.ts';
 import { expireReservation, releaseReservation, reserve } from './reservation.ts';
-import { assign, claim, claimKey, hasWork, nextWakeUp, plan, readyTasks } from './scheduler.ts';
+import { assign, claim, hasWork, nextWakeUp, plan, readyTasks } from './scheduler.ts';
 import { admit, expireSession, openSession, recordAnswer } from './session.ts';
 import { captureImage, ImageReader } from './snapshot.ts';
 import { dropEndedExclusions } from './stand-aside.ts';
@@ -274,11 +274,6 @@ export class TaskMachine {
   /** Whether a task is in progress, or an instance will start one without anyone's help. */
   get hasWork(): boolean {
     return hasWork(this.#state);
-  }
-
-  /** Whether the command repeats a claim that got a task. */
-  hasGranted(command: CommandOf<'claim', TaskId>): boolean {
-    return this.#state.claims.has(claimKey(command));
   }
 
   /** Ids of the tasks leased to this instance or claimant. */

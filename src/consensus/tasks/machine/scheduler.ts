@@ -271,7 +271,7 @@ function assignOne(change: Change, taskId: FullId, instanceId: string): string |
 }
 
 /** The same for a claim and its repetitions. */
-export function claimKey({ claimant, requestId }: CommandOf<'claim', TaskId>): string {
+function claimKey({ claimant, requestId }: CommandOf<'claim', TaskId>): string {
   return `${claimant.id}\n${requestId}`;
 }
 

@@ -64,7 +64,7 @@ describe('the parent shell', () => {
     expect(readdirSync(cwd)).toEqual([]);
   });
 
-  test('is reported with the program, whose group ends with the session', async () => {
+  test('is reported as the session with which the group of the program ends', async () => {
     // The idle shell of an earlier test file would report its end at any time.
     dismissIdleShells();
     const reports: [number, string][] = [];
@@ -73,12 +73,12 @@ describe('the parent shell', () => {
     const { heard, onOutput } = hearing('ready');
     // Bash can lose a SIGTERM that arrives while it starts a program, so the program itself reports that it runs.
     const program = `'${process.execPath}' -e 'console.log(process.argv[1]); setTimeout(() => 0, 1e6)'`;
-    const running = bash(`exec ${program} "$PPID $$ ready"`, { onOutput });
+    const running = bash(`exec ${program} "$PPID ready"`, { onOutput });
     await heard;
     await endSession(reports[0]?.[0] ?? Number.NaN, 60_000);
     const { end, stdout } = await running;
-    const pids = stdout.split(' ', 2).map(Number);
+    const shell = Number.parseInt(stdout, 10);
     expect(end).toEqual({ kind: 'signalled', signal: 'SIGTERM' });
-    expect(reports).toEqual(['begun', 'ended'].flatMap((change) => pids.map((pid) => [pid, change])));
+    expect(reports).toEqual(['begun', 'ended'].map((change) => [shell, change]));
   });
 });

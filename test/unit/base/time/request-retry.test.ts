@@ -50,13 +50,6 @@ describe('which requests may be repeated', () => {
     { code: 'NOT_RUNNING', why: 'no node answers', once: true, idempotent: true, admission: true },
     { code: 'BUSY', why: 'too much is pending', once: true, idempotent: true, admission: true },
     { code: 'DISK_FULL', why: 'space may be freed', once: true, idempotent: true, admission: true },
-    {
-      code: 'LEVEL_TOO_LOW',
-      why: 'a member has not connected yet',
-      once: true,
-      idempotent: true,
-      admission: true,
-    },
     { code: 'OUTCOME_UNKNOWN', why: 'the answer was lost', once: false, idempotent: true, admission: true },
     { code: 'TIMEOUT', why: 'no answer in time', once: false, idempotent: true, admission: true },
     {
@@ -68,10 +61,10 @@ describe('which requests may be repeated', () => {
     },
     {
       code: 'MALFORMED',
-      why: 'an older release may be replaced',
+      why: 'it would be malformed again',
       once: false,
       idempotent: false,
-      admission: true,
+      admission: false,
     },
     { code: 'STOPPED', why: 'the own node has stopped', once: false, idempotent: false, admission: false },
     { code: 'STALE_FENCE', why: 'the log has decided', once: false, idempotent: false, admission: false },

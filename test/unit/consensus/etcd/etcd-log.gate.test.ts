@@ -78,6 +78,20 @@ describe('a log in etcd', () => {
     expect(await member.read()).toEqual(['first', 'one', 'two']);
   });
 
+  test('is refused to a member of another release until the present one has stopped', async () => {
+    const swarm = open({ level: 2 });
+    const present = await start(swarm, 'a');
+    await leaderAmong([present]);
+    const refusal = (older: string) => ({
+      code: 'WRONG_PROTOCOL',
+      message: expect.stringContaining(`machine of ${older}:`),
+    });
+    await expect(start(swarm.with({ level: 1 }), 'b')).rejects.toMatchObject(refusal('b'));
+    await expect(start(swarm.with({ level: 3 }), 'b')).rejects.toMatchObject(refusal('a'));
+    await present.log.stop('at-once');
+    await leaderAmong([await start(swarm.with({ level: 3 }), 'b')]);
+  });
+
   test('loses and doubles nothing while snapshots replace the log and answers are lost', async () => {
     const swarm = open({ snapshotEveryEntries: 10 });
     const writers = await Promise.all(['a', 'b', 'c'].map((id) => start(swarm, id)));

@@ -1,14 +1,17 @@
 import { mkdirSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
-import { clusterId } from '#base/values/ids.ts';
+import { clusterId, nodeId } from '#base/values/ids.ts';
 import { encodeResponses, PUSH_ID, STATUS_OK } from '#consensus/transport/client-codec.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
+import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
 import { pack } from '#swarm/client/wire.ts';
+import { publishEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { loadRoster, loadToken, updateRoster, updateToken } from '#swarm/data-dir/roster.ts';
 import type { Notice } from '#swarm/port.ts';
-import { idle, stand } from '../../../support/swarm/instances.ts';
+import { found, idle, stand } from '../../../support/swarm/instances.ts';
 import { Recorder } from '../../../support/transport/recorder.ts';
 import { helloOf, sequencesAt, serveAs } from '../../../support/transport/stranger.ts';
 import { identityOf } from '../../../support/transport/ws-lab.ts';
@@ -56,4 +59,25 @@ test.each([
   await client.execute({ kind: 'enrol', name: 'guest' });
   await notices.untilHas((notice) => notice.type === 'applied');
   expect(nonsense.links.items).toHaveLength(1);
+});
+
+test('a swarm that an older release still runs here is neither waited for nor taken to be down', async () => {
+  const { folder, roster } = await found({ instances: 1 });
+  const id = nodeId(roster.nodes[0]?.id ?? '');
+  const older = { clusterId: clusterId(roster.clusterId), token: loadToken(folder), level: 14, version: '0.11.0' };
+  const node = await serveAs(({ socket }) => {
+    socket.once('message', () => socket.send(helloOf(identityOf(id, older), 'client')));
+  });
+  onTestFinished(() => node.close());
+  mkdirSync(folder.wal(id), { recursive: true });
+  publishEndpoint(folder, id, { url: node.url, pid: process.pid, host: hostname(), life: 'old', startedAt: 0 });
+  const client = new ClusterClient({ folder, name: 'cli', version: '1.0.0' });
+  onTestFinished(() => client.close());
+  const refusal = {
+    code: 'WRONG_PROTOCOL',
+    message: expect.stringMatching(/runs 0\.11\.0, but \S+ runs 1\.0\.0\. Run "raft-manager stop --all"/),
+  };
+  await expect(client.execute({ kind: 'resume' })).rejects.toMatchObject(refusal);
+  expect(node.links.items).toHaveLength(1);
+  await expect(fetchClusterStatus(folder, '1.0.0', 60_000)).rejects.toMatchObject(refusal);
 });

@@ -116,7 +116,7 @@ describe('a data folder', () => {
     },
     {
       why: 'the roster is no JSON',
-      harm: ({ roster }) => edit(roster, (text) => text.replace('"format": 1,', '"format": 1')),
+      harm: ({ roster }) => edit(roster, (text) => text.replace(',', '')),
       about: 'roster',
       path: ({ roster }) => roster,
       what: /swarm\.json:3:3 is not a valid roster for this version: invalid JSON: comma expected/,

@@ -98,7 +98,7 @@ describe('one that is kept from its work by what passes is tried again after a p
     },
     { why: 'no majority to admit it', script: word('NO_QUORUM', 1), how: 'exit code 1: no' },
     { why: 'no node answers', script: word('NOT_RUNNING', 1), how: 'exit code 1: no' },
-    { why: 'a member has not connected', script: word('LEVEL_TOO_LOW', 1), how: 'exit code 1: no' },
+    { why: 'the coordinator is busy', script: word('BUSY', 1), how: 'exit code 1: no' },
     { why: 'as many as there may be', script: word('LIMIT_EXCEEDED', 1), how: 'exit code 1: no' },
   ])('$why', async ({ script, how }) => {
     const { last } = await supervise(script, ({ type }) => type === 'exited' || type === 'gave-up');
