@@ -380,8 +380,11 @@ function footQueueOf(queue: QueueJson): MergeQueue {
   return { name, ...text, holder, verifying, waiting, returned, standby };
 }
 
-function footFieldsOf(overview: Pick<Overview, 'budget' | 'paused' | 'usage' | 'usageWithoutRuns'>): Partial<Foot> {
-  const { budget, paused, usageWithoutRuns, usage } = overview;
+/** The cost, budget and pause of a swarm or a run. Only the overview of a swarm has `usageWithoutRuns`. */
+function footFieldsOf(
+  spender: Pick<Overview, 'budget' | 'paused' | 'usage'> & Partial<Pick<Overview, 'usageWithoutRuns'>>,
+): Partial<Foot> {
+  const { budget, paused, usage, usageWithoutRuns = usage } = spender;
   const { costIsPartial, costUsd } = costOf(usage);
   return {
     costIsPartial,
