@@ -1,4 +1,5 @@
 /** The headings in the output of checks and reviews. Transcripts store only text, so it is written and read here alone. */
+import type { Review } from '#consensus/tasks/task/evidence.ts';
 
 /** The lines of a transcript that precede each run of `verify` for the earlier tests. */
 export const ANNOUNCEMENTS = {
@@ -17,6 +18,11 @@ export function reviewHeading(commit: string, { agent, executor }: Record<'agent
 
 export function verdictHeading(verdict: string, summary: string): string {
   return `review: ${verdict}: ${summary}`;
+}
+
+/** The summary of a review for its heading, after a warning if the reviewer may not have read the whole change. */
+export function markedSummary({ coverage, summary }: Pick<Review, 'coverage' | 'summary'>): string {
+  return coverage === undefined ? summary : `(${coverage === 'unknown' ? 'may be a ' : ''}partial review) ${summary}`;
 }
 
 /** A heading with the text up to the next one. `review` is the start of a review, and `other` has no heading. */

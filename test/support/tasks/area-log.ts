@@ -1,4 +1,3 @@
-import { AREA_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { checkRounds } from '#consensus/tasks/goal/round.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -13,7 +12,7 @@ const CRITERIA = AREAS.map((area, at) => ({ id: `c${at + 1}`, text: `c${at + 1} 
 export class AreaLog extends GoalLog {
   constructor(goal: object = {}) {
     super();
-    this.ok({ kind: 'raise-level', level: AREA_LEVEL });
+    this.ok({ kind: 'raise-level', level: 10 });
     this.resume({ criteria: CRITERIA, ...goal });
     this.work('a');
     this.addRound();

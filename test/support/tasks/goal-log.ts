@@ -1,6 +1,5 @@
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
 import { dueCheck } from '#consensus/tasks/goal/due-steps.ts';
-import { DEFECT_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { leaseOf } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -90,7 +89,7 @@ export class GoalLog extends MergeLog {
 
   /** A check that meets every criterion, and has reproduced a defect. */
   findDefect(name = this.addCheck()): void {
-    this.ok({ kind: 'raise-level', level: DEFECT_LEVEL });
+    this.ok({ kind: 'raise-level', level: 8 });
     const { check, ...result } = this.verdicts(0);
     const defects = [{ summary: 'No default.', evidence: 'ran it without a name' }];
     this.ok({ kind: 'complete', ...this.held(name), result: { ...result, check: { ...check, defects } } });

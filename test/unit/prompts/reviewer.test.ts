@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Note } from '#consensus/tasks/task/note.ts';
+import type { Note, NoteKind } from '#consensus/tasks/task/note.ts';
 import { type ReviewBrief, reviewMessage } from '#prompts/reviewer.ts';
 import type { ReviewOrder } from '#work/attempt/reviewer/port.ts';
 
@@ -61,11 +61,11 @@ test('names only the checks that ran or will run', () => {
 });
 
 test('has an answer together with its question', () => {
-  const note = (text: string): Note => ({ at: 0, index: 0, agent: 'ann', text });
-  const answers = ['Yes', 'Hurry'].map((text): Note => ({ ...note(text), isAnswer: true }));
-  expect(messageOf({}, {}, { notes: [note('question: UTC?'), note('a remark'), ...answers] })).toContain(
-    '[{"inReplyTo":"question: UTC?","by":"ann","text":"Yes"},{"by":"ann","text":"Hurry"}]',
-  );
+  const note = (text: string, kind: NoteKind): Note => ({ at: 0, index: 0, agent: 'ann', text, kind });
+  const answers = ['Yes', 'Hurry'].map((text): Note => ({ ...note(text, 'message'), isAnswer: true }));
+  expect(
+    messageOf({}, {}, { notes: [note('question: UTC?', 'stop'), note('a remark', 'remark'), ...answers] }),
+  ).toContain('[{"inReplyTo":"question: UTC?","by":"ann","text":"Yes"},{"by":"ann","text":"Hurry"}]');
 });
 
 test("says that a user's comments override the task, if there are any", () => {

@@ -97,6 +97,8 @@ export const RULE_LEVELS = {
   /** A run keeps its pull request and the commit in it as its `proposal`. */
   keepProposal: 14,
 
+  /** Raising the log to this level or a higher one returns all tasks, releases all merge queues and drops all instances. */
+  raiseEndsLeases: 15,
   /** A resume gives no new rounds to a verdict that waits for the user. */
   waitingVerdictKeepsRounds: 15,
   /** Tasks with `sandbox: off` do not share the checks of confined tasks. */

@@ -2,9 +2,6 @@
 
 import type { Criterion, CriterionVerdict, GoalCheck } from './goal.ts';
 
-/** First level at which a verdict has `damage`, a task `accepts` it, and a hold may have that kind. */
-export const DAMAGE_LEVEL = 15;
-
 /** The criterion that fails for damage which belongs to no item. Its id has a space, which that of a plan's criterion cannot have. */
 export const NO_DAMAGE: Criterion = {
   id: 'no damage',

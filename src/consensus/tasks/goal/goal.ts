@@ -4,18 +4,6 @@ import type { IssueReading } from './issue-reading.ts';
 import type { ItemJson, ItemOutcome, ItemProof, PlannedItem } from './item.ts';
 import type { FindingSeverity } from './severity.ts';
 
-/** First level at which a check has `defects` and `confirmedConcerns`. */
-export const DEFECT_LEVEL = 8;
-
-/** First level at which a criterion has `coveredBy`. */
-export const COVERAGE_LEVEL = 9;
-
-/** First level at which a criterion has an `area`, and several testers check one result. */
-export const AREA_LEVEL = 10;
-
-/** First level at which a goal has `unfinished`, with the tasks and the results that follow from it. */
-export const SKIP_LEVEL = 13;
-
 /** Something observable that is true when the goal is reached. */
 export interface Criterion {
   /** Unique in its run, with the characters of a task id. */
@@ -29,7 +17,7 @@ export interface PlannedCriterion extends Criterion {
   readonly coveredBy?: readonly string[];
   /** The name of a group of criteria that has its own tester. Default: the first area that a criterion names. */
   readonly area?: string;
-  /** Present if it is one of the separate wishes of a backlog. From `ITEM_LEVEL`. */
+  /** Present if it is one of the separate wishes of a backlog. From log level 12. */
   readonly item?: PlannedItem;
 }
 
@@ -50,7 +38,7 @@ export interface AgentChoice {
 export interface RunGoal {
   /** The goal in the user's words. */
   readonly text?: string;
-  /** The requirements in full, which apply together with `text`. Absent below `SPECIFICATION_LEVEL`. */
+  /** The requirements in full, which apply together with `text`. Absent below log level 10. */
   readonly specification?: string;
   /** One short line. */
   readonly title?: string;
@@ -62,9 +50,9 @@ export interface RunGoal {
   readonly tester?: AgentChoice;
   /** Absent: unmet criteria and failed tasks go directly to the user. */
   readonly planner?: AgentChoice;
-  /** Present if the finished items of a backlog land without the others. From `SKIP_LEVEL`. */
+  /** Present if the finished items of a backlog land without the others. From log level 13. */
   readonly unfinished?: 'skip';
-  /** One line on what the project's CI checks and a detected `verify` does not. From `EVIDENCE_LEVEL`. */
+  /** One line on what the project's CI checks and a detected `verify` does not. From log level 14. */
   readonly uncheckedCi?: string;
 }
 
@@ -94,9 +82,9 @@ export interface CriterionVerdict extends Criterion {
   readonly evidence: string;
   /** Present for a part of the goal that has no criterion and was not built. The tester wrote its `text`. From level 10. */
   readonly isUnbuilt?: true;
-  /** Present for an item that is `met` without being done, and for an open one, which is `unmet`. From `ITEM_LEVEL`. */
+  /** Present for an item that is `met` without being done, and for an open one, which is `unmet`. From log level 12. */
   readonly outcome?: ItemOutcome;
-  /** The summaries of the findings that make it `unmet` because they are known damage. From `DAMAGE_LEVEL`. */
+  /** The summaries of the findings that make it `unmet` because they are known damage. From log level 15. */
   readonly damage?: readonly string[];
 }
 
@@ -125,7 +113,7 @@ export interface GoalCheck {
   readonly confirmedConcerns?: readonly (readonly string[])[];
   /** The severities of the problems above. */
   readonly severities?: readonly FindingSeverity[];
-  /** What the tests of the items prove. raft-manager adds it to the report of a round's first tester. From `EVIDENCE_LEVEL`. */
+  /** What the tests of the items prove. raft-manager adds it to the report of a round's first tester. From log level 14. */
   readonly proofs?: readonly ItemProof[];
 }
 

@@ -2,6 +2,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { CommandOf } from '../commands/command.ts';
 import { LATEST_LEVEL } from '../commands/level.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { TaskResult } from '../commands/result.ts';
 import { vacate } from '../queue/queue-lease.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
@@ -10,9 +11,6 @@ import { leaseOf } from '../task/task.ts';
 import { accept, type Change, dropInstance } from './change.ts';
 import { releaseHeldBy } from './reservation.ts';
 
-/** First level whose raise ends all leases. */
-const RESTART_LEVEL = 15;
-
 export function raiseLevel(change: Change, { level }: CommandOf<'raise-level'>): TaskResult<'raise-level'> {
   const { state, hash, events } = change;
   checkLevel(level);
@@ -20,7 +18,7 @@ export function raiseLevel(change: Change, { level }: CommandOf<'raise-level'>):
     state.level = level;
     hash.integer(level);
     events.push({ type: 'level', level });
-    if (level >= RESTART_LEVEL) endLeases(change);
+    if (applies('raiseEndsLeases', state)) endLeases(change);
   }
   return accept({ level: state.level });
 }

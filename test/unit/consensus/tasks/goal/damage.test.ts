@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { MAX_GOAL_ROUNDS } from '#base/limits/tasks.ts';
 import { LATEST_LEVEL, levelOf } from '#consensus/tasks/commands/level.ts';
-import { DAMAGE_LEVEL } from '#consensus/tasks/goal/damage.ts';
 import { listDueRemovals } from '#consensus/tasks/goal/due-steps.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
@@ -113,7 +112,7 @@ test.each([
 ])('a result with $why may land: $lands', ({ finding, lands }) => {
   const night = new Night({ planner: undefined });
   const { command } = night.judge({ findings: [loss(finding)] });
-  expect([night.mayLand, levelOf(command) < DAMAGE_LEVEL]).toEqual([lands, lands]);
+  expect([night.mayLand, levelOf(command) < 15]).toEqual([lands, lands]);
 });
 
 test.each([

@@ -3,7 +3,6 @@ import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
 import { listFoldedWork } from '#consensus/tasks/goal/folded-work.ts';
 import { listUnlandedCommits, planFolds } from '#consensus/tasks/goal/folds.ts';
-import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { describeClosing, NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
@@ -35,7 +34,7 @@ class Night extends GoalLog {
   constructor(goal: object = {}) {
     super();
     this.#goal = { criteria: CRITERIA, unfinished: 'skip', ...goal };
-    this.ok({ kind: 'raise-level', level: SKIP_LEVEL });
+    this.ok({ kind: 'raise-level', level: 13 });
     this.resume(this.#goal);
     for (const name of ['a', 'b']) this.add(name);
   }
@@ -90,7 +89,7 @@ class Night extends GoalLog {
       ...{
         checkout: '/checkout',
         id: 'f00',
-        level: SKIP_LEVEL,
+        level: 13,
         commit: this.view.head,
         tree: commitId(1),
         restored: [],
@@ -128,7 +127,7 @@ class Night extends GoalLog {
   closeIssues(...ids: readonly string[]) {
     const issues = { changes: ids.map((item) => ({ item, text: 'was closed', isNotPlanned: true })) };
     const command = { kind: 'report-run', runId: 'r', fence: this.run('r').fence, reason: '', issues };
-    expect(levelOf(command)).toBe(SKIP_LEVEL);
+    expect(levelOf(command)).toBe(13);
     this.ok(command);
     return listNotPlanned(this.run('r'), this.tasks);
   }
@@ -285,7 +284,7 @@ test('a fold drops an item with its removal, keeps the verdict, and needs its lo
 });
 
 test.each([
-  { level: SKIP_LEVEL, due: { kind: 'add' } },
+  { level: 13, due: { kind: 'add' } },
   { level: 14, due: undefined },
 ])(
   'at level $level, the check of a result whose work is all taken out while a task waits: $due',

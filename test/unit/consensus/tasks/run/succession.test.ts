@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { SKIP_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import { isSuccessionKnown, successionOf } from '#consensus/tasks/run/succession.ts';
 import { WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
@@ -99,7 +98,7 @@ test.each([
   { why: 'stopped by the user', kind: 'stop-run', unfinished: 'skip', isTakenBack: false },
   { why: 'closed, and it waits for all items', kind: 'close-run', isTakenBack: false },
 ] as const)('the starting machine takes a backlog back once from a stand-in if it was $why: $isTakenBack', (row) => {
-  const swarm = new Swarm({ level: SKIP_LEVEL });
+  const swarm = new Swarm({ level: 13 });
   const goal = { criteria: [], assumptions: [], ...('unfinished' in row && { unfinished: row.unfinished }) };
   swarm.start('r', { plan: { ...PLAN, goal, sharing: { host: 'alpha', helpers: 'joined' } } });
   const { assigned } = swarm.ok({ kind: 'assign', assignments: [{ taskId: TASK.id, instanceId: 'beta' }] });
