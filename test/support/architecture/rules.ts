@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import { clientNameViolations } from './client-names.ts';
 import { wordingViolations } from './error-wording.ts';
+import { levelViolations } from './levels.ts';
 import { runAccessViolations, secondPathViolations } from './run-access.ts';
 import { type FileMap, readSource, resolveImport, type Source } from './source.ts';
 
@@ -233,6 +234,7 @@ export function violations(files: FileMap): readonly string[] {
       ...(layerOf(source.path) === SURFACE_LAYER ? runAccessViolations(source) : []),
       ...secondPathViolations(source),
       ...clientNameViolations(source),
+      ...levelViolations(source),
       ...commandViolations(source),
       ...superclassViolations(source),
       ...fileWriteViolations(source),
