@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { read, write } from '../../../support/worktree/repository.ts';
+import { readResultTip } from '#work/worktree/result/result-branch.ts';
+import { finish, read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 
 /** The nth call of the agent writes the nth files; later calls write nothing. */
@@ -237,4 +238,26 @@ test('a conflict in a lock file is resolved by npm, without the agent', async ()
   expect(Object.keys(packages)).toEqual(expect.arrayContaining(['node_modules/left', 'node_modules/right']));
   expect(swarm.calls).toEqual(['left', 'right']);
   expect(subjectsOf(swarm)).toEqual(['do left', 'do right']);
+});
+
+// Below log level 6 there was no queue: an attempt moved the result branch to a merge commit, and then told the log.
+test.each([
+  { why: 'before the branch moved', machines: 'one', moved: 'nowhere', calls: ['a', 'b'] },
+  { why: 'after the branch moved', machines: 'one', moved: 'here', calls: ['b'] },
+  { why: 'after its push', machines: 'several', moved: 'remote', calls: ['b'] },
+] as const)('a merge without a queue that was interrupted $why lands once', async ({ calls, machines, moved }) => {
+  const swarm = new WorktreeSwarm({ machines, verify: 'ls a >> ~/verified' });
+  const { folder, git, place } = swarm.repository;
+  await readResultTip(place, { base: git('rev-parse', 'main') });
+  (await finish(place, 'a', { a: 'before the crash' })).release();
+  if (moved === 'remote') git('push', '--quiet', 'origin', 'raft/r1/result', 'raft/r1/task/a');
+  if (moved !== 'here') git('update-ref', 'refs/heads/raft/r1/result', 'main');
+
+  const { a } = await swarm.work({ a: writes() });
+  expect([a?.merged, a?.verified, read(folder, 'verified')]).toEqual([true, true, expect.stringContaining('a')]);
+  const { b } = await swarm.work(ownFiles('b'));
+  expect(swarm.calls).toEqual(calls);
+  expect(git('rev-parse', 'raft/r1/result')).toBe(b?.commit);
+  expect(git('log', '--format=%H', 'raft/r1/result', '--', 'a')).toBe(a?.commit);
+  expect(git('show', 'raft/r1/result:a')).toBe('before the crash');
 });
