@@ -16,31 +16,28 @@ import type { Brief, BriefQuery } from './brief.ts';
 export type Query =
   | { readonly kind: 'status' }
   | { readonly kind: 'overview' }
-  /** Lists the run `runId`, or by default all runs. Requires level 6, as do `runId` in other queries and `spec`. */
+  /** Lists the run `runId`, or by default all runs. */
   | { readonly kind: 'runs'; readonly runId?: string }
   /** Default: all tasks, with and without a run. */
   | { readonly kind: 'tasks'; readonly runId?: string }
   /** `id` may be the bare id of a run's task. Rejected with UNKNOWN_TASK if it is ambiguous. */
   | { readonly kind: 'task'; readonly id: TaskId }
   | { readonly kind: 'spec'; readonly id: TaskId }
-  /** Describes one merge queue. Requires level 6. */
+  /** Describes one merge queue. */
   | { readonly kind: 'queue'; readonly name: string }
   | { readonly kind: 'reservations' }
   | { readonly kind: 'members' }
   | BriefQuery
   | { readonly kind: 'checkpoint'; readonly index: number }
   | { readonly kind: 'records'; readonly namespace: string }
-  /**
-   * Reads the log, looking at no more than `limit` entries. `task` selects the commands that name that task alone;
-   * older nodes return all.
-   */
+  /** Reads the log, looking at no more than `limit` entries. `task` selects the commands that name that task alone. */
   | { readonly kind: 'log'; readonly from: number; readonly limit: number; readonly task?: TaskId };
 
 /** The replicated state at one log index, in short. */
 export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage'> {
   readonly instances: readonly (SwarmGlance['instances'][number] &
     WorkerRole & {
-      /** The name of its machine. Absent below log level 7. */
+      /** The name of its machine. Absent if it has registered without one. */
       readonly machine?: string;
     })[];
   /** The part of `usage` that counts against `budget`. */
@@ -69,8 +66,8 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
 
 export interface ReservationJson<Id extends TaskId = TaskId>
   extends Pick<Reservation, 'id' | 'holder' | 'paths' | 'mode' | 'fence'> {
-  /** The task that it was made for; null: none. Absent in answers of the first release. */
-  readonly taskId?: Id | null;
+  /** The task that it was made for; null: none. */
+  readonly taskId: Id | null;
 }
 
 /** A member and the URL that it has announced; null before that. */
@@ -91,8 +88,8 @@ export interface LogLine {
 
 interface CheckpointJson {
   readonly stateHash: string;
-  /** Hash of the last entries up to the checkpoint; null when the log starts later, absent in older releases. */
-  readonly logHash?: string | null;
+  /** Hash of the last entries up to the checkpoint; null when the log starts later. */
+  readonly logHash: string | null;
 }
 
 export interface Answers<Id extends TaskId = TaskId> {

@@ -36,7 +36,7 @@ export const MAX_BACKLOG_BYTES = 512 * KIB;
 export const MAX_SPECIFICATION_CHARS = 288 * KIB;
 
 /**
- * The size limit of a specification with more than `MAX_SPECIFICATION_CHARS`, which needs log level 13, in bytes of UTF-8. It
+ * The size limit of a specification with more than `MAX_SPECIFICATION_CHARS`, in bytes of UTF-8. It
  * leaves room for the rest of the command that starts the run.
  */
 export const MAX_LARGE_SPECIFICATION_BYTES = MAX_SPECIFICATION_CHARS + MAX_BACKLOG_BYTES;
@@ -163,7 +163,7 @@ export const MAX_QUEUE_NOTICES = 20;
 export const MAX_MERGE_BATCH = 100;
 /** Changed paths that a request to be merged names. Overlaps in further paths go unnoticed. */
 export const MAX_REQUEST_FILES = 200;
-/** How long other work waits while a task repairs a conflict. Part of log level 7. */
+/** How long other work waits while a task repairs a conflict. The state machine uses it, so a change needs a new level. */
 export const REPAIR_TURN_MS = 10 * 60 * 1000;
 /** Commits that one restack of a result replaces. A longer result gets a merge commit instead. */
 export const MAX_REWRITES = 2_000;

@@ -25,7 +25,7 @@ export interface EtcdReport {
   readonly compaction: { readonly retentionMs: Millis; readonly error: string | null } | null;
 }
 
-/** `etcd` is absent for other members than the coordinator, and for earlier releases. */
+/** `etcd` is absent for other members than the coordinator. */
 export interface EtcdNodeStatus extends NodeStatus {
   readonly etcd?: EtcdReport;
 }

@@ -56,7 +56,7 @@ export async function rereadTaskFile(
 }
 
 function hasOtherId({ planId, sha256 }: TaskInput, saved: PlannedRun['settings']): boolean {
-  // A host with an earlier release stores no id.
+  // A run of an earlier release has no id in its settings.
   return planId !== undefined && planId !== saved.planId && sha256 !== saved.fileSha256;
 }
 

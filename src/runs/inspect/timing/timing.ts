@@ -30,7 +30,7 @@ export function readTiming(
 export function timingOf(recorded: RecordedRun, settings: SpeedSettings): RunTiming | null {
   const timeline = closeTimeline(recorded);
   const critical = criticalPathOf(recorded.tasks, timeline);
-  // A host of an earlier release, or on another machine, records nothing here.
+  // A host on another machine records nothing here.
   const isRecorded = critical.legs.every((leg) =>
     timeline.hosts.some(({ from, to }) => from - HANDOVER_MS <= leg.from && leg.from <= to),
   );
