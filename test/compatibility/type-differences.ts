@@ -116,12 +116,21 @@ class Comparison {
       return [`${place.at} ${never} ${this.checker.typeToString(then)} any more`];
     }
     let best: readonly string[] | undefined;
-    for (const member of now) {
+    const tagged = now.filter((member) => this.#hasSameTags(then, member));
+    for (const member of tagged.length > 0 ? tagged : now) {
       const found = this.#compareMember(then, member, place);
       if (found.length === 0) return [];
       if (best === undefined || found.length < best.length) best = found;
     }
     return best ?? [`${place.at} was ${this.checker.typeToString(then)}, and is nothing now`];
+  }
+
+  /** Whether two alternatives agree in their fields of a literal type, such as `type: 'run'`. */
+  #hasSameTags(then: ts.Type, now: ts.Type): boolean {
+    return visible(then).every((property) => {
+      const [tag, same] = [this.checker.getTypeOfSymbol(property), now.getProperty(property.name)];
+      return !tag.isLiteral() || (same !== undefined && this.checker.getTypeOfSymbol(same) === tag);
+    });
   }
 
   #compareMember(then: ts.Type, now: ts.Type, place: Place): readonly string[] {
