@@ -48,6 +48,9 @@ const BREAKS: readonly Break[] = [
     in: ['exports', 'busy-swarm', 'etcd-swarm', 'unattended-runs', 'backlog-runs', 'unfinished-runs'],
     reason: 'The `counts` of a run are now those of its work.',
   },
+  { name: '.upgrade is gone', in: ['exports'], reason: 'A swarm runs one release, and waits for no upgrade.' },
+  { name: '.level is gone', in: ['exports'], reason: 'The log of a merge queue is always at the latest level.' },
+  { name: '.capacity has to be given', in: ['exports'], reason: 'Every member of a swarm reports it.' },
   { name: '"remove" any more', in: ['exports'], reason: 'No plan of the quorum manager has ever removed a member.' },
 ];
 
