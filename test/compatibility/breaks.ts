@@ -24,6 +24,7 @@ export interface Break {
  * the next release is recorded.
  */
 const BREAKS: readonly Break[] = [
+  { name: '"hooks allow', in: ['commands', 'busy-swarm'], reason: 'It was the older name of "trust".' },
   {
     name: '.concerns is gone',
     in: ['exports', 'busy-swarm', 'project-runs', 'unattended-runs', 'backlog-runs', 'unfinished-runs'],

@@ -148,6 +148,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     'c0cfe222d64210cbdbe06eae5299ed72e232016565663a20b0b2797347175254',
     '2f53a7dc28c90c2fe07473dab3d937740d3b18c4cababea94ce131a5a06a0aef',
     '4a74df5ba266d809f9b7e01c9018182618dfda5bfbb15f16843c4882eee1d644',
+    'aea1cf4193f590a8b273fcd4f784d320e83821de96d8790f317d6abf2cb80ffe',
   ],
   'tester.md': [
     '7bd40c78328595af0241bd861bc2e1f8546c6503cd6d13e6f746c45e34344109',

@@ -134,7 +134,7 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     load: async () => (await import('./commands/agents.ts')).defineAgents,
   },
   hooks: {
-    summary: 'allow, deny or run the hooks of agent files',
+    summary: 'list, deny or run the hooks of agent files',
     load: async () => (await import('./commands/hooks.ts')).defineHooks,
   },
   guard: {

@@ -25,13 +25,6 @@ export function defineTrust(command: Command): void {
 /** Trust in the hooks of agent files, and running one by hand. */
 export function defineHooks(hooks: Command): void {
   hooks
-    .command('allow')
-    .description('the older name of "trust"')
-    .argument('<files...>', 'as for "trust"')
-    .addOption(jsonOption())
-    .addHelpText('after', '\nExample:\n  raft-manager hooks allow .claude/agents/builder.md')
-    .action(allowHooks);
-  hooks
     .command('deny')
     .description('deny the commands and settings of the current version of these files')
     .argument('<files...>', 'as for "trust"')
@@ -58,7 +51,7 @@ export function defineHooks(hooks: Command): void {
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager hooks run .claude/agents/builder.md pre --task "build the site"')
     .action(runHooksByHand);
-  withExamples(hooks, 'raft-manager hooks allow .claude/agents/builder.md');
+  withExamples(hooks, 'raft-manager hooks list');
 }
 
 /** Shows what will be allowed, and allows it. */
