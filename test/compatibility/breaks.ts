@@ -50,6 +50,7 @@ const BREAKS: readonly Break[] = [
     reason: 'The `counts` of a run are now those of its work.',
   },
   { name: '.upgrade is gone', in: ['exports'], reason: 'A swarm runs one release, and waits for no upgrade.' },
+  { name: '"LEVEL_TOO_LOW"', in: ['exports'], reason: 'No request fails for the level of the log.' },
   { name: '.level is gone', in: ['exports'], reason: 'The log of a merge queue is always at the latest level.' },
   { name: '.capacity has to be given', in: ['exports'], reason: 'Every member of a swarm reports it.' },
   { name: '"remove" any more', in: ['exports'], reason: 'No plan of the quorum manager has ever removed a member.' },

@@ -69,6 +69,7 @@ logContract('on disks and sockets', async () => {
         nodeId: id,
         token: 't',
         version: 'test',
+        level: 1,
         nonce: `${id}${seed}`,
       };
       const storage = await openWal({ folder: join(root, id), clusterId: identity.clusterId, nodeId: id });
