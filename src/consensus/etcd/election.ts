@@ -11,7 +11,7 @@ const BEATS_PER_LEASE = 3;
 const RETRY_MS: Millis = 250;
 
 /** What a member tells the others, under its lease. */
-export interface Presence {
+interface Presence {
   /** Unique per start of the process. */
   readonly life: string;
   /** The latest log level of its release. */
