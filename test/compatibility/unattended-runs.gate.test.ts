@@ -78,7 +78,10 @@ describe.each(releasesWith('unattended-runs'))('the unattended runs of release %
         checks: { counts: { passed: 1 } },
         comments: { counts: { addressed: 1, untrusted: 1 } },
       });
-      const { format: _format, ...written } = JSON.parse(run.follower?.journal ?? '');
+      // The two sums of a round are converted to a usage, and `streaks` served only followers of release 0.4.0.
+      const converted = (key: string, value: { costMicros: number; usage?: object }) =>
+        key === 'used' ? { usage: value.usage ?? { costMicros: value.costMicros } } : value;
+      const { format: _format, streaks: _streaks, ...written } = JSON.parse(run.follower?.journal ?? '', converted);
       const journal = journalOf(run);
       expect(journal).toMatchObject(written);
       const repairs = run.follow?.repairRuns.map((id) => ({ runKey: runIn(machine, id).key }));
