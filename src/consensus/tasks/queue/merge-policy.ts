@@ -191,7 +191,7 @@ export class MergePolicy {
 
   /** How long a batch of `requests` may wait for tasks that could join it. */
   #longestWait(queue: QueueView, requests: readonly RequestView[]): Millis {
-    const { checking = [], lastStage, timed, verifyTime, waitsFor } = queue;
+    const { checking, lastStage, timed, verifyTime, waitsFor } = queue;
     const [first] = requests;
     if (first === undefined || verifyTime === undefined || timed === undefined) return 0;
     const isFull = requests.length >= Math.min(this.#window, first.worktree.batch ?? MAX_MERGE_BATCH);
@@ -371,7 +371,7 @@ function waitingIn({ requests }: QueueView): readonly RequestView[] {
  * Identifies one wait of a batch. In the last stage, a new wait begins whenever a task enters or leaves its checks, until
  * the batch is full. Before that stage, another task may depend on the batch, so only the first request counts.
  */
-function waitKey({ checking = [], lastStage }: QueueView, waiting: readonly RequestView[]): string {
+function waitKey({ checking, lastStage }: QueueView, waiting: readonly RequestView[]): string {
   return [waiting[0]?.index, ...(lastStage ? checking.map(({ taskId }) => taskId) : [])].join();
 }
 

@@ -40,14 +40,14 @@ export interface QueueView extends QueueRecord, MachinesView {
   /** Who has reserved `merge`, which pauses the queue. Absent if that is a claimant whose work waits in it. */
   readonly reservedBy?: string;
   /** Tasks whose agents have finished, and whose checks are under way. */
-  readonly checking?: readonly CheckedTask[];
+  readonly checking: readonly CheckedTask[];
   /**
    * Present if each task of the run has started or is ready to, so that none needs the next head.
    * `secondPasses`: the tasks whose second pass is under way.
    */
   readonly lastStage?: { readonly secondPasses: readonly CheckedTask[] };
   /** Ids of the tasks whose attempts wait for capacity. */
-  readonly awaitingAgent?: readonly string[];
+  readonly awaitingAgent: readonly string[];
   /** The task of `verifyTime`. */
   readonly timed?: CheckedTask;
   /**

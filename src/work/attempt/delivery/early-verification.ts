@@ -67,7 +67,7 @@ export class EarlyVerification {
 }
 
 /** The only task in its checks, if no other is in its second pass or being verified, and none needs the next head. */
-function findLastTask({ checking = [], lastStage, requests, verified }: QueueView): CheckedTask | undefined {
+function findLastTask({ checking, lastStage, requests, verified }: QueueView): CheckedTask | undefined {
   const isQuiet = lastStage?.secondPasses.length === 0 && !requests.some(({ status }) => status === 'verifying');
   return verified && isQuiet && checking.length === 1 ? checking[0] : undefined;
 }

@@ -87,7 +87,7 @@ export class AttemptCapacity {
     for (;;) {
       const { changed, view } = await log.read();
       signal.throwIfAborted();
-      if (!view?.awaitingAgent?.includes(claim.taskId)) return;
+      if (!view?.awaitingAgent.includes(claim.taskId)) return;
       await changed(signal);
     }
   }
