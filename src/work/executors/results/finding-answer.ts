@@ -93,7 +93,7 @@ export function reportAnswers(answers: readonly FindingAnswer[], given: readonly
 }
 
 /** A draft as the log takes it: without empty or foreign fields, and with limited texts. */
-export function toReport(draft: DraftReport): FindingReport {
+function toReport(draft: DraftReport): FindingReport {
   const { duplicates, evidence, id, is, isChangeRequest, isFromRepair, of, summary } = draft;
   const rating =
     draft.kind === 'gap'
