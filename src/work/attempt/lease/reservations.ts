@@ -5,9 +5,13 @@ import { hasCode } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { mayMean } from '#consensus/tasks/machine/glob.ts';
 import type { HeldPaths, SwarmTools } from '../../executors/port.ts';
-import type { TaskLease } from '../port.ts';
 
-type Waiter = Pick<TaskLease, 'holder' | 'reservations' | 'signal'>;
+/** The part of a task's lease that a wait needs. */
+interface Waiter {
+  readonly holder: string;
+  readonly signal: AbortSignal;
+  reservations(): Promise<readonly HeldPaths[]>;
+}
 
 /** Interval for polling the reservations. */
 const POLL_INTERVAL_MS = 100;
