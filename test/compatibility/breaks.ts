@@ -53,6 +53,23 @@ const BREAKS: readonly Break[] = [
   { name: '"LEVEL_TOO_LOW"', in: ['exports'], reason: 'No request fails for the level of the log.' },
   { name: '.level is gone', in: ['exports'], reason: 'The log of a merge queue is always at the latest level.' },
   { name: '.capacity has to be given', in: ['exports'], reason: 'Every member of a swarm reports it.' },
+  ...[
+    'usageWithoutRuns',
+    'defaultRunUsage',
+    'holds',
+    'queues',
+    'checking',
+    'awaitingAgent',
+    'logHash',
+    'taskId',
+    'next',
+  ].map(
+    (field): Break => ({
+      name: `query().${field} has to be given`,
+      in: ['exports'],
+      reason: 'Only the answers of earlier releases lacked it.',
+    }),
+  ),
   { name: '"remove" any more', in: ['exports'], reason: 'No plan of the quorum manager has ever removed a member.' },
 ];
 
