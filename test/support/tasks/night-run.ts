@@ -70,7 +70,7 @@ export function nightRun(taskCount: number, counts = FINDINGS): RunReport {
       evidence: 'It printed 200.',
     })),
     assumptions: ['Node 20 is the oldest supported version.'],
-    check: { task: 'check', commit: COMMIT, tree: COMMIT, uncovered: [], resolvedConcerns: [] },
+    check: { task: 'check', commit: COMMIT, tree: COMMIT },
     rounds: 0,
     acceptedBy: null,
   };

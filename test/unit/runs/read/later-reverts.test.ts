@@ -19,7 +19,7 @@ const LANDED = { into: 'main', pullRequest: null, error: null };
 const GOAL: GoalJson = {
   ...{ text: null, title: null, status: 'met', assumptions: [], rounds: 0, acceptedBy: null },
   criteria: [{ id: 'c', text: 'It packs.', status: 'met', evidence: '' }],
-  check: { commit: 'c', tree: 't', uncovered: [], resolvedConcerns: [], task: 'check' },
+  check: { commit: 'c', tree: 't', task: 'check' },
 };
 const FIRST: RunJson = { ...RUN, id: 'r0', base: 'base', branch: 'raft/r0/result', goal: GOAL, result: LANDED };
 const PACK = mergedTask('pack', {}, { runId: 'r0', result: { status: 'done', summary: '', concerns: ['Slow.'] } });
