@@ -165,7 +165,11 @@ test('a finding keeps its id through the rounds, and only an answer closes it', 
     return 'DONE';
   };
   const { t } = await new WorktreeSwarm({ review: {} }).work({ t: script });
-  expect(prompts[2]?.match(/^- t#.*/gm)).toEqual(['- t#3: a.txt: fix it (defect)', '- t#1: racy (older-fault, low)']);
+  expect(prompts[2]?.match(/^- t#.*/gm)).toEqual([
+    '- t#3: a.txt: fix it (defect)',
+    '- t#1: racy (older-fault, low)',
+    '- t#2: slow',
+  ]);
   expect(collectFindings(t ? [t] : []).map(({ state }) => state.is)).toEqual(['suspected', 'suspected', 'repaired']);
 });
 
