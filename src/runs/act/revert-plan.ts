@@ -49,8 +49,8 @@ export interface PlannedRevert {
  * Plans the revert of a merged task or an item. `name` is `RUN/ID`, or a bare id that is in `runName` or unambiguous.
  *
  * @throws SwarmError UNKNOWN_TASK; UNKNOWN_RUN; WRONG_STATE if the task is not merged, is already reverted, or its
- *   commit is gone, and if an item shares a commit; OWN_WORK if the caller is a task of the run; NOT_RUNNING or
- *   the errors of planning a run.
+ *   commit is gone, and if an item shares a commit; OWN_WORK if the caller is a task of the run; NOT_RUNNING for
+ *   the swarm of a task without a run; the errors of planning a run.
  */
 export async function planRevert(project: Project, name: string, runName?: string): Promise<PlannedRevert> {
   const { context } = project;

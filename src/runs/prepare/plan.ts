@@ -243,9 +243,8 @@ export function stagesOf(tasks: readonly TaskSpec[]): readonly (readonly string[
   const byId = new Map(tasks.map((task) => [task.id, task]));
   const depths = new Map<string, number>();
   // The task file has no cycles, and its size limits the depth.
-  const depthOf = (id: string): number => {
-    return depths.getOrInsertComputed(id, () => Math.max(-1, ...(byId.get(id)?.dependsOn ?? []).map(depthOf)) + 1);
-  };
+  const depthOf = (id: string): number =>
+    depths.getOrInsertComputed(id, () => Math.max(-1, ...(byId.get(id)?.dependsOn ?? []).map(depthOf)) + 1);
   const stages: string[][] = [];
   for (const { id } of tasks) {
     const stage = stages[depthOf(id)] ?? [];

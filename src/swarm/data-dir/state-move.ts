@@ -1,6 +1,9 @@
 /**
  * Moves a state directory from beside the git directory, where releases up to 0.11.0 kept it, into the git directory. One
  * rename commits the move, and no stored path changes (see `besideGit`), so an interruption leaves it whole in either place.
+ *
+ * The directory stays where it is while it or the record of a worktree has a live lock, if `--dir` names it, and until a
+ * start has adopted one that is not this user's by its mark. It is ignored if the git directory already has a state.
  */
 import { closeSync, existsSync, fsyncSync, lstatSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';

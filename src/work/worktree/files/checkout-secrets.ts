@@ -29,7 +29,7 @@ export function checkoutSecrets(repository: string, checkouts: readonly string[]
   return shallowest(unique(own.flatMap(recentSecretsIn)));
 }
 
-/** At most `MAX_FILES` of `paths`, those with the fewest directories first. */
+/** Selects the `MAX_FILES` paths with the fewest directories. */
 function shallowest(paths: readonly string[]): readonly string[] {
   return paths.toSorted((one, other) => one.split('/').length - other.split('/').length).slice(0, MAX_FILES);
 }
