@@ -100,7 +100,7 @@ function otherRelease(theirs: Hello, ours: Identity, host = hostname()): SwarmEr
     `${nodeId} runs ${/^\d/.test(version) ? version : unknown}`;
   const remedy = `upgrade and restart raft-manager on ${isTheirsOlder ? host : hostname()}`;
   const message = `${remedy}: ${runs(older, 'an older release')}, but ${runs(newer, 'a newer release')}`;
-  return new SwarmError('WRONG_PROTOCOL', message, { isTheirsOlder });
+  return new SwarmError('WRONG_PROTOCOL', message, isTheirsOlder ? { olderVersion: theirs.version } : {});
 }
 
 /** Compares in constant time; hashing first makes the lengths equal. */

@@ -127,11 +127,11 @@ function withLocalRemedy(
   error: unknown,
   { folder, url }: { readonly folder: SwarmFolder; readonly url: string },
 ): unknown {
-  if (!hasCode(error, 'WRONG_PROTOCOL') || error.details.isTheirsOlder !== true) return error;
+  if (!hasCode(error, 'WRONG_PROTOCOL') || error.details.olderVersion === undefined) return error;
   if (![...localEndpoints(folder), ...joinedSwarmEndpoints(folder)].some((own) => own.url === url)) return error;
   const remedy =
     'Run "raft-manager stop --all", which keeps all work, and then "raft-manager runs resume" or "raft-manager up"';
-  return reworded(error, `${error.message}. ${remedy}`);
+  return reworded(error, `the swarm on this machine was started with release ${error.details.olderVersion}. ${remedy}`);
 }
 
 function isOtherRelease({ code }: SwarmError): boolean {

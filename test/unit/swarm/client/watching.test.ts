@@ -75,7 +75,9 @@ test('a swarm that an older release still runs here is neither waited for nor ta
   onTestFinished(() => client.close());
   const refusal = {
     code: 'WRONG_PROTOCOL',
-    message: expect.stringMatching(/runs 0\.11\.0, but \S+ runs 1\.0\.0\. Run "raft-manager stop --all"/),
+    message: expect.stringMatching(
+      /^the swarm on this machine was started with release 0\.11\.0\. Run "raft-manager stop --all"/,
+    ),
   };
   await expect(client.execute({ kind: 'resume' })).rejects.toMatchObject(refusal);
   expect(node.links.items).toHaveLength(1);
