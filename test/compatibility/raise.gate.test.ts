@@ -9,7 +9,6 @@ import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { isDecided, isInQueue } from '#consensus/tasks/queue/queue-record.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { IS_SAMPLE, SEED } from '../support/seed.ts';
 import { releasesWith, unpack } from './recording.ts';
 import { replay } from './replay.ts';
 
@@ -21,9 +20,6 @@ const LOGS = {
   'killed-run': 'repository/{.,.git}/.raft-manager/{swarm,runs/*}/nodes/coder-1/wal',
   'unfinished-runs': 'whole-log',
 };
-
-/** The gate takes a sample of the entries. */
-const STEP = IS_SAMPLE ? 5 : 1;
 
 const RECORDINGS = Object.entries(LOGS).flatMap(([subject, log]) =>
   releasesWith(subject).map((release) => ({ log, release, subject })),
@@ -75,7 +71,7 @@ test.each(RECORDINGS)(
     await replay(join(folder, wal), (machine, entry) => {
       if (holdersIn(machine).length === 0) return;
       held += 1;
-      if (machine.level === LATEST_LEVEL || (held + SEED) % STEP !== 0) return;
+      if (machine.level === LATEST_LEVEL) return;
       const after = raised(machine, entry);
       expect(holdersIn(after), `after entry ${entry.index}`).toEqual([]);
       expect(stateOf(after), `after entry ${entry.index}`).toEqual(stateOf(machine));

@@ -19,9 +19,9 @@ const RESULT = { status: 'blocked', summary: `Forbidden. ${'The task needs that 
 
 function denied(reported: Parameters<typeof stopOf>[0]): TaskDetail {
   const { denied: deniedCommands = [], result = RESULT, ungrantable = [] } = reported;
-  const { code = null, reason = '' } = stopOf({ ...reported, result }, 'bump') ?? {};
+  const { cause, code = null, reason = '' } = stopOf({ ...reported, result }, 'bump') ?? {};
   const output = result === RESULT ? `BLOCKED: ${RESULT.summary}\n[a hook blocked: Bash]` : '';
-  return { ...PARKED, code, reason, deniedCommands, ungrantable, result, output };
+  return { ...PARKED, cause, code, reason, deniedCommands, ungrantable, result, output };
 }
 
 const REFUSAL = { denied: [COMMAND], ungrantable: [{ command: COMMAND, cause: CAUSE }] };
@@ -55,7 +55,8 @@ test.each([
 });
 
 test('the reason of a denied edit is kept if a command was denied too', () => {
-  expect(ending({ ...HOOKED, reason: 'permission denied: Edit a' })).toContain(
+  const problem = 'permission denied: Edit a';
+  expect(ending({ ...HOOKED, reason: problem, cause: { kind: 'denied', problem } })).toContain(
     '  bump (parked): permission denied: Edit a',
   );
 });
