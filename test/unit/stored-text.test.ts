@@ -102,10 +102,7 @@ test.each([
 
 test.each(['question', 'blocked'] as const)('the note of an agent with the status %s', async (status) => {
   const notes = ['a question: why?'];
-  await noteStop(
-    { result: { status, summary: 'why?' } },
-    { level: async () => 9, note: async (text) => void notes.push(text) },
-  );
+  await noteStop({ result: { status, summary: 'why?' } }, { note: async (text) => void notes.push(text) });
   expect(notes.map((text) => noteKind({ text }))).toEqual(['remark', 'stop']);
 });
 

@@ -28,7 +28,7 @@ describe('once the faults of a night stop, the run lands or waits for a decision
   const seen = new Set<string>();
 
   // The fixed seeds have every kind of event.
-  test.each([1, 1 + SEEDS_PER_PART, SEED + 2 * SEEDS_PER_PART])('from seed %i on', async (first) => {
+  test.each([1, 1 + SEEDS_PER_PART, 81, SEED + 2 * SEEDS_PER_PART])('from seed %i on', async (first) => {
     for (let seed = first; seed < first + SEEDS_PER_PART; seed++) {
       const { counts, failure } = await simulateMachines({ seed, isNight: true });
       const command = `npm run suite sim -- --hosts --seed ${seed} --trace`;
@@ -48,7 +48,10 @@ describe('once the faults of a night stop, the run lands or waits for a decision
 });
 
 test('a run whose host and helpers have all died is interrupted, and lands after a resume', async () => {
-  const { counts, failure } = await simulateMachines({ seed: 801, isNight: true });
+  const faults = ['beta', 'gamma'].map((machine) => ({ kind: 'dead machine', machine, from: 3_000 }));
+  const night = { focus: [], incidents: [{ at: 'plan check', kind: 'death', durationMs: LONG_MS }], rate: 0 };
+  const plan = { areas: 1, faults, healthy: 'alpha', night, starter: 'alpha', unmetCriteria: 0 };
+  const { counts, failure } = await simulateMachines({ seed: 1, isNight: true, plan });
   expect(failure).toBeUndefined();
   expect([...counts.keys()]).toEqual(expect.arrayContaining(['interrupted without workers', 'landed by host']));
 });

@@ -112,7 +112,9 @@ export class SharedRun {
   #scheduleDeaths(): void {
     for (const machine of this.#machines) {
       const death = this.#plan.faults.find((one) => one.kind === 'dead machine' && one.machine === machine.name);
-      if (death !== undefined) this.#after(death.from, () => this.#kill(machine));
+      if (death === undefined) continue;
+      this.#after(death.from, () => this.#kill(machine));
+      if (this.#plan.night !== undefined) this.#lost.add(machine);
     }
   }
 

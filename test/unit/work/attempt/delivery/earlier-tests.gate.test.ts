@@ -35,7 +35,6 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     confinement: undefined,
     host: {},
     knownRuns: async () => [],
-    lease: { level: async () => 6 },
     ruleOutSandbox: async (): Promise<void> => undefined,
     setupKey: 'key',
   };
@@ -97,7 +96,7 @@ test('a pass takes one run, which counts until the source changes', async () => 
   const verify = 'test -e installed && grep -qf value value.golden';
   const { check, runs } = await openTask(GOLDEN, { setup: 'touch installed', verify });
   expect(await check({ 'app/new.test.js': '' })).toBeUndefined();
-  const passed = { evidence: { outcome: 'passed', files: ['app/value.golden'], failing: [] } };
+  const passed = { evidence: { outcome: 'passed', files: ['app/value.golden'], failing: [], onlyAdded: true } };
   expect(await check({ 'app/value.golden': '5\n6\n' })).toEqual(passed);
   expect(await check({ 'app/value.golden': '5\n6\n7\n' })).toEqual(passed);
   expect(runs()).toBe(1);
