@@ -48,7 +48,7 @@ function test(backlog: Backlog, { commit, record, tasks }: Question): AttemptOut
   backlog.onVerdicts(record, commit, criteria);
   const hasDefect = share.hasRemainder && files.causing('defect').length > 0;
   const defects = hasDefect && { defects: [{ summary: 'It crashes.', evidence: 'tried' }] };
-  const check = { commit, tree: commit, criteria, uncovered: [], resolvedConcerns: [], ...defects };
+  const check = { commit, tree: commit, criteria, ...defects };
   const result = { ...DONE, check };
   if (criteria.every(({ outcome, status }) => status === 'met' || outcome)) return { kind: 'completed', result };
   return { ...parked({ code: 'GOAL_UNMET', reason: 'not met' }), result };

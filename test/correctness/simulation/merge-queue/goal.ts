@@ -94,7 +94,7 @@ export function checkGoal(world: World, { spec: { role } }: TaskRecord, commit: 
   });
   const unmet = criteria.filter(({ outcome, status }) => status === 'unmet' && outcome === undefined).length;
   if ((role?.round ?? 0) > 1) world.note('tester', 'further round of areas');
-  const check = { commit, tree: commit, criteria, uncovered: [], resolvedConcerns: [] };
+  const check = { commit, tree: commit, criteria };
   const result = { status: 'done', summary: '', check } as const;
   if (unmet > 0) return { kind: 'failed', next: 'park', code: 'GOAL_UNMET', reason: `${unmet} unmet`, result } as const;
   for (const { id } of criteria) world.repository.markPassed(id, commit);
