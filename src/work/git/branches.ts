@@ -51,7 +51,7 @@ export async function advanceBranch(
     if (locked !== undefined) throw locked;
     return (await isStale()) ? 'stale' : obstacle;
   } catch (error) {
-    if (hasCode(error, 'BAD_INPUT') && (await isStale())) return 'stale';
+    if (hasCode(error, 'BAD_INPUT', 'UNAVAILABLE') && (await isStale())) return 'stale';
     throw error;
   }
 }

@@ -75,7 +75,7 @@ export async function catchUpWithHead(
   const combined = await combine(worktree, options);
   await mergeHead(worktree, combined, options).catch(async (error: unknown) => {
     // Git refused before it changed anything. The next `openWorktree` must not discard what was in the way.
-    if (hasCode(error, 'BAD_INPUT') && error.details.exitCode !== undefined) {
+    if (hasCode(error, 'BAD_INPUT', 'UNAVAILABLE') && error.details.exitCode !== undefined) {
       await changeRecord(record, { isMerging: false });
     }
     throw error;
