@@ -169,6 +169,14 @@ export async function findKeptCheckout(place: RunPlace, owner: string): Promise<
   return undefined;
 }
 
+/** Whether the latest `setup` in any checkout of a run has left processes running. */
+export async function hasSetupLeftDaemons(place: RunPlace): Promise<boolean> {
+  for (const directory of await directoriesIn(recordFolder(place, ''))) {
+    if ((await readRecord(directory).catch(ifSwarmError))?.needsDaemons) return true;
+  }
+  return false;
+}
+
 async function directoriesIn(parent: string): Promise<readonly string[]> {
   const entries = (await readdir(parent, { withFileTypes: true }).catch(ifMissing)) ?? [];
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(parent, name));
