@@ -95,6 +95,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'close-run': 'operate',
   'stop-run': 'operate',
   'report-run': 'operate',
+  'settle-checks': 'operate',
   'renew-run': 'operate',
   'take-run': 'operate',
   'finish-run': 'operate',

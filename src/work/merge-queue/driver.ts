@@ -2,7 +2,7 @@
 
 import { hasCode, hasKind, ifCode, ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { type Outage, outageDelayMs, outageOfError } from '#base/errors/outage.ts';
-import { conflictReason, isOutageReason } from '#base/errors/reasons.ts';
+import { conflictReason, isOutageReason, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { pause, systemClock } from '#base/time/clock.ts';
@@ -123,7 +123,9 @@ class Driver {
       if (view !== undefined) await this.#recover(view);
       return 'stop';
     }
-    return this.#advance(view, reading);
+    if (!view.isOnTrial) return this.#advance(view, reading);
+    await this.#explain(view, view.requests.some(isWaiting) ? WAITING_FOR_TURN : '');
+    return this.#wait(reading);
   }
 
   async #advance(view: QueueView, reading: QueueReading): Promise<'stop' | undefined> {

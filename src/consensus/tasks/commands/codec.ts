@@ -181,8 +181,10 @@ const runPlan = record<command.RunPlan>(
     attachments: text,
     planning: usage,
     sharing,
+    isOnTrial: isTrue,
   },
 );
+const checkCommands = record<command.CheckCommands>({}, { setup: text, verify: text });
 
 const queueFence = { queue: text, fence: positive };
 const requestId = { taskId: text, index: positive };
@@ -293,6 +295,10 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'close-run': [runFence],
   'stop-run': [runFence],
   'report-run': [{ ...runFence, reason: text }, { issues: issueReading }],
+  'settle-checks': [
+    { ...runFence, before: checkCommands, after: checkCommands, settings: text },
+    { uncheckedCi: text },
+  ],
   'renew-run': [runFence],
   'expire-run': [{ ...runFence, renewedAt: positive }],
   'take-run': [{ ...runFence, ...hosting }, { isStandIn: isTrue }],

@@ -150,9 +150,16 @@ export interface RunPlan {
   readonly planning?: Usage;
   /** Present if members on other machines work for it. From log level 7. */
   readonly sharing?: Sharing;
+  /** Set until `settle-checks`: the commands of its tasks may still change, so nothing is merged. From level 15. */
+  readonly isOnTrial?: true;
   /** How its workers are started, as JSON that only `runs/record/settings.ts` reads. */
   readonly settings: string;
 }
+
+export type CheckCommands = Pick<WorktreeSpec, 'setup' | 'verify'>;
+
+/** The commands with which a run has started, and those that take their place. They may be equal. */
+export type CommandChange = Readonly<Record<'after' | 'before', CheckCommands>>;
 
 /** Identifies the host of a run. The fence is the log index of its `start-run`. */
 export interface RunFence {
@@ -389,6 +396,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly 'stop-run': RunFence;
   /** Why the host waits, or is about to stop the run; empty if it does neither. */
   readonly 'report-run': RunFence & { readonly reason: string; readonly issues?: IssueReading };
+  /** The trial of the base has ended. `settings` and `uncheckedCi` replace those of the plan and its goal. */
+  readonly 'settle-checks': RunFence & CommandChange & { readonly settings: string; readonly uncheckedCi?: string };
   /** The host of a shared run is alive. */
   readonly 'renew-run': RunFence;
   /** Proposed by the coordinator when that host has not renewed in time. The run's tasks continue. */

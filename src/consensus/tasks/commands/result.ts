@@ -73,6 +73,7 @@ export interface ResultValues<Id extends TaskId = TaskId> extends QueueResultVal
   readonly 'close-run': { readonly runId: string; readonly phase: 'landing' | 'stopped' };
   readonly 'stop-run': { readonly runId: string };
   readonly 'report-run': { readonly runId: string };
+  readonly 'settle-checks': { readonly runId: string };
   readonly 'renew-run': { readonly runId: string };
   readonly 'expire-run': { readonly runId: string };
   readonly 'take-run': RunFence;

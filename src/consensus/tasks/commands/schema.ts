@@ -187,8 +187,10 @@ const runPlan = z.strictObject({
   attachments: work.exactOptional(),
   planning: usageSchema.exactOptional(),
   sharing: z.strictObject(sharing).exactOptional(),
+  isOnTrial: z.literal(true).exactOptional(),
   settings: z.string().max(MAX_RUN_SETTINGS_CHARS),
 });
+const checkCommands = z.strictObject({ setup: work.exactOptional(), verify: work.exactOptional() });
 const issueReading = z.strictObject({
   changes: z
     .array(z.strictObject({ item: line, text: line, isNotPlanned: z.literal(true).exactOptional() }))
@@ -393,6 +395,14 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('close-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('stop-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('report-run'), ...fencedRun, reason: line, issues: issueReading.exactOptional() }),
+  z.strictObject({
+    kind: z.literal('settle-checks'),
+    ...fencedRun,
+    before: checkCommands,
+    after: checkCommands,
+    settings: runPlan.shape.settings,
+    uncheckedCi: line.exactOptional(),
+  }),
   z.strictObject({ kind: z.literal('renew-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('expire-run'), ...fencedRun, renewedAt: index }),
   z.strictObject({ kind: z.literal('take-run'), ...fencedRun, ...sharing, isStandIn: z.literal(true).exactOptional() }),

@@ -37,6 +37,7 @@ import {
   stopRun,
 } from '../run/run-lifecycle.ts';
 import type { RunRecord } from '../run/run-record.ts';
+import { settleChecks } from '../run/settle-checks.ts';
 import { takeRun } from '../run/succession.ts';
 import { recordTarget } from '../run/target.ts';
 import { grant } from '../task/grant.ts';
@@ -457,6 +458,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'close-run': closeRun,
   'stop-run': stopRun,
   'report-run': reportRun,
+  'settle-checks': settleChecks,
   'renew-run': renewRun,
   'expire-run': expireRun,
   'take-run': takeRun,

@@ -67,6 +67,9 @@ function whyNotMergeable(
   if (new Set(tasks.map(({ taskId }) => taskId)).size < tasks.length) {
     return refuse('BAD_INPUT', 'a task can be merged only once');
   }
+  if (tasks.length > 0 && state.runs.get(queue)?.plan.isOnTrial) {
+    return refuse('WRONG_STATE', `the checks of ${queue} are not settled yet`);
+  }
   for (const request of tasks) {
     const record = findRequester(state, queue, request);
     if ('ok' in record) return record;

@@ -48,6 +48,8 @@ export interface QueueView extends QueueRecord, MachinesView {
   readonly lastStage?: { readonly secondPasses: readonly CheckedTask[] };
   /** Ids of the tasks whose attempts wait for capacity. */
   readonly awaitingAgent: readonly string[];
+  /** Set while the host tries the base, and may still change the commands of the tasks. Nothing is verified meanwhile. */
+  readonly isOnTrial?: true;
   /** The task of `verifyTime`. */
   readonly timed?: CheckedTask;
   /**
@@ -107,7 +109,8 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   const [active] = checkedTask(leased[0]);
   const { outage, recheckFor = '', ...machines } = viewOfMachines(state, queue);
   const [recheck] = checkedTask(state.tasks.get(recheckFor)).map((task) => ({ task, ...present({ outage }) }));
-  const optional = present({ active, lastStage, recheck, timed, reservedBy: isOwn ? undefined : lock });
+  const { isOnTrial } = state.runs.get(name)?.plan ?? {};
+  const optional = present({ active, isOnTrial, lastStage, recheck, timed, reservedBy: isOwn ? undefined : lock });
   return { ...queue, awaitingAgent, checking, requests, ...machines, ...optional };
 }
 

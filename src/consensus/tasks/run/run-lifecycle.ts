@@ -254,7 +254,8 @@ function ended({ id, phase }: RunRecord): Refusal {
   );
 }
 
-function findHosted(state: MachineState, { fence, runId }: RunFence): RunRecord | Refusal {
+/** The run, if the sender of a command is still its host. */
+export function findHosted(state: MachineState, { fence, runId }: RunFence): RunRecord | Refusal {
   const run = state.runs.get(runId);
   if (run === undefined) return unknownRun(runId);
   if (run.fence === fence && (run.phase === 'running' || run.phase === 'landing')) return run;

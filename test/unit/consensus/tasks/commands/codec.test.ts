@@ -85,6 +85,7 @@ const COMMANDS = [
   { kind: 'close-run', runId: 'r', fence: 2 },
   { kind: 'stop-run', runId: 'r', fence: 2 },
   { kind: 'report-run', runId: 'r', fence: 2, reason: 'outage' },
+  { kind: 'settle-checks', runId: 'r', fence: 2, before: { verify: 'a' }, after: { setup: 'b' }, settings: '{}' },
   { kind: 'renew-run', runId: 'r', fence: 2 },
   { kind: 'take-run', runId: 'r', fence: 2, host: 'beta', helpers: 'all', isStandIn: true },
   { kind: 'expire-run', runId: 'r', fence: 2, renewedAt: 3 },
