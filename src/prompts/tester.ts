@@ -56,6 +56,10 @@ interface TesterBrief extends RoleFacts, TesterShare {
   /** Whether a finding is a behavior change that lacks a quote of the goal. Absent if none needs one. */
   readonly isUnasked?: ((finding: Finding) => boolean) | undefined;
   readonly unrunTests?: readonly UnrunTest[] | undefined;
+  /** The verdicts that are carried from the earlier check. `criteria` has only the others. */
+  readonly carried: readonly Criterion[];
+  /** The paths that have changed since that check, and that concern this tester. */
+  readonly changed: readonly string[];
 }
 
 /** A new test of an item that `verify` has skipped or not collected, or of which its output does not tell. */
@@ -68,8 +72,8 @@ export interface UnrunTest {
 /** The most such tests that a tester is asked to run. */
 const MAX_UNRUN_TESTS = 50;
 
-/** The longest list of dropped tasks in the tester's message: about 8,000 tokens. */
-const MAX_DROPPED_CHARS = 32 * 1024;
+/** The longest list of dropped tasks or changed files in the tester's message: about 8,000 tokens. */
+const MAX_LIST_CHARS = 32 * 1024;
 
 /** The longest list of earlier verdicts in the tester's message: about 16,000 tokens. */
 const MAX_VERDICTS_CHARS = 64 * 1024;
@@ -112,6 +116,7 @@ export function testerMessage(brief: TesterBrief): string {
       markReverted(brief.tasks.map(toJson)),
       brief.earlier.find(({ commit }) => commit !== brief.commit),
     ),
+    ...changeParagraphs(brief),
     ...unrunTestParagraphs(brief),
     ...earlierCheckParagraphs(brief),
     ...findingParagraphs(brief),
@@ -145,6 +150,14 @@ function listQuotedItems({ criteria, findings, items, tasks }: TesterBrief): rea
       ...findings.map(({ about, summary }) => [summary, ...(about?.items ?? [])].join(' ')),
     ],
   });
+}
+
+/** What a tester is told if some of its verdicts are carried. */
+function changeParagraphs({ carried, changed }: TesterBrief): readonly string[] {
+  if (carried.length === 0) return [];
+  const duty =
+    'The earlier verdicts on the other criteria still hold, so do not try those again. Judge only the criteria listed above, if there are any, answer the findings, and examine the changes to the files below. Whatever they have broken, also of another item, is a finding.';
+  return [`${duty}\n${asBlock('changed files', changed.map(asPath).join('\n'), { maxChars: MAX_LIST_CHARS })}`];
 }
 
 function unrunTestParagraphs({ unrunTests = [] }: TesterBrief): readonly string[] {
@@ -189,18 +202,20 @@ function droppedWork(tasks: readonly TaskRecord[]): readonly string[] {
   const items = marked.flatMap(({ revertedItems = [] }) => revertedItems.map(({ id }) => `The work on ${id}`));
   const all = [...dropped.map(({ spec }) => `${spec.title}\n${spec.prompt ?? ''}`.trim()), ...items];
   if (all.length === 0) return [];
-  const texts = all.map((text) => shortened(text, Math.ceil(MAX_DROPPED_CHARS / all.length)));
+  const texts = all.map((text) => shortened(text, Math.ceil(MAX_LIST_CHARS / all.length)));
   return [
     `The user has dropped these tasks. That their work is missing is no finding.\n${asBlock('dropped tasks', texts.join('\n\n'))}`,
   ];
 }
 
 /** What a tester is told about the verdicts of the previous check; nothing for the first one. */
-function earlierCheckParagraphs({ earlier }: TesterBrief): readonly string[] {
+function earlierCheckParagraphs({ carried, earlier }: TesterBrief): readonly string[] {
   const block = (intro: string, label: string, items: readonly string[]): readonly string[] =>
     items.length === 0 ? [] : [`${intro}\n${asBlock(label, items.join('\n\n'), { maxChars: MAX_VERDICTS_CHARS })}`];
   const open = earlier.flatMap(({ criteria }) =>
-    criteria.filter(({ isUnbuilt, status }) => status !== 'met' && !isUnbuilt),
+    criteria.filter(
+      ({ id, isUnbuilt, status }) => status !== 'met' && !isUnbuilt && !carried.some((one) => one.id === id),
+    ),
   );
   return [
     ...block(

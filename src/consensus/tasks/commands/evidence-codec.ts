@@ -84,11 +84,12 @@ const check = record<goal.GoalCheck>(
     criteria: list(
       record<goal.CriterionVerdict>(
         { id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text },
-        { isUnbuilt: (value) => value === true, outcome, damage: texts },
+        { isUnbuilt: (value) => value === true, outcome, damage: texts, triedIn: text },
       ),
     ),
   },
   {
+    terms: text,
     uncovered: texts,
     resolvedConcerns: texts,
     defects: list(record<goal.Defect>({ summary: text, evidence: text }, { concerns: texts })),

@@ -120,6 +120,7 @@ export const findings = z.array(findingReport).transform((reports) => reports.sl
 const check = z.strictObject({
   commit: objectId,
   tree: objectId,
+  terms: line.exactOptional(),
   criteria: z
     .array(
       criterion.extend({
@@ -128,6 +129,7 @@ const check = z.strictObject({
         isUnbuilt: z.literal(true).exactOptional(),
         outcome: outcome.exactOptional(),
         damage: firstOf(statement).exactOptional(),
+        triedIn: objectId.exactOptional(),
       }),
     )
     // The last one is `NO_DAMAGE`.

@@ -325,5 +325,7 @@ function usesLevel15(command: TaskCommand): boolean {
   if (command.kind === 'start-run' && 'planning' in command.plan) return true;
   if (tasksOf(command).some((spec) => 'sandboxPaths' in spec)) return true;
   if ('work' in command && command.work?.checks?.holds?.some(({ kind }) => kind === 'damage')) return true;
-  return hasWorktreeKey(command, 'accepts') || damageVerdicts(Object(command).result?.check).length > 0;
+  const { check }: Partial<AgentResult> = Object(command).result ?? {};
+  if (check?.terms !== undefined || check?.criteria.some((verdict) => 'triedIn' in verdict)) return true;
+  return hasWorktreeKey(command, 'accepts') || damageVerdicts(check).length > 0;
 }

@@ -86,6 +86,8 @@ export interface CriterionVerdict extends Criterion {
   readonly outcome?: ItemOutcome;
   /** The summaries of the findings that make it `unmet` because they are known damage. From log level 15. */
   readonly damage?: readonly string[];
+  /** Present if it is carried from an earlier report: the commit on which it was reached. From log level 15. */
+  readonly triedIn?: string;
 }
 
 /** A way in which the run's own work does not do what the goal says, although no criterion covers it. */
@@ -102,6 +104,11 @@ export interface GoalCheck {
   /** The result that was checked, and its git tree. */
   readonly commit: string;
   readonly tree: string;
+  /**
+   * A hash of what the verdicts depend on besides the files: the goal's text, the users' messages, the tester and its setup.
+   * They are carried only to a report with the same. From log level 15.
+   */
+  readonly terms?: string;
   readonly criteria: readonly CriterionVerdict[];
   /** The most severe of the findings that need repair. Absent if there are none. */
   readonly defects?: readonly Defect[];

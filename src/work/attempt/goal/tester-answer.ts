@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { isTruncated } from '#base/shell/output.ts';
+import { present } from '#base/values/present.ts';
 import { asData, counted, firstItems, oneLine, shortened } from '#base/values/text.ts';
 import {
   bySeverity,
@@ -58,16 +59,22 @@ export function checkSchema(goal: RunGoal): JsonSchema {
 /** The task in the ids of new findings until the log has given them theirs. No task has a space in its id. */
 const UNLOGGED = 'not logged';
 
-interface Asked extends FindingContext, Pick<GoalCheck, 'commit' | 'tree'> {
-  /** The random id in the marker of the verdict. */
-  readonly id: string;
+/** What a report is about. */
+interface Reported extends Pick<FindingContext, 'findings'>, Pick<GoalCheck, 'commit' | 'terms' | 'tree'> {
   /** The bare id of the tester's task. */
   readonly task: string;
-  readonly criteria: readonly Criterion[];
   /** The items of the run, with what was claimed about them. */
   readonly items?: readonly ItemJson[];
   /** The summaries of the damage that the user has accepted. */
   readonly accepted?: readonly string[];
+}
+
+interface Asked extends FindingContext, Reported {
+  /** The random id in the marker of the verdict. */
+  readonly id: string;
+  readonly criteria: readonly Criterion[];
+  /** The verdicts on those of `criteria` about which the tester was not asked. */
+  readonly carried?: readonly CriterionVerdict[];
   /** Whether an unanswered defect is an error. Otherwise it keeps its state. */
   readonly needsAllAnswers: boolean;
   /** Absent if the tester need not quote the goal for a behavior change. */
@@ -82,7 +89,7 @@ export function readCheck(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
   asked: Asked,
 ): ReturnType<RoleQuestion['read']> {
-  const { accepted = [], commit, criteria, id, tree } = asked;
+  const { accepted = [], carried = [], commit, criteria, id } = asked;
   const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
   if (value === undefined && isTruncated(output)) return { errors: [NO_VERDICT_IN_END] };
   if (value === undefined || more.length > 0)
@@ -94,6 +101,10 @@ export function readCheck(
   }
   const errors = new Set<string>();
   const verdictOn = (criterion: Criterion): CriterionVerdict => {
+    const kept = carried.find((one) => one.id === criterion.id);
+    // A tester that sees such a criterion fail is believed, although it was not asked.
+    const isRefuted = data.criteria.some((one) => one.id === criterion.id && one.status === 'unmet');
+    if (kept !== undefined && !(isRefuted && kept.status === 'met')) return kept;
     const read = readVerdict(criterion.id, data.criteria, asked);
     if (typeof read === 'string') errors.add(read);
     const said =
@@ -107,15 +118,13 @@ export function readCheck(
   const isAccepted = ({ summary }: Finding): boolean => accepted.includes(summary);
   const unasked = reported.filter((one) => asked.isUnasked?.(one) && !isAccepted(one));
   const reports = asAccepted(asRegressions(given, unasked), reported.filter(isAccepted));
-  const findings = withReports(reports, asked);
-  const damage = findings.filter((one) => isDamage(one) && !isAccepted(one));
   const unbuilt = data.findings.filter(({ kind }) => kind === 'unbuilt');
-  const judged = withDamage([...criteria.map(verdictOn), ...unbuiltVerdicts(unbuilt)], damage, asked);
-  const defects = listDefects(findings);
-  const check = { commit, tree, criteria: judged, ...(defects.length > 0 && { defects }) };
-  const outcome = outcomeOf(check, { findings, reports });
+  const outcome = concludeCheck(
+    { verdicts: [...criteria.map(verdictOn), ...unbuiltVerdicts(unbuilt)], reports },
+    asked,
+  );
   if (errors.size > 0 && outcome.kind === 'failed') return { errors: [...errors], fallback: outcome };
-  const unanswered = findings.filter(
+  const unanswered = withReports(reports, asked).filter(
     (one) => isTriedAgain(one) && (one.state.role !== 'tester' || one.state.commit !== commit),
   );
   const omissions = [
@@ -129,11 +138,30 @@ export function readCheck(
   return omissions.length === 0 || !asked.needsAllAnswers ? outcome : { errors: omissions };
 }
 
+/** The end of a tester's attempt with these verdicts and reports, to which it adds the known damage and defects. */
+export function concludeCheck(
+  {
+    reports,
+    verdicts: given,
+  }: { readonly verdicts: readonly CriterionVerdict[]; readonly reports: readonly FindingReport[] },
+  reported: Reported,
+): CompletedAttempt | FailedAttempt {
+  const { accepted = [], commit, terms, tree } = reported;
+  const findings = withReports(reports, reported);
+  const damage = findings.filter((one) => isDamage(one) && !accepted.includes(one.summary));
+  const [criteria, defects] = [withDamage(given, damage, reported), listDefects(findings)];
+  const check = { commit, tree, ...present({ terms }), criteria, ...(defects.length > 0 && { defects }) };
+  return outcomeOf(check, { findings, reports });
+}
+
 const UNQUOTED =
   'give each of these behavior changes a "quote" with the exact words of the goal that ask for it, or else the kind "regression":';
 
 /** The findings of a tester after its `reports`. */
-function withReports(reports: readonly FindingReport[], { commit, findings: known, task }: Asked): readonly Finding[] {
+function withReports(
+  reports: readonly FindingReport[],
+  { commit, findings: known, task }: Reported,
+): readonly Finding[] {
   const findings = new FindingSet(known);
   for (const report of withFindingIds(UNLOGGED, reports)) findings.apply(report, { task, role: 'tester', commit });
   return findings.all;

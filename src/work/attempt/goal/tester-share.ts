@@ -14,15 +14,22 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { TesterShare } from '#prompts/tester.ts';
 import type { RoleSetting } from './port.ts';
 
-export function testerShare({ goal, record, tasks: readTasks }: RoleSetting): TesterShare {
+/** The testers whose reports precede that of `record` on its area: itself if it is repeated, or else those of an earlier round. */
+export function listEarlierTesters({ goal, record, tasks: readTasks }: RoleSetting): readonly TaskRecord[] {
+  if (reportOf(record) !== undefined) return [record];
   const tasks = readTasks();
+  const round = roundOf(record, tasks);
+  return (latestReportedRound(tasks, goal) ?? []).filter(
+    ({ spec }) => ownerOf(spec.role?.area, round).id === record.id,
+  );
+}
+
+export function testerShare(setting: RoleSetting): TesterShare {
+  const [{ goal, record }, tasks] = [setting, setting.tasks()];
   const judged = narrowGoal(goal, tasks.map(toJson));
   const round = roundOf(record, tasks);
   const isOwn = ({ id }: { readonly id: string }): boolean => id === record.id;
-  const previous = latestReportedRound(tasks, goal) ?? [];
-  const earlier = (reportOf(record) === undefined ? previous : [record])
-    .filter(({ spec }) => isOwn(ownerOf(spec.role?.area, round)))
-    .flatMap((tester) => reportOf(tester) ?? []);
+  const earlier = listEarlierTesters(setting).flatMap((tester) => reportOf(tester) ?? []);
   const byId = new Map(tasks.map((task) => [bareId(task.id), task]));
   // A finding that a tester has answered stays with that tester's area.
   const recipients = ({ raisedBy, state }: Finding): readonly TaskRecord[] =>

@@ -10,13 +10,21 @@ import { testerMessage, testerRules, type UnrunTest } from '#prompts/tester.ts';
 import type { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
+import type { AttemptOutcome } from '../outcome.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
 import { matchUnasked } from './asked-changes.ts';
+import { type TesterScope, WHOLE_SCOPE } from './carried-verdicts.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
-import { checkSchema, readCheck } from './tester-answer.ts';
+import { checkSchema, concludeCheck, readCheck } from './tester-answer.ts';
 import { testerShare } from './tester-share.ts';
 
-interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> {
+/** What a tester reports on. */
+export interface CheckSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'terms' | 'tree'> {
+  /** Default: the whole share of the tester. */
+  readonly scope?: TesterScope;
+}
+
+interface TesterSetting extends CheckSetting {
   /** The random id in the marker of the verdict; see `markerOf`. */
   readonly id: string;
   /** The commands that the tester has run. */
@@ -33,13 +41,21 @@ interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> 
 const INSTRUCTIONS_REMEDY =
   'A command that writes them must run in a copy under $TMPDIR. If a hook writes them, the user can make it do nothing when RAFT_REVIEW_ID is set, and retry the check. A committed hook changes only for later runs; in that case, the user can try the result and approve the check';
 
+/** The end of an attempt that needs no agent, because all its verdicts are carried. */
+export function carriedOutcome(setting: Required<CheckSetting>): AttemptOutcome {
+  const { carried } = setting.scope;
+  const reported = { ...setting, ...testerShare(setting), task: bareId(setting.record.id) };
+  return concludeCheck({ verdicts: carried, reports: [] }, reported);
+}
+
 /**
  * Builds the question for one attempt of a tester. A model's `met` counts only if a command ran on unchanged files; a
  * program is believed.
  */
 export function testerQuestion(setting: TesterSetting): RoleQuestion {
-  const { agent, commands, id, sandbox } = setting;
-  const share = testerShare(setting);
+  const { agent, commands, id, sandbox, scope = WHOLE_SCOPE } = setting;
+  const share = { ...testerShare(setting), ...scope };
+  const criteria = share.criteria.filter((criterion) => !scope.carried.some((one) => one.id === criterion.id));
   const isModel = !isPlainProgram(agent.executor.name) && agent.executor.name !== 'program';
   const tasks = setting.tasks();
   // Only a model is asked to quote the goal.
@@ -47,7 +63,7 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
   let answers = 0;
   return {
     rules: testerRules(sandbox),
-    message: testerMessage({ ...setting, ...share, isModel, isUnasked, tasks }),
+    message: testerMessage({ ...setting, ...share, criteria, isModel, isUnasked, tasks }),
     schema: checkSchema(setting.goal),
     textFormat: verdictFormat(id),
     variables: { RAFT_REVIEW_ID: id },

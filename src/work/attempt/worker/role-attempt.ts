@@ -9,7 +9,6 @@ import type { TaskRole } from '#consensus/tasks/goal/goal.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { isUndelivered } from '#consensus/tasks/task/note.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { withEscapes } from '#prompts/blocks.ts';
 import { correctionMessage } from '#prompts/feedback.ts';
@@ -19,17 +18,19 @@ import { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { withHistoryListener } from '../../executors/history.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
 import { FAILED } from '../../executors/results/failures.ts';
-import { gitIn } from '../../git/place.ts';
+import { treeOf } from '../../git/place.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import { findRepository } from '../../worktree/checkout/check.ts';
 import { enterDirectory } from '../../worktree/files/directory.ts';
 import { testerEnvironment } from '../../worktree/isolation/environment.ts';
 import { offerOf } from '../goal/agent-offer.ts';
-import type { RoleQuestion, RoleSetting } from '../goal/port.ts';
+import { WHOLE_SCOPE } from '../goal/carried-verdicts.ts';
+import type { RoleQuestion } from '../goal/port.ts';
 import { replanQuestion } from '../goal/replanner.ts';
 import { RoleCheckout } from '../goal/role-checkout.ts';
 import { runtimeVersions } from '../goal/runtimes.ts';
-import { testerQuestion } from '../goal/tester.ts';
+import { type CheckSetting, carriedOutcome, testerQuestion } from '../goal/tester.ts';
+import { hashTerms, readTesterScope } from '../goal/tester-scope.ts';
 import { commentsIn } from '../lease/comments.ts';
 import type { OpenedAttempt } from '../open-attempt.ts';
 import { type AttemptOutcome, outcomeOfRound, reportOfRound } from '../outcome.ts';
@@ -62,7 +63,6 @@ interface Conversation extends RoleAttempt {
   readonly call: ResumableCall;
   readonly checkout: RoleCheckout;
   readonly commands: CommandWatch;
-  readonly commit: string;
   readonly sandbox: SandboxPolicy | undefined;
 }
 
@@ -94,22 +94,21 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
   let call: ResumableCall | undefined;
   try {
     const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
-    const subject = [commit, goal, role, task.worktree, task.env, tasks().flatMap(messagesTo)];
-    call = await ResumableCall.open(checkout.worktree, { agent, owner: bareId(record.id), subject });
-    const isIsolated = await hasOwnLoopback({ ...options, ...agent }, record.spec);
     const proof = await openTesterProof(checkout.worktree, { ...attempt, commit, goal, tasks });
+    const facts = { checkout: path, commit, goal, record, tasks, unrunTests: proof.unrunTests };
+    const terms = hashTerms(facts);
+    const scope = role.name === 'tester' ? await readTesterScope(checkout.worktree, facts) : WHOLE_SCOPE;
+    const setting = { ...facts, scope, terms, tree: await treeOf(checkout.worktree.place, commit) };
+    const subject = [commit, goal, role, task.worktree, task.env, terms, scope.carried];
+    call = await ResumableCall.open(checkout.worktree, { agent, owner: bareId(record.id), subject });
+    if (!scope.needsAgent) return await proof.beside(async () => carriedOutcome(setting));
+    const isIsolated = await hasOwnLoopback({ ...options, ...agent }, record.spec);
     const failed = await prepareInTurn(checkout, { ...attempt, call, commit, isIsolated, tasks });
     if (failed !== undefined) return failed;
     sandbox = await openSandbox({ ...options, ...agent, temporary: checkout.temporary }, record.spec, path);
     const commands = new CommandWatch(call.inherited?.commands);
-    const conversation = { ...attempt, agent, call, checkout, commands, commit, sandbox: sandbox?.policy };
-    const question = await questionOf(conversation, {
-      checkout: path,
-      goal,
-      record,
-      tasks,
-      unrunTests: proof.unrunTests,
-    });
+    const conversation = { ...attempt, agent, call, checkout, commands, sandbox: sandbox?.policy };
+    const question = await questionOf(conversation, setting);
     const message = withRunAttachments(question.message, record, machine.runs);
     return await proof.beside(() => ask(conversation, { ...question, message }));
   } catch (error) {
@@ -122,17 +121,16 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
 }
 
 async function questionOf(
-  { agent, call, checkout, commands, commit, host, lease, options, record, role, sandbox, task }: Conversation,
-  setting: RoleSetting & Pick<TesterProof, 'unrunTests'>,
+  { agent, call, checkout, commands, host, lease, options, record, role, sandbox, task }: Conversation,
+  setting: CheckSetting & Pick<TesterProof, 'unrunTests'>,
 ): Promise<RoleQuestion> {
   if (role.name === 'planner') {
     const offer = offerOf(await assignableAgents(record.spec, options));
     const project = { ...task.worktree, environment: host.environment, signal: lease.signal };
     return replanQuestion(setting, offer, await runtimeVersions(checkout.worktree, project));
   }
-  const tree = (await gitIn(checkout.worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
   const { restored } = checkout;
-  return testerQuestion({ ...setting, agent, commands, commit, id: call.id, restored, sandbox, tree });
+  return testerQuestion({ ...setting, agent, commands, id: call.id, restored, sandbox });
 }
 
 async function assignableAgents(spec: TaskSpec, options: AttemptOptions): Promise<readonly AgentDefinition[]> {

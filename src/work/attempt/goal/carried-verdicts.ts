@@ -1,0 +1,151 @@
+/**
+ * Decides what a tester is asked after an earlier report. A verdict that the changes since then cannot affect is carried: it
+ * is copied into the new report, with the commit on which it was reached.
+ */
+
+import { type Finding, isDamage, listFindingItems, needsRepair } from '#consensus/tasks/findings/finding.ts';
+import { type CriterionVerdict, type GoalCheck, isPassing, verdictWord } from '#consensus/tasks/goal/goal.ts';
+import { type ItemJson, isItemAnswer } from '#consensus/tasks/goal/item.ts';
+import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
+import { isRevert } from '#consensus/tasks/task/reverts.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TesterShare } from '#prompts/tester.ts';
+import { isDocumentPath } from '../../worktree/conflicts/documents.ts';
+import { isTestFile } from '../../worktree/files/test-files.ts';
+
+/** How the result differs from the commit of an earlier report. Trees are compared, because that commit need not be its ancestor. */
+export interface ResultDifference {
+  /** The paths that differ. */
+  readonly paths: readonly string[];
+  /** Those of `paths` that all code depends on, such as manifests and build settings. */
+  readonly settings: readonly string[];
+  /** Those of `paths` that the result has as the run's base does. */
+  readonly restored: readonly string[];
+  /** The paths that each commit of the run's unlanded work changes. */
+  readonly filesByCommit: ReadonlyMap<string, readonly string[]>;
+}
+
+/** What decides the scope of a tester. */
+export interface ScopeFacts {
+  readonly commit: string;
+  readonly share: TesterShare;
+  /** The log index at which the tester of the earlier report began. */
+  readonly since: number;
+  readonly difference: ResultDifference;
+  readonly tasks: readonly TaskJson[];
+  /** The items that have new tests which `verify` has not run, and which no tester was told of. */
+  readonly untested: readonly string[];
+}
+
+/** What is left to do of a tester's share. */
+export interface TesterScope {
+  /** The verdicts that hold without another try. The agent is asked about the other criteria. */
+  readonly carried: readonly CriterionVerdict[];
+  /** The changed paths that concern this tester. */
+  readonly changed: readonly string[];
+  /** False if there is no criterion to try, no finding to answer and no code to examine. */
+  readonly needsAgent: boolean;
+}
+
+/** The scope of a tester that has no earlier report to build on. */
+export const WHOLE_SCOPE: TesterScope = { carried: [], changed: [], needsAgent: true };
+
+/** Matches the notes for a release, which need not have the extension of a document. */
+const RELEASE_NOTES =
+  /(?:^|\/)(?:CHANGE(?:LOG|S)|HISTORY|NEWS)(?:\.txt)?$|(?:^|\/)(?:\.changeset|changelog\.d|newsfragments)\//;
+
+/** Divides the share of a tester into what is carried and what is asked. */
+export function decideScope(facts: ScopeFacts): TesterScope {
+  const { commit, difference, share, since, tasks, untested } = facts;
+  const work = tasks.filter(({ abandoned, role }) => role === undefined && !abandoned);
+  const ended = work.filter(({ finishedIndex }) => (finishedIndex ?? 0) > since);
+  const built = new Set([...difference.filesByCommit.values()].flat());
+  // Any item may have been built on work that has left the result.
+  const hasLostWork =
+    ended.some((task) => isRevert(task) || task.takesOut !== undefined || task.state !== 'completed') ||
+    difference.restored.some((path) => isSource(path) && !built.has(path));
+  if (difference.settings.length > 0 || (hasLostWork && difference.paths.length > 0)) return WHOLE_SCOPE;
+
+  // A failure has no known place in the code, so any change may have cured it. On the same commit, a user asks for another try.
+  const keepsFailures =
+    difference.paths.length === 0 &&
+    share.earlier.every((report) => report.commit !== commit) &&
+    !ended.some((task) => isRework(task, since));
+  const defects = share.findings.filter(
+    (one) => needsRepair(one) && (!keepsFailures || isDamage(one) || one.state.role !== 'tester'),
+  );
+  const ids = share.items.map(({ id }) => id);
+  const doubted = new Set([...untested, ...defects.flatMap((one) => listFindingItems(one, ids))]);
+  const files = new Map(share.items.map((item) => [item.id, listItemFiles(item, facts)]));
+  const isTouched = (id: string | undefined): boolean =>
+    files.get(id ?? '')?.some((path) => difference.paths.includes(path)) === true;
+  const holds = (verdict: CriterionVerdict): boolean => {
+    if (!isPassing(verdict) && (!keepsFailures || verdict.damage !== undefined)) return false;
+    const item = share.items.find(({ id }) => id === verdict.id);
+    if (item === undefined) return difference.paths.length === 0;
+    if (doubted.has(item.id) || isTouched(item.id) || isTouched(verdict.outcome?.of)) return false;
+    const own = ended.filter(({ id }) => item.tasks.includes(bareId(id)));
+    if (item.state === 'pending' || own.some((task) => isRework(task, since))) return false;
+    // A task that was judged before its merge may have given the item up since.
+    return own.length === 0 || !isPassing(verdict) || isAsClaimed(verdict, item);
+  };
+  const earlier = share.earlier.flatMap(listVerdicts);
+  const carried = share.criteria
+    .flatMap(({ id, text }) => earlier.findLast((one) => one.id === id && one.text === text) ?? [])
+    .filter(holds);
+
+  const judged = share.items.filter(({ delivery }) => delivery === undefined);
+  const covered = new Set(judged.flatMap(({ id }) => files.get(id) ?? []));
+  const uncovered = difference.paths.filter((path) => isSource(path) && built.has(path) && !covered.has(path));
+  const asked = share.criteria.filter(({ id }) => !carried.some((one) => one.id === id));
+  const isOfOthers = (path: string): boolean =>
+    covered.has(path) && asked.every(({ id }) => files.get(id)?.includes(path) === false);
+  const needsAgent =
+    asked.length > 0 ||
+    defects.length > 0 ||
+    share.findings.some((one) => isNewConcern(one, { since, work })) ||
+    share.earlier.flatMap(unbuiltParts).length > 0 ||
+    (share.hasRemainder && uncovered.length > 0);
+  return { carried, changed: difference.paths.filter((path) => !isOfOthers(path)), needsAgent };
+}
+
+/** The verdicts of a report, each with the commit on which it was reached. */
+function listVerdicts({ commit, criteria }: GoalCheck): readonly CriterionVerdict[] {
+  return criteria.map((verdict) => ({ triedIn: commit, ...verdict }));
+}
+
+function isSource(path: string): boolean {
+  return !isTestFile(path) && !isDocumentPath(path) && !RELEASE_NOTES.test(path);
+}
+
+/** Whether a task repairs or continues earlier work. Any other was planned from the start, and may have been judged before its merge. */
+function isRework(task: TaskJson, since: number): boolean {
+  return task.submittedIndex > since || isItemAnswer(task);
+}
+
+function isAsClaimed(verdict: CriterionVerdict, { commits, state }: ItemJson): boolean {
+  return verdictWord(verdict) === (state === 'done' && commits !== undefined ? 'met' : state);
+}
+
+/**
+ * The files on which an item depends: the source that its commits change, and the groundwork of their tasks. An item that
+ * changes no source is about its documents or tests.
+ */
+function listItemFiles({ commits = [] }: ItemJson, { difference, tasks }: ScopeFacts): readonly string[] {
+  const filesOf = ({ commit }: { readonly commit: string }) => difference.filesByCommit.get(commit) ?? [];
+  const groundwork = tasks
+    .filter(({ id }) => commits.some(({ task }) => task === bareId(id)))
+    .flatMap(({ parts = [] }) => parts.filter(({ items }) => items.length === 0));
+  const own = commits.flatMap(filesOf);
+  return [...(own.some(isSource) ? own.filter(isSource) : own), ...groundwork.flatMap(filesOf).filter(isSource)];
+}
+
+/** Whether an agent of the `work` has raised a suspicion that the earlier tester could not see. */
+function isNewConcern(
+  { id, state }: Finding,
+  { since, work }: { readonly since: number; readonly work: readonly TaskJson[] },
+): boolean {
+  const reports = work.flatMap(({ findingReports = [] }) => findingReports);
+  return state.is === 'suspected' && reports.some((report) => report.id === id && report.index > since);
+}
