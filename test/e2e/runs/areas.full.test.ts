@@ -7,6 +7,8 @@ const CRITERIA = [
   { id: 'connect', text: 'connect.txt exists.', area: 'wiring' },
 ];
 
+const SERVER = 'setsid sleep 120 > /dev/null 2>&1 &\nsleep 0.1';
+
 /** A project whose testers run `script`, and then look for the file that their criterion names. */
 function withAreas(script: string, keys: object = {}): GoalProject {
   const goal = new GoalProject();
@@ -26,6 +28,7 @@ test('the testers of all areas work at once on one commit, and again after the r
   const meet = `slots="$here/slots-$(git rev-parse HEAD)"; echo $RAFT_SLOT >> "$slots"
     until [ $(sort -u "$slots" | wc -l) = 2 ]; do sleep 0.05; done`;
   const goal = withAreas(meet, { setup: 'true' });
+  goal.repository.commit({ 'README.md': 'Open http://localhost:3000.\n' });
   const { exitCode, stderr, stdout } = await goal.command('run', goal.file);
   expect(exitCode, stdout + stderr).toBe(0);
   expect((await goal.show()).tasks.map(({ id }) => id)).toEqual([
@@ -35,11 +38,15 @@ test('the testers of all areas work at once on one commit, and again after the r
   expect(goal.filesOnMain()).toContain('connect.txt');
 });
 
-test('testers that share a database take turns, and the user decides once for all areas', async () => {
+test.each([
+  { why: 'a database', keys: { env: { DATABASE_URL: 'shared' } } },
+  // Daemons are found through /proc.
+  ...(process.platform === 'linux' ? [{ why: 'a server of setup', keys: { setup: SERVER } }] : []),
+])('testers that share $why take turns, and the user decides once for all areas', async ({ keys }) => {
   const useDatabase = `echo start >> "$here/turns"
     until [ -e "$here/go" ]; do sleep 0.05; done
     echo end >> "$here/turns"`;
-  const goal = withAreas(useDatabase, { env: { DATABASE_URL: 'shared' }, planner: false });
+  const goal = withAreas(useDatabase, { ...keys, planner: false });
   const running = goal.command('run', goal.file);
   await eventually('the first tester', () => goal.project.read('turns') !== '');
   await eventually('a waiting tester', async () =>

@@ -17,23 +17,23 @@ interface Waiter {
 const POLL_INTERVAL_MS = 100;
 
 /**
- * Waits until `path` is free, and reserves it until `release` is called or the task's lease ends. `onWait` is called if
+ * Waits until `path` is free, and reserves it until the task's lease ends. `onWait` is called if
  * another task holds it.
  *
  * @throws SwarmError STALE_FENCE; the reason of the lease's signal.
  */
 export async function reserveWhenFree(
-  lease: Waiter & { readonly tools: Pick<SwarmTools, 'release' | 'reserve'> },
+  lease: Waiter & { readonly tools: Pick<SwarmTools, 'reserve'> },
   { onWait, path }: { readonly path: string; onWait(): Promise<void> },
-): Promise<{ release(): Promise<void> }> {
+): Promise<void> {
   const { signal, tools } = lease;
   const isFree = async (): Promise<boolean> => !(await lease.reservations()).some(({ paths }) => paths.includes(path));
   for (;;) {
     if (!(await isFree())) await onWait();
     await waitUntil(isFree, signal);
     try {
-      const id = await tools.reserve([path], 'exclusive');
-      return { release: () => tools.release(id) };
+      await tools.reserve([path], 'exclusive');
+      return;
     } catch (error) {
       // RESERVED means that another task was first.
       if (!hasCode(error, 'RESERVED')) throw error;

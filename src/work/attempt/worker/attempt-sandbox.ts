@@ -51,12 +51,6 @@ export async function openSandbox(
   return { policy, release: async () => (temporary === kept ? undefined : removeTemporary(temporary)) };
 }
 
-/** Whether the sandbox of an attempt gives its commands a loopback interface of their own, as it does only on Linux. */
-export async function hasOwnLoopback(settings: Settings, spec: TaskSpec): Promise<boolean> {
-  const mode = sandboxModeOf(spec, settings.definition);
-  return process.platform === 'linux' && mode !== 'off' && (mode === 'strict' || needsSandbox(spec, settings));
-}
-
 /**
  * Whether mode `auto` confines this task. The command of a `run` task is the user's own and is not confined. An `acp:`
  * agent gets a confined shell only as a tester. The probe comes last, because it starts a sandbox.

@@ -41,7 +41,7 @@ import { ResumableCall } from '../reviewer/resumable-call.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
 import type { AttemptOptions } from './attempt-options.ts';
-import { type AttemptSandbox, hasOwnLoopback, openSandbox } from './attempt-sandbox.ts';
+import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
 import { whyNotConfined } from './strict-attempt.ts';
 import { recoveryOf } from './supervise.ts';
 import { openTesterProof, type TesterProof } from './tester-proof.ts';
@@ -102,8 +102,7 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
     const subject = [commit, goal, role, task.worktree, task.env, terms, scope.carried];
     call = await ResumableCall.open(checkout.worktree, { agent, owner: bareId(record.id), subject });
     if (!scope.needsAgent) return await proof.beside(async () => carriedOutcome(setting));
-    const isIsolated = await hasOwnLoopback({ ...options, ...agent }, record.spec);
-    const failed = await prepareInTurn(checkout, { ...attempt, call, commit, isIsolated, tasks });
+    const failed = await prepareInTurn(checkout, { ...attempt, call });
     if (failed !== undefined) return failed;
     sandbox = await openSandbox({ ...options, ...agent, temporary: checkout.temporary }, record.spec, path);
     const commands = new CommandWatch(call.inherited?.commands);
