@@ -24,6 +24,7 @@ export const BENCHMARKS: NamedCommands = {
   issues: { about: 'prompts, CPU time and memory for 10 and 100 issues', command: tsx('bench/issues.ts') },
   limit: { about: 'the minimal pipeline of durable commits', command: tsx('bench/limit/main.ts'), skipsBuild: true },
   machines: { about: 'one run on several machines', command: tsx('bench/machines.ts') },
+  night: { about: 'a scripted backlog with a slow setup and verify', command: tsx('bench/night.ts') },
   parsers: { about: 'the costliest mutated input of each parser', command: tsx('bench/parsers.ts'), skipsBuild: true },
   peers: { about: 'durable writes beside etcd, NATS JetStream and BullMQ', command: tsx('bench/peers.ts') },
   plan: { about: 'the time from run to verified work', command: tsx('bench/plan.ts') },

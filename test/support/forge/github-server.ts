@@ -43,7 +43,7 @@ export function ghOf(model: GitHubModel): Tool {
   const answer = async ([command, path = '']: readonly string[], input = '{}'): Promise<unknown> => {
     if (command === 'repo') return { url: `https://${model.host}/acme/${model.name}` };
     if (command === 'issue') return model.issues.filter(({ state }) => state !== 'CLOSED');
-    if (path !== 'graphql') return { permission: model.permissions[path.split('/').at(-2)] ?? 'read' };
+    if (path !== 'graphql') return { permission: model.permissions[path.split('/').at(-2) ?? ''] ?? 'read' };
     const { query: source, variables: variableValues } = JSON.parse(input);
     const { data, errors } = await graphql({ schema, source, variableValues, rootValue: rootOf(model) });
     if (errors !== undefined) throw errors[0];

@@ -52,7 +52,8 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
       duplicateOf: () => (one.duplicateOf ? find({ number: one.duplicateOf }) : null),
       labels: list(events.map(({ label }) => label)),
       assignees: list(assignees.map((login) => ({ login, isViewer: login === viewer }))),
-      timelineItems: ({ itemTypes }) => list(itemTypes.includes('LABELED_EVENT') ? events : reopenings),
+      timelineItems: ({ itemTypes }: { itemTypes: string[] }) =>
+        list(itemTypes.includes('LABELED_EVENT') ? events : reopenings),
       lastEditedAt: edits.map(([, at]) => dateOf(at)).at(-1),
       userContentEdits: list(edits.map(([login, at]) => ({ editor: actor(login), editedAt: dateOf(at) }))),
       comments: list(
@@ -69,7 +70,7 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
     return { issueCount: open.length, ...list(open.map(issue)) };
   };
   const collaborators = ({ login }: { login: string }) => ({
-    edges: login in model.permissions ? [{ permission: model.permissions[login].toUpperCase() }] : [],
+    edges: login in model.permissions ? [{ permission: model.permissions[login]?.toUpperCase() }] : [],
   });
   return { repository: { hasIssuesEnabled: true, issue: find, collaborators }, root: { search } };
 }
