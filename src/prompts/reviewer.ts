@@ -24,13 +24,8 @@ export interface ReviewedWork {
   readonly scope?: 'holds' | undefined;
   /** What the automatic checks object to, which an approval accepts. */
   readonly holds: readonly Hold[];
-  /**
-   * What the automatic checks have covered; absent if they were skipped. `deferred`: the earlier tests are left to the
-   * merge queue. `unconfirmed`: they have failed in their only run.
-   */
-  readonly checked?:
-    | { readonly earlierTests: EarlierTests['outcome'] | 'deferred' | 'unconfirmed' | undefined }
-    | undefined;
+  /** What the automatic checks have covered; absent if they were skipped. */
+  readonly checked?: { readonly earlierTests: EarlierTests['outcome'] | undefined } | undefined;
   /** Output that explains the holds, such as that of failing earlier tests. */
   readonly details?: string | undefined;
   /** The final message of the task's agent, or the output of its command. */
@@ -250,8 +245,8 @@ function checksText({ order: { checked, holds }, spec: { checkChanges, testChang
 const EARLIER_TESTS = {
   passed: 'ran against the new code, and passed',
   failed: 'were tried against the new code, and did not pass',
-  unconfirmed:
-    'ran once against the new code, with all other tests, and did not pass. A failing test that the author has not changed is broken by the change, or flaky',
+  reviewed:
+    'will not run, so you alone judge the changed and removed lines. Accept a test that was only rearranged or made stricter. Accept one that expects something else, checks less or is gone only if the task requires that change of behavior',
   waived: 'did not run, because the user allows changes to tests',
   deferred: 'have not run yet; they must pass after your approval',
 } as const;

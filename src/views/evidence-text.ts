@@ -82,7 +82,9 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
     ...(task.grantedCommands ?? []).map((command) => ({ ...commandLine('granted', command), ...NOTABLE })),
     ...secondPassLines(task),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
-    ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
+    ...(earlierTests === undefined
+      ? []
+      : [earlierLine(earlierTests, { isHeld: [...holds, ...waived].some(({ kind }) => kind === 'earlier-tests') })]),
     ...(earlierTests?.outcome === 'passed' && !earlierTests.onlyAdded ? [EDITED_TESTS] : []),
     ...[...texts].map((text) => ({ label, text, ...NOTABLE })),
     ...explanationLines(task),
@@ -182,13 +184,18 @@ export function countsText({ failed, packages = 0, passed, skipped }: TestCounts
   return [`${subject} passed`, ...others.map(([name, count]) => `${count} ${name}`)].join(', ');
 }
 
-function earlierLine({ failing, files, outcome }: EarlierTests): EvidenceLine {
+function earlierLine(
+  { failing, files, outcome }: EarlierTests,
+  { isHeld }: { readonly isHeld: boolean },
+): EvidenceLine {
   const label = 'earlier tests';
   if (outcome === 'passed') return { label, text: `passed: ${namesText(files)}` };
   if (outcome === 'waived') return { label, text: `not run (testChanges: allow): ${namesText(files)}`, ...NOTABLE };
+  if (outcome === 'deferred') return { label, text: `not run yet: ${namesText(files)}`, ...NOTABLE };
+  if (outcome === 'reviewed') return { label, text: `not run, but left to the reviewer: ${namesText(files)}` };
   const names = failing.length === 0 ? '' : `: ${namesText(failing)}`;
-  // A summary has the hold instead.
-  return { label, text: `failed in ${namesText(files)}${names}` };
+  // A summary has the hold instead. A goal check leaves none.
+  return { label, text: `failed in ${namesText(files)}${names}`, ...(!isHeld && NOTABLE) };
 }
 
 /** `a, b, c, d, e and 2 more` */
@@ -249,7 +256,7 @@ function approvalLine(approval: JudgedApproval): EvidenceLine {
 const HOLD_NAMES: Readonly<Record<Hold['kind'], string>> = {
   content: 'held-back content',
   weakened: 'weakened checks',
-  'earlier-tests': 'failing earlier tests',
+  'earlier-tests': 'changed tests',
   'test-loss': 'lost tests',
   review: 'an earlier verdict',
   damage: 'known damage',

@@ -113,6 +113,8 @@ function listNotes({ evidence, id, result, secondPass }: ReportedTask, all: read
   const changed = {
     failed: `Tests that would now fail were changed: ${list}`,
     waived: `Tests were changed, and their earlier versions were not run: ${list}`,
+    deferred: `Tests were changed, and their earlier versions have not run yet: ${list}`,
+    reviewed: `Tests were changed, and a reviewer has accepted that: ${list}`,
     passed: `Tests were edited, and their earlier versions still pass: ${list}`,
   };
   const weakened = [...holds, ...(approved?.holds ?? [])].filter(({ kind }) =>
@@ -133,7 +135,11 @@ function listNotes({ evidence, id, result, secondPass }: ReportedTask, all: read
     ...(isEdited
       ? [
           {
-            ...note(changed[tests.outcome], tests.outcome === 'passed' ? 'minor' : 'major', result?.testChanges),
+            ...note(
+              changed[tests.outcome],
+              ['passed', 'reviewed'].includes(tests.outcome) ? 'minor' : 'major',
+              result?.testChanges,
+            ),
             ...findOwners(tests.failing, own),
           },
         ]

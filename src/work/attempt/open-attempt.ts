@@ -15,9 +15,7 @@ import { ruleOutSandbox } from '../merge-queue/blocked-base.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import { type Measure, unmeasured, withTimeline } from '../merge-queue/measure.ts';
 import { Merger } from '../merge-queue/merger.ts';
-import type { VerifyRun } from '../merge-queue/port.ts';
 import { setupKeyOf } from '../merge-queue/setup-outage.ts';
-import { StoredTestHistory } from '../merge-queue/test-history.ts';
 import { checkWorktrees, findRepository } from '../worktree/checkout/check.ts';
 import { withOwnMoves } from '../worktree/commit/reflog.ts';
 import { isStrict } from '../worktree/isolation/confinement.ts';
@@ -69,8 +67,6 @@ export interface ActiveAttempt
   readonly reviewer: Reviewer | undefined;
   /** Environment of `setup` and of git hooks. */
   readonly environment: Readonly<Record<string, string>>;
-  /** The merge queue's runs of the task's checks on a commit or tree, as far as this machine has kept them. */
-  knownRuns(commit: string): Promise<readonly VerifyRun[]>;
   /** Calls `ruleOutSandbox` after the task's checks have failed on `commit`. */
   ruleOutSandbox(failure: Failure, commit: string | undefined): Promise<void>;
   /** Whether the user asked for exactly this change, so that it needs neither an approval nor a review. */
@@ -111,7 +107,6 @@ export async function openAttempt(lease: TaskLease, host: AttemptHost, task: Wor
 export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
   const { host, lease, task, worktree } = opened;
   const { confinement, transcript } = host;
-  const history = new StoredTestHistory(async () => worktree.place, host.environment);
   const environment = attemptEnvironment(lease, host, task, worktree);
   const check = { confinement, environment, jobs: host.verifyJobs, signal: lease.signal, task: checkedTaskOf(task) };
   const attempt = {
@@ -128,9 +123,6 @@ export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
     signal: lease.signal,
     spec: task.worktree,
     setupKey: setupKeyOf(checkedTaskOf(task)),
-    // Runs of `verify` with a `subject` are omitted: they were for other tasks, and may have selected other tests.
-    knownRuns: async (commit: string) =>
-      (await history.read({ commit, task: checkedTaskOf(task) })).filter(({ subject }) => subject === ''),
     task: {
       ...task,
       prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,

@@ -41,15 +41,15 @@ export interface CommittedChange {
 }
 
 /** What the checks have found in a change. */
-export interface GateFindings extends Pick<ReviewOrder, 'acceptance' | 'checked'> {
+export interface GateFindings
+  extends Pick<ReviewOrder, 'acceptance' | 'checked'>,
+    Pick<RequestedWork, 'addedTests' | 'obsoleteTests'> {
   readonly holds: readonly Hold[];
   /** Whether some `weakened` holds are about the guards of a client. Only a user can accept those. */
   readonly changesGuards?: boolean;
   /** The output of the checks that produced the findings in `holds`. */
   readonly details: string;
   readonly earlierTests?: NonNullable<Checks['earlierTests']>;
-  /** The test files to which the task has only added lines. Replaces `earlierTests` if those are left to the merge queue. */
-  readonly addedTests?: readonly string[];
   /** Set if the commit fails `setup` or `verify`, so that its earlier tests cannot judge it. */
   readonly failure?: Failure;
   /** How the base fails on this machine, if another machine is to run the earlier tests. */
@@ -125,7 +125,7 @@ export interface AttemptSteps {
   }): Promise<{ readonly commit: string; readonly round: RoundReport; readonly comments?: string | undefined }>;
   /** Returns the fingerprint of the change; undefined while a comment waits for the agent. */
   fingerprint(order: { readonly change: CommittedChange }): Promise<WorkFingerprint | undefined>;
-  /** Runs the checks. `mayDefer`: the merge queue may run the earlier tests. `review`: the outcome, if it is known. */
+  /** Runs the checks. `mayDefer`: the earlier tests need not run now. `review`: the outcome, if it is known. */
   inspect(order: { change: CommittedChange; mayDefer: boolean; review?: ReviewOutcome }): Promise<GateFindings>;
   review(
     order: { change: CommittedChange; findings: GateFindings; round: RoundReport } & Pick<ReviewOrder, 'scope'>,

@@ -1,5 +1,5 @@
 /**
- * Runs the earlier tests once for all tasks of a batch that only add lines to test files. Only a plain pass counts here.
+ * Runs the earlier tests once for all tasks of a batch that leave them to the queue. Only a plain pass counts here.
  * Anything else ends with a task returning to its gate, which tells flaky tests and a failing base from a finding.
  */
 
@@ -34,10 +34,10 @@ export function judgedWork(batch: Batch): Batch {
 export async function passesEarlierTests(checkout: Worktree, order: AddedTestsOrder): Promise<boolean> {
   const { baseline, batch, commit } = order;
   const { setup = '', verify = '' } = batch.task.worktree;
-  const extended = new Set(batch.requests.flatMap(({ work }) => work.addedTests ?? []));
+  const edited = new Set(batch.requests.flatMap(({ work }) => work.addedTests ?? []));
   const edits = await findEditsBetween(checkout, { baseline, commit });
   // Merged work may have moved a file, or added the same lines, so that the baseline lacks its earlier version.
-  if (edits === undefined || ![...extended].every((path) => edits.files.includes(path))) return false;
+  if (edits === undefined || ![...edited].every((path) => edits.files.includes(path))) return false;
   const tree = await writeEarlierTree(checkout, edits, `${setup}\n${verify}`);
   if (tree === (await treeOf(checkout.place, baseline)) && (await hasBaselinePassed(order))) return true;
   const outcome = await order.verify(await commitTree(checkout, tree, commit));

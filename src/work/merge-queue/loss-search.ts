@@ -85,7 +85,7 @@ export class LossSearch {
     const { baseline, loss, references, tests } = compared;
     if (!mayPassInParts(loss, requests)) return { loss };
     const whole = { from: 0, to: requests.length, before: references, tests };
-    const doubtOf = () => loss ?? (requests.some(hasAddedTests) ? this.#hiddenLoss(whole, baseline) : undefined);
+    const doubtOf = () => loss ?? (requests.some(extendsTests) ? this.#hiddenLoss(whole, baseline) : undefined);
     if (doubtOf() !== undefined) await this.#trySuites(compared);
     const doubt = doubtOf();
     if (doubt === undefined) return { loss: undefined };
@@ -164,6 +164,11 @@ export function mayPassInParts(loss: Loss | undefined, requests: readonly Reques
   if (requests.length === 1) return false;
   if (loss === undefined || loss.kind === 'unclear') return true;
   return loss.kind === 'fewer' && requests.some(({ work }) => work.tests !== undefined);
+}
+
+/** Whether the work only adds lines to test files, which may disable a test although its earlier version passes. */
+function extendsTests({ outcome, work }: RequestView): boolean {
+  return outcome.checks?.earlierTests?.onlyAdded ?? (work.addedTests !== undefined && work.tests === undefined);
 }
 
 /** The latest passing run of a reference. Undefined without one, and for two references, which mean that stacking failed. */

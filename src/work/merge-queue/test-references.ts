@@ -4,7 +4,6 @@ import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, RequestView } from '#consensus/tasks/queue/queue-view.ts';
-import { pair, shapeOf } from '../checks/test-names.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import type { CheckOutcome, MergeWorkspace, VerifyRun, WaitListener } from './port.ts';
 import { type Baseline, baselineOf, commonTo, findLoss, type Loss } from './test-loss.ts';
@@ -36,7 +35,9 @@ export interface Judgement {
 const READS_IDS = /\b(?:TASK_IDS?|TASK_ATTEMPT|FENCE)\b/;
 
 /** True if the checks may differ between tasks on the same files. Plans set `batch: 1` if a script reads the variables. */
-export function mayDependOnTasks({ worktree: { batch, setup = '', verify = '' } }: CheckedTask): boolean {
+export function mayDependOnTasks({
+  worktree: { batch, setup = '', verify = '' },
+}: Pick<CheckedTask, 'worktree'>): boolean {
   return batch === 1 || READS_IDS.test(`${setup}\n${verify}`);
 }
 
@@ -174,18 +175,12 @@ export function judge(
   const loss = findLoss(baseline, tests, waivers);
   const [request] = requests;
   if (loss === undefined || request === undefined || requests.length > 1) return { baseline, loss };
-  const obsolete = request.work.obsoleteTests ?? acceptedDeletions(request, loss);
+  const obsolete = request.work.obsoleteTests ?? 0;
   const reduced = baseline && {
     ...baseline,
     required: Math.max(Math.min(1, baseline.required), baseline.required - obsolete),
   };
   return { baseline, loss: findLoss(reduced, tests, waivers) };
-}
-
-/** The number of lost tests, if the failure of each one's earlier version was accepted for this request. Otherwise 0. */
-function acceptedDeletions({ outcome }: RequestView, { tests }: Loss): number {
-  const lost = tests.map(({ name }) => name);
-  return pair(lost, outcome.checks?.earlierTests?.failing ?? [], shapeOf).unpaired.length === 0 ? lost.length : 0;
 }
 
 /**

@@ -32,22 +32,16 @@ export interface RequestedWork {
   /** The change is exactly git's revert of `WorktreeSpec.reverts`, which needs no review; from level 9. */
   readonly isPlainRevert?: true;
   /**
-   * - `may-rename`: it edits tests whose earlier versions pass or are accepted to fail, so names may change if no fewer
+   * - `may-rename`: it changes lines of tests, which is judged separately, so names may change if no fewer
    *   tests pass.
    * - `may-lose`: its changes to tests are accepted, so fewer may pass.
    */
   readonly tests?: 'may-rename' | 'may-lose';
-  /**
-   * How many fewer tests may pass under `may-rename`, because the failure of their earlier versions was accepted. Without
-   * it, fewer may pass only if each missing test is one of `EarlierTests.failing`.
-   */
+  /** How many fewer tests may pass under `may-rename`, because their removal or the failure of their earlier versions was accepted. */
   readonly obsoleteTests?: number;
   /** The first `MAX_REQUEST_FILES` paths that it changes; from level 7. Without them it takes no part in repair turns. */
   readonly files?: readonly string[];
-  /**
-   * The first `MAX_EVIDENCE_ITEMS` test files to which it only adds lines; from level 7. Their earlier versions have not
-   * run, so the queue must run them.
-   */
+  /** The first `MAX_EVIDENCE_ITEMS` test files that it edits, if the queue must run their earlier versions; from level 7. */
   readonly addedTests?: readonly string[];
   /** How to divide the change into commits; from level 12. It has no effect on the files of the result. */
   readonly division?: ItemDivision;

@@ -102,7 +102,10 @@ function decide(change: Change, stacked: Decide['tasks'][0], command: Decide): M
   const { result, work } = record.merge;
   const verification = verificationOf(record, command);
   const files = work.addedTests;
-  const earlierTests = files && ({ outcome: 'passed', files, failing: [], onlyAdded: true } as const);
+  // Below level 15, such work has only added lines, and has no evidence of its own.
+  const deferred = result.work.checks?.earlierTests;
+  const edits = deferred?.outcome === 'deferred' ? deferred : files && { files, failing: [], onlyAdded: true };
+  const earlierTests = files && edits && ({ ...edits, outcome: 'passed' } as const);
   const checks =
     verification === undefined
       ? result.work.checks

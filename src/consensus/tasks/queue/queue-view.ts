@@ -125,7 +125,8 @@ function isChecking({ capacity, stage }: TaskRecord): boolean {
   return capacity === undefined ? stage === 'review' : capacity.use !== 'round';
 }
 
-function checkedTask(record: TaskRecord | undefined): readonly CheckedTask[] {
+/** The checks of a task. Empty if it has no worktree. */
+export function checkedTask(record: TaskRecord | undefined): readonly CheckedTask[] {
   if (record === undefined) return [];
   const { attempts, id: taskId, runId } = record;
   const { env, envFrom, worktree } = record.spec;

@@ -59,17 +59,21 @@ export interface Verification {
   readonly setupReused?: boolean;
 }
 
-export const EARLIER_OUTCOMES = ['passed', 'failed', 'waived'] as const;
+export const EARLIER_OUTCOMES = ['passed', 'failed', 'waived', 'reviewed', 'deferred'] as const;
 
 /** The run of the earlier versions of the tests that a task has changed or removed, against its source. */
 export interface EarlierTests {
-  /** The outcome of the earlier tests. `waived`: they did not run, because of `testChanges: allow`. */
+  /**
+   * - `waived`: they did not run, because of `testChanges: allow`.
+   * - `reviewed`: they did not run, because the reviewer gets the edits as a hold. From log level 15, like the next.
+   * - `deferred`: the goal check or the merge queue has yet to run them.
+   */
   readonly outcome: (typeof EARLIER_OUTCOMES)[number];
   /** The test files that the task has changed or removed; at most `MAX_EVIDENCE_ITEMS`, as is `failing`. */
   readonly files: readonly string[];
   /** Names of tests, as far as the runner reports them. */
   readonly failing: readonly string[];
-  /** Whether the earlier tests passed, and the task has only added lines to their files. From log level 7. */
+  /** Whether the task has only added lines to their files. Absent if they have failed at its gate. From log level 7. */
   readonly onlyAdded?: boolean;
 }
 
@@ -80,7 +84,7 @@ export interface Hold {
   /**
    * - `content`: a secret or other content that must not land. Only a user can accept it.
    * - `weakened`: a check was loosened, or a client's guards were changed. Only a user can accept the latter.
-   * - `earlier-tests`: the earlier versions of changed tests fail.
+   * - `earlier-tests`: the earlier versions of changed tests fail, or a reviewer must read the changes.
    * - `test-loss`: no test passes, or tests that passed before no longer do.
    * - `review`: the reviewer has not approved.
    * - `damage`: the second pass has left known damage, and no tester follows. Only a user can accept it. From log level 15.

@@ -31,6 +31,8 @@ export interface PlanContext {
   readonly repair?: { readonly base: string; readonly defects: readonly Finding[] };
   /** The summaries of the known damage in its work. Absent if there is none, or if a tester will judge the result. */
   readonly unjudgedDamage?: readonly string[];
+  /** Present if the goal check runs the earlier versions of the tests that it changes. */
+  readonly mayLeaveTests?: true;
   /** The commits into which its work may be folded. Present for a repair or a removal, if there are any. */
   readonly amendable?: readonly AmendableCommit[];
 }

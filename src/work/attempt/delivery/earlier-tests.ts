@@ -1,4 +1,7 @@
-/** Runs the earlier versions of the tests that a task has changed or removed against its source. */
+/**
+ * Decides who judges the tests that a task has changed or removed: its reviewer, the goal check or the merge queue. Runs their
+ * earlier versions against its source only if a user must decide, or if they have failed in the queue.
+ */
 
 import { externalError } from '#base/errors/errors.ts';
 import { awaitedMachineReason } from '#base/errors/reasons.ts';
@@ -6,7 +9,7 @@ import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
-import { clip, listText } from '#base/values/text.ts';
+import { clip, counted, listText } from '#base/values/text.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { EarlierTests } from '#consensus/tasks/task/evidence.ts';
 import { outputTail } from '#prompts/blocks.ts';
@@ -18,13 +21,7 @@ import {
   type TestEdits,
   writeEarlierTree,
 } from '../../checks/earlier-tests/earlier-tree.ts';
-import {
-  foundNoTests,
-  type Judgement,
-  judgeEarlierTests,
-  type ReviewedChange,
-  type Trial,
-} from '../../checks/earlier-tests/judge.ts';
+import { foundNoTests, type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
 import { failingAssertions } from '../../checks/failure-excerpts.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
@@ -39,51 +36,33 @@ import type { ActiveAttempt } from '../open-attempt.ts';
 export type EarlierTestsCheck =
   /**
    * The result of the check. `finding`: one line, if the work must be held. `output`: the failing assertions.
-   * `isUnconfirmed`: the tests ran only once, so a failure may be flaky, or occur in the task's own commit too.
+   * `obsoleteTests`: how many tests the work may remove once that finding is accepted.
    */
   | {
       readonly evidence: EarlierTests;
       readonly finding?: string;
       readonly output?: string;
-      readonly isUnconfirmed?: true;
+      readonly obsoleteTests?: number;
     }
   /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
   | { readonly failure: Failure }
   /** The base fails on this machine, which could hide a failure of the earlier tests or cause one. */
-  | { readonly machineFault: Failure }
-  /** Nothing has run. The merge queue must check these files, to which the task has only added lines. */
-  | { readonly addedTests: readonly string[] };
+  | { readonly machineFault: Failure };
 
 type Options = Pick<
   ActiveAttempt,
-  | 'confinement'
-  | 'environment'
-  | 'knownRuns'
-  | 'report'
-  | 'ruleOutSandbox'
-  | 'setupKey'
-  | 'signal'
-  | 'spec'
-  | 'timeline'
-  | 'worktree'
+  'confinement' | 'environment' | 'report' | 'ruleOutSandbox' | 'setupKey' | 'signal' | 'spec' | 'timeline' | 'worktree'
 > & {
   readonly host: Pick<ActiveAttempt['host'], 'machines' | 'verifyJobs'>;
   readonly merger: Pick<ActiveAttempt['merger'], 'patiently' | 'showTurn' | 'showWait'>;
 };
 
 interface EarlierTestsOrder extends Range {
-  /** An accepted version of the work that differs only in documentation, and whose stored result counts. */
-  readonly accepted?: Range | undefined;
-  /** Whether the check may be left to the merge queue if the task has only added lines to test files. */
+  /** Whether the earlier tests may be left to the goal check or the merge queue. */
   readonly mayDefer?: boolean;
-  /** Whether a reviewer agent will judge a failure, for which one run may be enough. */
+  /** Whether a reviewer agent gets the findings. If `mayDefer` holds too, it reads changed lines, and nothing runs for them. */
   readonly isForReviewer?: boolean;
-  /** Wraps the runs of `verify` and the waits for their turns. It is not called if nothing has to run. */
-  readonly aroundRuns?: AroundRuns | undefined;
 }
-
-/** A function that calls `runs` once, and returns its result. */
-export type AroundRuns = <T>(runs: () => Promise<T>) => Promise<T>;
 
 type Judged = Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>;
 
@@ -94,15 +73,15 @@ const MAX_NAMED = 3;
 const MAX_NAME_CHARS = 70;
 
 /**
- * Runs `setup` and `verify` in a clean checkout of `work.commit` with the test files of `work.start`. The result is stored
- * in the worktree's record, so the same files do not run again.
+ * Checks the edits of tests between `work.start` and `work.commit`. The result of a run is stored in the worktree's record, so
+ * the same files do not run again.
  *
  * @returns undefined if no existing test was changed, or there is no `verify`.
  * @throws the reason of the signal; SwarmError as `openCheckout` does.
  */
 export async function checkEarlierTests(
   options: Options,
-  { accepted, aroundRuns = (runs) => runs(), isForReviewer = false, mayDefer, ...work }: EarlierTestsOrder,
+  { isForReviewer, mayDefer, ...work }: EarlierTestsOrder,
 ): Promise<EarlierTestsCheck | undefined> {
   const { merger, spec, worktree } = options;
   const { verify } = spec;
@@ -114,86 +93,63 @@ export async function checkEarlierTests(
   const isAddition = await merger.patiently(() => onlyAddsLines(worktree, edits));
   const stored = (await readRecord(worktree.record))?.earlierTests;
   // A finding must not vanish because the work is submitted again.
-  if (mayDefer && isAddition && (stored?.finding ?? accepted) === undefined) return { addedTests: files };
-  const acceptedEdits = accepted && (await merger.patiently(() => findTestEdits(worktree, accepted)));
-  const trial = acceptedEdits && (await merger.patiently(() => prepareTrial(options, acceptedEdits)));
-  const isKept = stored !== undefined && Object.values(trial?.keys ?? {}).includes(stored.key);
-  const result = isKept
-    ? stored
-    : await obtainResult(options, { ...edits, verify }, { aroundRuns, isForReviewer, stored });
+  if (mayDefer && stored?.finding === undefined) {
+    if (isForReviewer && !isAddition) return merger.patiently(() => describeForReviewer(worktree, edits));
+    return { evidence: { outcome: 'deferred', files, failing: [], ...(isAddition && { onlyAdded: true }) } };
+  }
+  const result = await obtainResult(options, { ...edits, verify }, stored);
   if (!('key' in result)) return result;
-  const { failing = [], finding, isUnconfirmed, outcome, output } = result;
+  const { failing = [], finding, outcome, output } = result;
   const onlyAdded = outcome === 'passed' && isAddition;
   return (
     outcome && {
       evidence: { outcome, files, failing, ...(onlyAdded && { onlyAdded }) },
-      ...present({ finding, isUnconfirmed, output }),
+      ...present({ finding, output, obsoleteTests: failing.length || undefined }),
     }
   );
 }
 
-/** Returns the stored result if it applies to these files. Otherwise runs the tests, and stores their result. */
-async function obtainResult(
-  options: Options,
-  edits: TestEdits & { readonly verify: string },
-  { aroundRuns, isForReviewer, stored }: { aroundRuns: AroundRuns; isForReviewer: boolean; stored: Stored | undefined },
-): Promise<Stored | { failure: Failure } | { machineFault: Failure }> {
-  const { merger, worktree } = options;
-  const { keys, tree } = await merger.patiently(() => prepareTrial(options, edits));
-  const validKeys = [keys.earlier, keys.all, ...(isForReviewer ? [keys.unconfirmed] : [])];
-  if (stored !== undefined && validKeys.includes(stored.key)) return stored;
-  const reviewed = isForReviewer ? reviewedChange(options, edits, stored) : undefined;
-  const trials = await aroundRuns(() => runTrials(options, { ...edits, tree }, reviewed));
-  if (!('judgement' in trials)) return trials;
-  const { judgement, runs } = trials;
-  const basis: Stored =
-    'isUnconfirmed' in judgement
-      ? { key: keys.unconfirmed, isUnconfirmed: true, passingBase: edits.baseline }
-      : { key: runs === 1 ? keys.earlier : keys.all };
-  const earlierTests = { ...basis, ...describe(judgement, edits.files) };
-  await merger.patiently(() => changeRecord(worktree.record, { earlierTests }));
-  return earlierTests;
-}
-
-function reviewedChange(
-  { knownRuns, merger, worktree }: Options,
-  { baseline, commit }: TestEdits,
-  stored: Stored | undefined,
-): ReviewedChange {
+/** The finding with which a reviewer is asked to read changed lines. It says how many tests an approval lets the work remove. */
+async function describeForReviewer(
+  { place }: Worktree,
+  { baseline, commit, files }: TestEdits,
+): Promise<EarlierTestsCheck> {
+  const gains = await countDeclaredTests(place, { start: baseline, commit });
+  const removed = [...gains.values()].reduce((sum, gain) => sum + Math.max(0, -gain), 0);
+  const fewer = removed === 0 ? '' : `, which removes ${counted(removed, 'test')}`;
   return {
-    async hasBasePassed() {
-      const runs = await merger.patiently(() => knownRuns(baseline));
-      if (runs.length > 0) return runs.every(({ hasPassed }) => hasPassed);
-      return stored?.passingBase === baseline ? true : undefined;
-    },
-    async removesTests() {
-      const declared = await merger.patiently(() => countDeclaredTests(worktree.place, { start: baseline, commit }));
-      return [...declared.values()].some((gain) => gain < 0);
-    },
+    evidence: { outcome: 'reviewed', files: bounded(files), failing: [] },
+    finding: evidenceLine(`existing lines of tests were changed or removed in ${quotedNames(files, '')}${fewer}`),
+    ...present({ obsoleteTests: Math.min(removed, MAX_EVIDENCE_ITEMS) || undefined }),
   };
 }
 
 /**
- * Writes the earlier tree, and returns it with the keys under which a result is stored. An immediate pass depends on that
- * tree alone (`earlier`). Any other result also depends on the task's commit and the base (`all`). A single failing run has
- * a key of its own (`unconfirmed`), because only a reviewer may get it.
+ * Returns the stored result if it applies to these files. Otherwise runs the tests, and stores their result. An immediate pass
+ * depends on the earlier tree alone, and any other result also on the task's commit and the base.
  */
-async function prepareTrial(
-  { spec, worktree }: Options,
-  edits: TestEdits,
-): Promise<{ readonly tree: string; readonly keys: Record<'all' | 'earlier' | 'unconfirmed', string> }> {
-  const tree = await writeEarlierTree(worktree, edits, `${spec.setup ?? ''}\n${spec.verify}`);
-  const trees = (await gitIn(worktree, ['rev-parse', `${edits.commit}^{tree}`, `${edits.baseline}^{tree}`])).stdout;
+async function obtainResult(
+  options: Options,
+  edits: TestEdits & { readonly verify: string },
+  stored: Stored | undefined,
+): Promise<Stored | { failure: Failure } | { machineFault: Failure }> {
+  const { merger, spec, worktree } = options;
+  const tree = await merger.patiently(() => writeEarlierTree(worktree, edits, `${spec.setup ?? ''}\n${spec.verify}`));
+  const others = ['rev-parse', `${edits.commit}^{tree}`, `${edits.baseline}^{tree}`];
+  const { stdout: trees } = await merger.patiently(() => gitIn(worktree, others));
   const parts = [tree, spec.setup, spec.verify, spec.directory, spec.testReport];
-  const hash = (value: unknown): string => sha256Of(JSON.stringify(value));
-  const all = [...parts, trees];
-  return { tree, keys: { earlier: hash(parts), all: hash(all), unconfirmed: hash([...all, 'unconfirmed']) } };
+  const keys = { earlier: sha256Of(JSON.stringify(parts)), all: sha256Of(JSON.stringify([...parts, trees])) };
+  if (stored !== undefined && Object.values(keys).includes(stored.key)) return stored;
+  const trials = await runTrials(options, { ...edits, tree });
+  if (!('judgement' in trials)) return trials;
+  const earlierTests = { key: trials.runs === 1 ? keys.earlier : keys.all, ...describe(trials.judgement, edits.files) };
+  await merger.patiently(() => changeRecord(worktree.record, { earlierTests }));
+  return earlierTests;
 }
 
 async function runTrials(
   options: Options,
   { baseline, commit, tree, verify }: TestEdits & Record<'tree' | 'verify', string>,
-  reviewed: ReviewedChange | undefined,
 ): Promise<{ readonly judgement: Judged; readonly runs: number } | { failure: Failure } | { machineFault: Failure }> {
   const { merger, report, signal, worktree } = options;
   const checkout = await merger.patiently(() => openCheckout(worktree.place, { signal }));
@@ -215,7 +171,7 @@ async function runTrials(
         if (machineFault === undefined) await options.ruleOutSandbox(outcome.failure, trial);
         return outcome;
       });
-    }, reviewed);
+    });
     if (machineFault !== undefined) return { machineFault };
     if (judgement.kind !== 'own-failure') return { judgement, runs };
     report(judgement.failure.output, 'failure');

@@ -4,27 +4,23 @@ import { ifCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
-import type { Hold, Review } from '#consensus/tasks/task/evidence.ts';
-import { isReviewRequired, isReviewUpToDate } from '#consensus/tasks/task/review.ts';
+import type { EarlierTests, Hold, Review } from '#consensus/tasks/task/evidence.ts';
+import { isReviewUpToDate } from '#consensus/tasks/task/review.ts';
 import { findResolvedDocuments } from '../../checks/documentation.ts';
 import type { RemovedTests } from '../../checks/weakened/author-tests.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
+import { mayDependOnTasks } from '../../merge-queue/test-references.ts';
 import { holdOf } from '../endings/holds.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { AttemptEffect, CommittedChange, GateFindings } from '../steps.ts';
-import { type AroundRuns, checkEarlierTests } from './earlier-tests.ts';
+import { checkEarlierTests } from './earlier-tests.ts';
 import { lostTestsOf } from './lost-tests.ts';
 
 /**
- * Checks a change for known damage, lost tests, weakened checks and failing earlier tests. Kinds of holds with a single finding come
- * first, so that truncating the list drops no kind. `withoutAgent` wraps the runs of the earlier tests, unless a review will
- * follow whatever they show.
+ * Checks a change for known damage, lost tests, weakened checks and edits of existing tests. Kinds of holds with a single finding
+ * come first, so that truncating the list drops no kind.
  */
-export async function runChecks(
-  attempt: ActiveAttempt,
-  order: AttemptEffect<'inspect'>,
-  withoutAgent: AroundRuns,
-): Promise<GateFindings> {
+export async function runChecks(attempt: ActiveAttempt, order: AttemptEffect<'inspect'>): Promise<GateFindings> {
   const { spec, task, worktree } = attempt;
   const { commit, start } = order.change;
   if (await attempt.isRequested?.(commit)) return { holds: [], details: '', isRequested: true };
@@ -41,37 +37,42 @@ export async function runChecks(
   const damage = await holdsForDamage(attempt);
   const holds = [...damage, ...losses, ...loosenings];
   const isForReviewer = guards.length + damage.length === 0 && goesToReviewer(attempt, order);
-  const acceptance = await findKeptAcceptance(attempt, { change: order.change, holds, isForReviewer });
-  const checked = await checkEarlierTests(attempt, {
-    start,
-    commit,
-    accepted: acceptance,
-    aroundRuns: await unlessReviewIsDue(attempt, withoutAgent, { holds, isForReviewer }),
-    isForReviewer,
-    mayDefer: order.mayDefer && holds.length === 0,
-  });
-  if (checked !== undefined && 'addedTests' in checked) {
-    return { ...checked, holds: [], details: '', checked: { earlierTests: 'deferred' } };
-  }
+  // A user who must decide on another hold gets the result of the earlier tests with it.
+  const mayDefer = order.mayDefer && (isForReviewer || holds.length === 0);
+  const checked = await checkEarlierTests(attempt, { start, commit, isForReviewer, mayDefer });
   const earlier = checked !== undefined && 'evidence' in checked ? checked : undefined;
+  const edits = earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)];
+  const acceptance = isForReviewer ? await findKeptAcceptance(attempt, order.change, [...holds, ...edits]) : undefined;
   return {
     acceptance,
-    checked: { earlierTests: earlier?.isUnconfirmed ? 'unconfirmed' : earlier?.evidence.outcome },
+    checked: { earlierTests: earlier?.evidence.outcome },
     holds: [
       ...damage,
       // Without an accepted loss, the merge queue would return the work for it again.
       ...(acceptance?.holds.filter(({ kind }) => kind === 'test-loss') ?? losses),
-      ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),
+      ...edits,
       ...loosenings,
     ],
     changesGuards: guards.length > 0,
     details: [lost?.output, earlier?.output, removed.output].filter((text) => text !== undefined).join('\n\n'),
     ...present({
       earlierTests: earlier?.evidence,
+      addedTests: await listTestsForQueue(attempt, earlier?.evidence),
+      obsoleteTests: earlier?.obsoleteTests,
       failure: checked !== undefined && 'failure' in checked ? checked.failure : undefined,
       machineFault: checked !== undefined && 'machineFault' in checked ? checked.machineFault : undefined,
     }),
   };
+}
+
+/** The files whose earlier versions the merge queue must run, because they are deferred and no goal check will. */
+async function listTestsForQueue(
+  { lease, spec }: ActiveAttempt,
+  tests: EarlierTests | undefined,
+): Promise<readonly string[] | undefined> {
+  if (tests?.outcome !== 'deferred') return undefined;
+  // Commands that select their tests by the tasks of a batch cannot run on the whole result.
+  return mayDependOnTasks({ worktree: spec }) || !(await lease.task()).mayLeaveTests ? tests.files : undefined;
 }
 
 /**
@@ -80,9 +81,9 @@ export async function runChecks(
  */
 async function findKeptAcceptance(
   { lease, merger, spec, worktree }: ActiveAttempt,
-  { change, holds, isForReviewer }: { change: CommittedChange; holds: readonly Hold[]; isForReviewer: boolean },
+  change: CommittedChange,
+  holds: readonly Hold[],
 ): Promise<Review | undefined> {
-  if (!isForReviewer) return undefined;
   const task = await lease.task();
   const reviews = task.evidence?.reviews ?? [];
   const last = reviews.at(-1);
@@ -106,17 +107,6 @@ async function removedAuthorTests({ lease, spec, worktree }: ActiveAttempt, comm
   if (authorWork === undefined || pass?.state !== 'done' || pass.authorCommit === commit) return { texts: [] };
   const { findRemovedAuthorTests } = await import('../../checks/weakened/author-tests.ts');
   return findRemovedAuthorTests(worktree.place, { start: authorWork.start, authorCommit: pass.authorCommit, commit });
-}
-
-/** Returns `withoutAgent`, or undefined if the reviewer needs the agent even when the earlier tests pass. */
-async function unlessReviewIsDue(
-  { lease, spec }: ActiveAttempt,
-  withoutAgent: AroundRuns,
-  { holds, isForReviewer }: { holds: readonly Hold[]; isForReviewer: boolean },
-): Promise<AroundRuns | undefined> {
-  if (!isForReviewer) return withoutAgent;
-  const { evidence, secondPass } = await lease.task();
-  return holds.length > 0 || isReviewRequired(spec, secondPass, evidence?.reviews) ? undefined : withoutAgent;
 }
 
 /** Whether the findings about a change go to a reviewer agent, and not to a user. */

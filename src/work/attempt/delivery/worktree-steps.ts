@@ -37,6 +37,7 @@ import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/g
 import { requireSpace } from '../../worktree/steps/outages.ts';
 import { removeOutputCopies } from '../../worktree/steps/output-copies.ts';
 import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
+import { requestOnTests } from '../endings/holds.ts';
 import { noteStop } from '../endings/stops.ts';
 import { ignoredNote } from '../endings/unmerged-reasons.ts';
 import { emptyRequest, recordRemarks, recordResult, resultWith, withPartialFix } from '../endings/worktree-ending.ts';
@@ -289,10 +290,8 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   async inspect(order: AttemptEffect<'inspect'>) {
-    const { capacity, lease, spec } = this.#attempt;
-    const findings = await runChecks(this.#attempt, order, (runs) =>
-      capacity.releaseDuring(runs, this.#divider.untilIdle()),
-    );
+    const { lease, spec } = this.#attempt;
+    const findings = await runChecks(this.#attempt, order);
     return { ...findings, reviews: spec.review && (await lease.task()).evidence?.reviews };
   }
 
@@ -301,9 +300,7 @@ export class WorktreeSteps implements AttemptSteps {
     invariant(reviewer !== undefined, 'only a task with a reviewer is reviewed');
     const [{ acceptance, checked, details, holds }, { output, result, usage }] = [findings, round];
     const order = { start, commit, acceptance, checked, holds, details, output, result, scope, usage };
-    const edits = findings.earlierTests && { tests: 'may-rename' as const };
-    if (commit !== start)
-      await this.#early.start({ start, commit, ...edits, ...present({ addedTests: findings.addedTests }) });
+    if (commit !== start) await this.#early.start({ start, commit, ...requestOnTests(new Set(), findings) });
     const outcome = await reviewer.review(order);
     if (outcome.kind === 'approved' && outcome.review.index === acceptance?.index) {
       const kept = `The reviewer's acceptance of the holds of ${acceptance.commit.slice(0, 12)} stays`;

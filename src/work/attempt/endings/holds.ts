@@ -1,6 +1,7 @@
 /** What an approval accepts, and how holds are described to a user. */
 
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import { clip, shortened } from '#base/values/text.ts';
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import { type Approval, type EarlierTests, HOLD_KINDS, type Hold } from '#consensus/tasks/task/evidence.ts';
@@ -20,20 +21,21 @@ export function acceptedKinds(approvals: readonly Approval[], approved: string |
 }
 
 /**
- * How the tests that pass may differ from those of the parent. Accepting that earlier tests fail also accepts the removal of
- * as many, so that removing a feature takes one approval. Unconfirmed failures may be too many, so they give no number:
- * the merge queue then accepts only the removal of those very tests.
+ * What the merge queue is told about the tests of a change: whether it must run their earlier versions, and how those that pass
+ * may differ from the parent's. Accepting the edits also accepts `obsoleteTests`, so that removing a feature takes one approval.
  */
-export function testsAllowance(
+export function requestOnTests(
   accepted: ReadonlySet<Hold['kind']>,
-  earlier: EarlierTests | undefined,
-  { isUnconfirmed }: { readonly isUnconfirmed?: boolean } = {},
-): Pick<RequestedWork, 'obsoleteTests' | 'tests'> {
-  if (accepted.has('test-loss')) return { tests: 'may-lose' };
+  {
+    addedTests,
+    earlierTests,
+    obsoleteTests,
+  }: Pick<RequestedWork, 'addedTests' | 'obsoleteTests'> & { readonly earlierTests?: EarlierTests },
+): Pick<RequestedWork, 'addedTests' | 'obsoleteTests' | 'tests'> {
+  if (accepted.has('test-loss')) return { tests: 'may-lose', ...present({ addedTests }) };
   // A test that vanishes although its lines remain was disabled, not renamed.
-  if (earlier === undefined || earlier.onlyAdded) return {};
-  const obsoleteTests = isUnconfirmed ? 0 : earlier.failing.length;
-  return { tests: 'may-rename', ...(obsoleteTests > 0 && { obsoleteTests }) };
+  if (earlierTests === undefined || earlierTests.onlyAdded) return present({ addedTests });
+  return { tests: 'may-rename', ...present({ addedTests, obsoleteTests }) };
 }
 
 const MAX_EXPLANATION_CHARS = 160;

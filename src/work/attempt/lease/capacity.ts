@@ -60,21 +60,6 @@ export class AttemptCapacity {
     return this.#report('none');
   }
 
-  /**
-   * Runs `checks`, which call no model, and releases the agent as soon as `whenIdle` has resolved. If the checks end
-   * first the agent stays, because the next step may already use it.
-   */
-  async releaseDuring<T>(checks: () => Promise<T>, whenIdle: Promise<unknown>): Promise<T> {
-    let isRunning = true;
-    // If the release fails, the next call of a method throws its error.
-    void whenIdle.then(() => (isRunning ? this.release() : undefined)).catch(() => undefined);
-    try {
-      return await checks();
-    } finally {
-      isRunning = false;
-    }
-  }
-
   /** Waits until a model may be called: the reviewer during `checks`, or the task's agent for a `round`. */
   async acquire(use: Exclude<CapacityUse, 'none'>): Promise<void> {
     const { isEnabled, timeline } = this.#options;

@@ -5,7 +5,7 @@ import { present } from '#base/values/present.ts';
 import type { ApprovedWork, Checks, Hold, Review } from '#consensus/tasks/task/evidence.ts';
 import { exemptsPlainRevert, isReviewRequired, reviewScopeOf } from '#consensus/tasks/task/review.ts';
 import { rejectionText } from '#prompts/feedback.ts';
-import { acceptedKinds, holdOf, holdReason, testsAllowance } from '../endings/holds.ts';
+import { acceptedKinds, holdOf, holdReason, requestOnTests } from '../endings/holds.ts';
 import { parked } from '../outcome.ts';
 import type { RoundVerdict } from '../policy.ts';
 import type { ReviewOutcome } from '../reviewer/port.ts';
@@ -58,9 +58,8 @@ export function decideGate(
   | { readonly kind: 'needs-review'; readonly scope: Review['scope'] }
   | { readonly kind: 'needs-earlier-tests' } {
   const { spec, task } = state.facts;
-  const { addedTests, changesGuards, earlierTests, failure, holds, isRequested, machineFault, reviews } = findings;
+  const { changesGuards, earlierTests, failure, holds, isRequested, machineFault, reviews } = findings;
   const { held } = change;
-  const isUnconfirmed = findings.checked?.earlierTests === 'unconfirmed';
   const approved = approvalOf(state);
   const accepted = acceptedKinds(task.evidence?.approvals ?? [], approved);
   // `checks` is set even if empty, so that an approval of this commit accepts only the listed holds, not all kinds.
@@ -80,10 +79,8 @@ export function decideGate(
   };
   const pass = (reviewed: string | undefined): GatePass => {
     const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
-    const allowance = isRequested
-      ? { tests: 'may-lose' as const }
-      : testsAllowance(kinds, earlierTests, { isUnconfirmed });
-    return { kind: 'pass', checks: checksWith(holds), request: { ...allowance, ...present({ addedTests, reviewed }) } };
+    const tests = isRequested ? { tests: 'may-lose' as const } : requestOnTests(kinds, findings);
+    return { kind: 'pass', checks: checksWith(holds), request: { ...tests, ...present({ reviewed }) } };
   };
 
   // Held-back content must not reach a reviewer, who may be another vendor's.
@@ -130,7 +127,7 @@ function hasDamage({ holds }: GateFindings): boolean {
   return holds.some(({ kind }) => kind === 'damage');
 }
 
-/** False if the earlier tests were left to the merge queue, or have failed in their only run. */
-function areEarlierTestsSettled({ addedTests, checked }: GateFindings): boolean {
-  return addedTests === undefined && checked?.earlierTests !== 'unconfirmed';
+/** False if the earlier tests were left to a later run, or their edits to the reviewer. */
+function areEarlierTestsSettled({ earlierTests }: GateFindings): boolean {
+  return earlierTests?.outcome !== 'deferred' && earlierTests?.outcome !== 'reviewed';
 }

@@ -1,9 +1,19 @@
 /** Builds the tree that has a task's source and the tests from before the task. */
 import { posix } from 'node:path';
+import { inTemporaryFolder } from '#base/shell/files.ts';
 import { type Entry, isPresent, Objects } from '../../git/objects.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import { editTree, isFile, modeOf, objectOf, readBlob, type Version } from '../../git/versions.ts';
-import { baselineOf } from '../../worktree/commit/baseline.ts';
+import {
+  changesBetween,
+  editTree,
+  isFile,
+  modeOf,
+  objectOf,
+  readBlob,
+  type Version,
+  type Change as VersionChange,
+} from '../../git/versions.ts';
+import { baselineOf, mergeBlobs } from '../../worktree/commit/baseline.ts';
 import { isTestFile, testFileKind } from '../../worktree/files/test-files.ts';
 import { readRecord } from '../../worktree/record/record.ts';
 import { withEarlierModules } from './rust-modules.ts';
@@ -65,6 +75,27 @@ export async function findEditsBetween(
     files.push(change.from);
   }
   return files.length === 0 ? undefined : { files: files.sort(), baseline, commit, changes, sources };
+}
+
+/**
+ * Writes the tree of `commit` without the changes of the commits `undone`, which are among its ancestors, oldest first. It serves
+ * as the baseline of their edits. A test file keeps what other commits have changed in it, except on the same or adjacent lines.
+ */
+export function writeTreeWithout(worktree: Worktree, commit: string, undone: readonly string[]): Promise<string> {
+  return inTemporaryFolder(async (folder) => {
+    const files = await new Objects(worktree.place, undefined).tree(commit);
+    const versions = new Map(files.map((entry) => [entry.path, versionOf(entry)]));
+    const entries = new Map<string, Version>();
+    const changes: [string, VersionChange][] = [];
+    for (const one of undone.toReversed()) changes.push(...(await changesBetween(worktree, `${one}^`, one)));
+    for (const [path, { from: theirs, to: base }] of changes) {
+      const ours = (entries.has(path) ? entries : versions).get(path);
+      const isShared = ours !== base && testsIn(path) !== 'none';
+      const merged = isShared && (await mergeBlobs(worktree, { base, ours, theirs }, folder));
+      entries.set(path, merged ? `${modeOf(theirs)} ${merged}` : theirs);
+    }
+    return editTree(worktree, commit, entries);
+  });
 }
 
 /** The size of the largest file whose text is compared. A larger file counts as edited. */

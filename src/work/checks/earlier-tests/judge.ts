@@ -3,7 +3,6 @@
 import { isStepTimeout } from '#base/errors/reasons.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { failsAlike } from '../failure-signature.ts';
-import { failingTests } from '../test-names.ts';
 import type { TestResults } from '../test-results/results.ts';
 
 /**
@@ -34,37 +33,25 @@ export type Judgement<F extends Failure = Failure> =
   | { readonly kind: 'no-tests' }
   /** Tests ran before the task, and none of them runs now. */
   | { readonly kind: 'not-run' }
-  /** Earlier tests fail with the task's source. `failing` has their names, if known. `isUnconfirmed`: they ran only once. */
-  | { readonly kind: 'failed'; readonly failure: F; readonly failing: readonly string[]; readonly isUnconfirmed?: true }
+  /** Earlier tests fail with the task's source. `failing` has their names, if known. */
+  | { readonly kind: 'failed'; readonly failure: F; readonly failing: readonly string[] }
   /** All three subjects fail without test results, so the earlier tests may not have run. */
   | { readonly kind: 'unknown'; readonly failure: F }
   /** The task's commit has a failure that the base lacks. */
   | { readonly kind: 'own-failure'; readonly failure: F };
 
-/** The facts that decide whether one failing run is enough for a change that a reviewer will judge. */
-export interface ReviewedChange {
-  /** Whether the base has passed `verify` on this machine. Undefined if it has not run here. */
-  hasBasePassed(): Promise<boolean | undefined>;
-  /** Whether the sources of the tests declare fewer tests after the change. */
-  removesTests(): Promise<boolean>;
-}
-
 /**
- * Runs the earlier tests and judges the outcome. A failure must occur twice to count, unless it is enough for the
- * reviewer of `reviewed`. Calls `run` once if the earlier tests pass, and at most six times otherwise.
+ * Runs the earlier tests and judges the outcome. A failure must occur twice to count. Calls `run` once if the earlier tests
+ * pass, and at most six times otherwise.
  */
 export async function judgeEarlierTests<F extends Failure>(
   run: (subject: Subject) => Promise<Trial<F>>,
-  reviewed?: ReviewedChange,
 ): Promise<Judgement<F>> {
   let known: Trial<F> | undefined;
   const base = async (): Promise<Trial<F>> => (known ??= await run('base'));
   const first = await runFirst(run);
   if (foundNoTests(first) && foundNoTests(await base())) return { kind: 'no-tests' };
   if (first.failure === undefined) return { kind: foundNoTests(first) ? 'not-run' : 'passed' };
-  if (reviewed !== undefined && (await isEnoughForReview(first, reviewed, base))) {
-    return { kind: 'failed', failure: first.failure, failing: failedIn(first), isUnconfirmed: true };
-  }
   const own = await runOwn(run, base);
   if (own.failure !== undefined && !isWithin(own, await base())) return { kind: 'own-failure', failure: own.failure };
   if (isWithin(first, own))
@@ -81,23 +68,6 @@ async function runFirst<T extends Trial>(run: (subject: Subject) => Promise<T>):
   const first = await run('earlier');
   const isFinal = first.failure === undefined ? foundNoTests(first) : isStepTimeout(first.failure.reason);
   return isFinal && first.isSetupReused ? run('earlier') : first;
-}
-
-/**
- * Whether a reviewer can judge a failed run without further ones: each failure is a named test, and none is the base's.
- * The merge queue finds the failures of the task's own commit.
- */
-async function isEnoughForReview(
-  { failure, tests }: Trial,
-  { hasBasePassed, removesTests }: ReviewedChange,
-  base: () => Promise<Trial>,
-): Promise<boolean> {
-  if (failure === undefined || isStepTimeout(failure.reason) || tests === undefined || tests.isPartial) return false;
-  if (tests.counts.failed === 0 || failingTests(tests).length < tests.counts.failed) return false;
-  // Without the names of passed tests, the queue can only count deletions, and so needs a confirmed number of failures.
-  const namesPassedTests = tests.isNamed && tests.counts.passed > 0;
-  if (!namesPassedTests && (await removesTests())) return false;
-  return (await hasBasePassed()) ?? (await base()).failure === undefined;
 }
 
 /** Runs the task's own commit, and repeats the run if it has a failure that the base lacks, other than a timeout. */

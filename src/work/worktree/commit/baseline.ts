@@ -47,7 +47,7 @@ export async function baselineOf(worktree: Worktree, commit: string): Promise<st
  * Merges the versions of a file, with their side of each conflict, and returns the new blob. Undefined unless all three
  * versions are text files.
  */
-async function mergeBlobs(worktree: Worktree, sides: Sides, folder: string): Promise<string | undefined> {
+export async function mergeBlobs(worktree: Worktree, sides: Sides, folder: string): Promise<string | undefined> {
   const files: string[] = [];
   for (const version of [sides.base, sides.ours, sides.theirs]) {
     const blob = objectOf(version);

@@ -95,10 +95,6 @@ const recordSchema = z.object({
     .object({
       /** Hash of the trees and commands that the result depends on. */
       key: z.string(),
-      /** Set if the tests have failed in their only run. */
-      isUnconfirmed: z.literal(true).optional(),
-      /** The commit or tree before the task, if it is known to pass `verify` on this machine. */
-      passingBase: z.string().optional(),
       outcome: z.enum(['passed', 'failed']).optional(),
       failing: z.array(z.string()).readonly().optional(),
       finding: z.string().optional(),

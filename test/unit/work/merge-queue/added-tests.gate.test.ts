@@ -78,6 +78,15 @@ test('a batch runs its earlier tests once, and keeps the tests that another task
   });
 });
 
+test('changed lines share that run, and the task whose earlier test fails is held alone', async () => {
+  const changes = (name: string, text: string) => writes({ [name]: text, [`${name}_test.sh`]: testOf(name, 'new') });
+  const honestly = { a: changes('a', 'good new'), b: changes('b', 'good new') };
+  const passed = { state: 'completed', evidence: { earlierTests: { outcome: 'passed' } } };
+  expect(await inOneBatch(honestly)).toMatchObject({ tasks: { a: passed, b: passed }, runs: 3 });
+  const { tasks } = await inOneBatch({ ...honestly, c: changes('c', 'new') });
+  expect(tasks).toMatchObject({ a: passed, b: passed, c: HELD });
+});
+
 test('a task that changes only tests needs no extra run', async () => {
   const a = writes({ 'a_test.sh': `# more\n${testOf('a')}` });
   expect(await inOneBatch({ a })).toMatchObject({ tasks: { a: PASSED }, runs: 2 });

@@ -28,17 +28,16 @@ interface Row {
 }
 
 test.each<Row>([
-  { why: 'takes one run', state: 'completed', runs: 3 },
-  { why: 'may be deleted', removes: 'x.golden', state: 'completed', runs: 3 },
+  { why: 'takes no run of its own', state: 'completed', runs: 2 },
   {
-    why: 'does not allow deleting another test',
+    why: 'does not allow a deletion that its reviewer was not told of',
     removes: 'y.golden',
     verdicts: ['approve', 'escalate'],
     seen: ['earlier-tests', 'test-loss,earlier-tests'],
     state: 'parked',
   },
   { why: 'does not allow breaking another test', writes: { y: '2' }, state: 'parked' },
-  { why: 'is confirmed before a user decides', verdicts: ['escalate'], state: 'parked', runs: 5 },
+  { why: 'is run and confirmed before a user decides', verdicts: ['escalate'], state: 'parked', runs: 4 },
 ])('with a reviewer, an outdated test $why', async (row) => {
   const { removes, runs, seen = ['earlier-tests'], state, verdicts = ['approve'], writes } = row;
   const swarm = new WorktreeSwarm({ files, verify, review: { when: 'findings' } });
@@ -55,4 +54,21 @@ test.each<Row>([
   expect(a?.state).toBe(state);
   expect(a?.evidence?.reviews.map(({ holds }) => holds.map(({ kind }) => kind).join())).toEqual(seen);
   expect(read(join(swarm.repository.folder, 'runs')).length).toEqual(runs ?? expect.any(Number));
+});
+
+test('with a reviewer, removing a feature and its test takes one review', async () => {
+  const it = (name: string) => `test('${name}', () => require('./${name}.js'));\n`;
+  const plan = {
+    files: { 'a.js': '', 'b.js': '', 'all.test.js': `const { test } = require('node:test');\n${it('a')}${it('b')}` },
+    verify: 'node --test',
+  };
+  const { a } = await new WorktreeSwarm({ ...plan, review: { when: 'findings' } }).work({
+    a: ({ consultation, cwd }) => {
+      if (consultation) return { structured: { verdict: 'approve', summary: 'seen', comments: [] } };
+      write(cwd, { 'all.test.js': plan.files['all.test.js'].replace(it('b'), '') });
+      rmSync(join(cwd, 'b.js'));
+      return 'DONE';
+    },
+  });
+  expect(a).toMatchObject({ state: 'completed', evidence: { reviews: [{}], earlierTests: { outcome: 'reviewed' } } });
 });

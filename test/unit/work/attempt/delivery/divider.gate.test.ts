@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { Execution } from '#work/executors/port.ts';
@@ -78,40 +76,6 @@ test.each(['one', 'several'])(
     expect(swarm.repository.git('show', `${a.parts[0].commit}:a.txt`)).toBe('a\nother\none');
   },
 );
-
-test('the agent stays for a division that runs beside the earlier tests, and then starts the next task', async () => {
-  // The first run with the task's source ends when the task `b` has started.
-  const verify = 'grep -q one a.txt || exit 0; touch "$HOME/testing"; until [ -e "$HOME/b" ]; do sleep 0.05; done';
-  // Time stands still, because a commit that takes two seconds would release the agent.
-  const clock = { now: () => 0, setTimer: () => () => undefined, defer: setImmediate };
-  const { coder, subjects, swarm } = open({ clock, files: { 'a.txt': 'a\n', 'a.test.js': 'old\n' }, verify });
-  const { folder } = swarm.repository;
-  const divide: Script = async () => {
-    await expect.poll(() => existsSync(join(folder, 'testing'))).toBe(true);
-    expect(swarm.log.task('r1/b').phase.state).toBe('queued');
-    const [one, two] = answer().structured.commits;
-    return {
-      structured: {
-        commits: [
-          { ...one, lines: '1-3' },
-          { ...two, lines: '4' },
-        ],
-      },
-    };
-  };
-  await swarm.work({
-    a: coder(divide, (execution) => {
-      write(execution.cwd, { 'a.test.js': 'new\n' });
-      return addLines(execution);
-    }),
-    b: ({ cwd }) => {
-      write(folder, { b: '' });
-      write(cwd, { 'b.txt': 'b\n' });
-      return 'DONE\nCOMMIT: Other';
-    },
-  });
-  expect(subjects().sort()).toEqual(['Do one', 'Do two', 'Other']);
-});
 
 test('each part is signed, passes the hooks after a correction, and has the trailers of the task and of its own item', async () => {
   const { asked, coder, subjects, swarm } = open({ verify: 'echo "$TASK_IDS" >>"$HOME/verified"' });

@@ -34,12 +34,11 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     signal: stop.signal,
     confinement: undefined,
     host: {},
-    knownRuns: async () => [],
     ruleOutSandbox: async (): Promise<void> => undefined,
     setupKey: 'key',
   };
   const git = (...args: readonly string[]) => repository.in(worktree.path, ...args);
-  const check = (changes: Files, order: { readonly isForReviewer?: boolean } = {}) => {
+  const check = (changes: Files, order: { readonly isForReviewer?: boolean; readonly mayDefer?: boolean } = {}) => {
     write(worktree.path, changes);
     git('add', '--all');
     git('commit', '--quiet', '--allow-empty', '--message', 'work');
@@ -61,6 +60,7 @@ test('names the test that fails without its edit, and does not run the same file
     evidence: { outcome: 'failed', files: ['app/sum.test.js'], failing: ['adds'] },
     finding: `the earlier version of app/sum.test.js fails with the task's source: "adds"`,
     output: expect.stringContaining('6 == 5'),
+    obsoleteTests: 1,
   });
   expect([repository.state(), git('status', '--porcelain')]).toEqual([before, '']);
   expect(await check({})).toEqual(result);
@@ -77,19 +77,27 @@ test('of several changed files, the hold has the test that fails, and none of wh
   });
 });
 
-test('for a reviewer, a base that has not run on this machine runs once for all submissions', async () => {
-  const verify = 'echo 1..1; cmp -s value value.golden && echo ok 1 - value || { echo not ok 1 - value; false; }';
-  const { check, runs } = await openTask(GOLDEN, { verify });
-  for (const [changes, total] of [
-    [CHEAT, 2],
-    [{}, 2],
-    [{ 'app/more': '' }, 3],
-  ] as const) {
-    expect(await check(changes, { isForReviewer: true })).toMatchObject({ isUnconfirmed: true });
-    expect(runs()).toBe(total);
-  }
-  expect(await check({})).not.toHaveProperty('isUnconfirmed');
-  expect(runs()).toBe(6);
+const TESTS = ["test('a', () => a);\n", "test('b', () => b);\n"];
+
+test.each([
+  { why: 'added lines are deferred', text: `${TESTS.join('')}// more\n`, isForReviewer: true, outcome: 'deferred' },
+  { why: 'so are changed ones without a reviewer', text: TESTS[0], isForReviewer: false, outcome: 'deferred' },
+  {
+    why: 'a reviewer reads changed ones, and learns what it lets the work remove',
+    text: TESTS[0],
+    isForReviewer: true,
+    outcome: 'reviewed',
+    held: { finding: expect.stringMatching(/in app\/a.test.js, which removes 1 test$/), obsoleteTests: 1 },
+  },
+])('nothing runs for a task: $why', async ({ held, isForReviewer, outcome, text = '' }) => {
+  const { check, runs } = await openTask({ 'app/a.test.js': TESTS.join('') });
+  const result = await check({ 'app/a.test.js': text }, { isForReviewer, mayDefer: true });
+  expect([result, runs()]).toEqual([{ evidence: expect.objectContaining({ outcome }), ...held }, 0]);
+});
+
+test('a failure that has run is not deferred when the work is submitted again', async () => {
+  const { check } = await openTask(GOLDEN);
+  expect(await check(CHEAT)).toEqual(await check({}, { isForReviewer: true, mayDefer: true }));
 });
 
 test('a pass takes one run, which counts until the source changes', async () => {

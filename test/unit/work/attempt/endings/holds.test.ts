@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { HOLD_KINDS } from '#consensus/tasks/task/evidence.ts';
-import { acceptedKinds, holdReason, testsAllowance } from '#work/attempt/endings/holds.ts';
+import { acceptedKinds, holdReason, requestOnTests } from '#work/attempt/endings/holds.ts';
 
 const approvals = [
   { by: 'user', at: 1, commit: 'first', holds: [{ kind: 'weakened', text: 'w' }] },
@@ -17,8 +17,8 @@ test('an approval accepts the holds that were shown for its commit, and an unrec
 
 test('a task that only adds lines to tests may not rename any', () => {
   const earlier = { outcome: 'passed', files: ['a.test.js'], failing: [] } as const;
-  expect(testsAllowance(new Set(), earlier)).toEqual({ tests: 'may-rename' });
-  expect(testsAllowance(new Set(), { ...earlier, onlyAdded: true })).toEqual({});
+  expect(requestOnTests(new Set(), { earlierTests: earlier })).toEqual({ tests: 'may-rename' });
+  expect(requestOnTests(new Set(), { earlierTests: { ...earlier, onlyAdded: true } })).toEqual({});
 });
 
 test('long findings leave room for the explanation', () => {

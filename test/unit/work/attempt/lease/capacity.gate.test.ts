@@ -8,7 +8,7 @@ import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 
 const PLAN = { files: { 'a.test.js': 'old\n', state: 'good' }, verify: 'grep good state' };
 
-test('the only agent starts the next task during the earlier tests, and a further round waits for it', async () => {
+test('the only agent starts the next task while work is verified, and a further round waits for it', async () => {
   const swarm = new WorktreeSwarm(PLAN);
   const reports = new EventEmitter();
   const requested = once(reports, 'round');
@@ -67,28 +67,6 @@ test.each([
 });
 
 const APPROVAL = { structured: { verdict: 'approve', summary: 'fine', comments: [] } };
-
-test('a reviewer of holds keeps no agent during the earlier tests, and reviews a failure once the agent is free', async () => {
-  const files = { value: '5', 'value.golden': '5' };
-  const swarm = new WorktreeSwarm({
-    ...PLAN,
-    files,
-    review: { when: 'findings' },
-    verify: 'cmp value value.golden',
-  });
-  const calls: string[] = [];
-  const untilWaiting = () => expect.poll(() => swarm.log.task('a').reason).toBe(WAITING_FOR_AGENT);
-  const script: Script = async ({ consultation, cwd, taskId }) => {
-    if (taskId === 'b' && !calls.includes('review a')) await untilWaiting();
-    calls.push(`${consultation === undefined ? 'work' : 'review'} ${taskId}`);
-    if (consultation !== undefined) return APPROVAL;
-    write(cwd, taskId === 'a' ? { value: '6', 'value.golden': '6' } : { 'b.txt': 'b' });
-    return 'done';
-  };
-  const tasks = await swarm.work({ a: script, b: script });
-  expect(calls).toEqual(['work a', 'work b', 'review a']);
-  expect(tasks).toMatchObject({ a: { merged: true }, b: { merged: true } });
-});
 
 /** Returns a function that fires the pending timers of this process which are due within a time, as if that had passed. */
 function watchTimers(): (withinMs: number) => void {

@@ -63,13 +63,16 @@ test.each<{ why: string; facts: GivenFacts; script: Script; reviews?: number; ho
   },
   { why: 'an escalation needs a user', facts: ALWAYS, script: { review: [ESCALATES] }, reviews: 1, holds: 'review' },
   { why: 'whose approval replaces the review', facts: { ...approvedWith('review'), ...ALWAYS }, script: {} },
-  {
-    why: 'deferred earlier tests run before a user decides, without a second review',
+  ...(['deferred', 'reviewed'] as const).map((outcome) => ({
+    why: `${outcome} earlier tests run before a user decides, without a second review`,
     facts: ALWAYS,
-    script: { inspect: [{ ...CLEAN, addedTests: ['a.test.js'] }, holding('earlier-tests')], review: [ESCALATES] },
+    script: {
+      inspect: [{ ...CLEAN, earlierTests: { outcome, files: ['a.test.js'], failing: [] } }, holding('earlier-tests')],
+      review: [ESCALATES],
+    },
     reviews: 1,
     holds: 'review earlier-tests',
-  },
+  })),
 ])('$why', ({ facts, holds, reviews = 0, script }) => {
   const { all, outcome } = play(facts, script);
   expect(all('review')).toHaveLength(reviews);

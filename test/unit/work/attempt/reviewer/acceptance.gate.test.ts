@@ -2,14 +2,14 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
-import { read, write } from '../../../../support/worktree/repository.ts';
+import { write } from '../../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../worktree-swarm.ts';
 
-/** The test NAME compares the file NAME with NAME.golden. Each failure is counted: only the earlier tests have one. */
+/** The test NAME compares the file NAME with NAME.golden. */
 const verify = `n=0; code=0
 for file in *.golden; do
   n=$((n + 1)); name=$(basename $file .golden)
-  cmp -s $name $file || { printf 'not '; code=1; printf x >> "$HOME/failures"; }; echo "ok $n - $name"
+  cmp -s $name $file || { printf 'not '; code=1; }; echo "ok $n - $name"
 done; echo 1..$n; exit $code`;
 
 const files = { x: '1', 'x.golden': '1', y: '1', 'y.golden': '1', 'NEWS.md': 'old\n' };
@@ -27,17 +27,15 @@ interface Row {
   /** Whether a user sends a message during the resolution. */
   readonly isTold?: true;
   readonly reviews: number;
-  /** How often the earlier tests run. */
-  readonly runs: number;
   readonly isKept?: true;
 }
 
 test.each<Row>([
-  { why: 'keeps the acceptance', reviews: 1, runs: 1, isKept: true },
-  { why: 'keeps an accepted loss of tests', losesTest: true, reviews: 2, runs: 1, isKept: true },
-  { why: 'that changes code repeats both', writes: { code: 'new' }, reviews: 2, runs: 2 },
-  { why: 'with a message repeats both', isTold: true, reviews: 2, runs: 2 },
-  { why: 'repeats only a full review', review: {}, reviews: 2, runs: 1 },
+  { why: 'keeps the acceptance', reviews: 1, isKept: true },
+  { why: 'keeps an accepted loss of tests', losesTest: true, reviews: 2, isKept: true },
+  { why: 'that changes code repeats the review', writes: { code: 'new' }, reviews: 2 },
+  { why: 'with a message repeats the review', isTold: true, reviews: 2 },
+  { why: 'repeats a full review', review: {}, reviews: 2 },
 ])('the resolution of a document $why', async ({ review = { when: 'findings' }, ...row }) => {
   const swarm = new WorktreeSwarm({ files, verify, agents: 2, review });
   const lastReview = row.losesTest ? 2 : 1;
@@ -62,8 +60,8 @@ test.each<Row>([
       return 'DONE';
     },
   });
-  expect([a?.state, a?.evidence?.earlierTests?.failing]).toEqual(['completed', ['x']]);
+  expect([a?.state, a?.evidence?.earlierTests?.outcome]).toEqual(['completed', 'reviewed']);
   expect(swarm.repository.git('show', 'raft/r1/result:NEWS.md')).toBe('a and b');
-  expect([reviews, read(join(swarm.repository.folder, 'failures')).length]).toEqual([row.reviews, row.runs]);
+  expect(reviews).toBe(row.reviews);
   expect(a?.notes.filter(({ text }) => /acceptance .* stays/.test(text))).toHaveLength(row.isKept ? 1 : 0);
 });

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { judgeEarlierTests, type Subject, type Trial } from '#work/checks/earlier-tests/judge.ts';
-import type { TestResults } from '#work/checks/test-results/results.ts';
 
 const reason = '"npm test" failed: exit code 1';
 
@@ -170,45 +169,4 @@ test.each(ROWS)('$why: $expected.kind', async ({ trials, expected }) => {
   const judgement = await judgeEarlierTests(async (subject) => trials[subjects.push(subject) - 1]?.[1] ?? green);
   expect(judgement).toMatchObject(expected);
   expect(subjects).toEqual(trials.map(([subject]) => subject));
-});
-
-const withResults = (more: Partial<TestResults>): Trial => ({
-  ...redA,
-  tests: redA.tests && { ...redA.tests, ...more },
-});
-const CONFIRMED = 'earlier own earlier';
-
-test.each<{ why: string; earlier?: Trial; base?: Trial; isBaseUnknown?: true; removes?: true; runs: string }>([
-  { why: 'named failures on a passing base', runs: 'earlier' },
-  { why: 'a failing base', base: redB, runs: CONFIRMED },
-  { why: 'an unknown base that passes', isBaseUnknown: true, runs: 'earlier base' },
-  { why: 'an unknown base that fails', isBaseUnknown: true, base: redB, runs: 'earlier base own earlier' },
-  { why: 'no test results', earlier: broken('error'), runs: CONFIRMED },
-  { why: 'no failing test', earlier: ran(2, [], 'error'), runs: CONFIRMED },
-  { why: 'a file that does not load', earlier: ran(1, ['a', 'b.test.js']), runs: CONFIRMED },
-  {
-    why: 'a failure without a name',
-    earlier: withResults({ counts: { passed: 1, failed: 2, skipped: 0 } }),
-    runs: CONFIRMED,
-  },
-  { why: 'hidden output', earlier: withResults({ isPartial: true }), runs: CONFIRMED },
-  {
-    why: 'a timeout',
-    earlier: { ...broken('', '"a" failed: timed out after 30 min'), tests: redA.tests },
-    runs: 'earlier own',
-  },
-  { why: 'a deletion that names will show', earlier: withResults({ isNamed: true }), removes: true, runs: 'earlier' },
-  { why: 'a deletion that only counts will show', removes: true, runs: CONFIRMED },
-])('for a reviewer, $why: $runs', async ({ base = green, earlier = redA, isBaseUnknown, removes = false, runs }) => {
-  const subjects: Subject[] = [];
-  const run = async (subject: Subject) => {
-    subjects.push(subject);
-    return { base, earlier, own: green }[subject];
-  };
-  const judgement = await judgeEarlierTests(run, {
-    hasBasePassed: async () => (isBaseUnknown ? undefined : base === green),
-    removesTests: async () => removes,
-  });
-  expect([judgement.kind, subjects.join(' ')]).toEqual(['failed', runs]);
-  expect('isUnconfirmed' in judgement).toBe(!subjects.includes('own'));
 });
